@@ -19,13 +19,21 @@ final class ApiError extends RuntimeException {
   private final int code;
 
   ApiError(int status, int code, @Nullable String description) {
-    super(description, null, false, false);
+    this(status, code, description, null);
+  }
+
+  private ApiError(int status, int code, @Nullable String description, @Nullable Throwable cause) {
+    super(description, cause, false, false);
     this.status = status;
     this.code = code;
   }
 
   static ApiError invalid(@Nullable String description) {
     return new ApiError(400, BAD_REQUEST, description);
+  }
+
+  static ApiError invalid(String description, Throwable cause) {
+    return new ApiError(400, BAD_REQUEST, description, cause);
   }
 
   static ApiError unsupported(String feature) {

@@ -23,6 +23,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Serves JetStream's requests about consumers. A durable one is a named subscription, and an
@@ -67,9 +68,11 @@ final class ConsumerApi {
     List<String> subjects = config.subjectsIn(gateway.names);
     if (config.isDurable()) {
       requireOwner(client, topic, name);
+      warnOfUnusedStarts(config);
       return createDurable(stream, topic, config, subjects, request.path("action").asText(""));
     }
     streams.require(client, new Permission(Right.SUBSCRIBE, topic));
+    warnOfUnusedStarts(config);
     var unusedCheck = config.firstTimeMs();
     DurableTopic<Bytes> log = streams.durable(topic);
     long lastOffset = Gateway.await(log.status()).lastOffset();
@@ -80,6 +83,16 @@ final class ConsumerApi {
                 .consumers
                 .addOrdered(client, stream, log, config, lastOffset)
                 .describe());
+  }
+
+  private static void warnOfUnusedStarts(ConsumerConfig config) {
+    for (String field : config.unusedStarts()) {
+      LoggerFactory.getLogger(ConsumerApi.class)
+          .warn(
+              "the {} of the consumer {} has no effect without the matching deliver_policy",
+              field,
+              config.name());
+    }
   }
 
   private void requireOwner(Client client, String topic, String name) {

@@ -78,7 +78,7 @@ final class ConsumerConfig {
     Json.refuseAny(given, "consumer", UNSUPPORTED);
     long ackWaitMs = Json.millis(given, "ack_wait");
     long maxDeliver = Json.positive(given, "max_deliver");
-    long maxAckPending = given.path("max_ack_pending").asLong();
+    long maxAckPending = Json.number(given, "max_ack_pending");
     long maxWaiting = Json.positive(given, "max_waiting");
     ObjectNode json =
         Json.object()
@@ -222,7 +222,7 @@ final class ConsumerConfig {
               OffsetDateTime.parse(json.path("opt_start_time").asText()).toInstant().toEpochMilli())
           : 0;
     } catch (DateTimeParseException | ArithmeticException e) {
-      throw ApiError.invalid("opt_start_time is not a time in the format of RFC 3339");
+      throw ApiError.invalid("opt_start_time is not a time in the format of RFC 3339", e);
     }
   }
 
@@ -231,6 +231,19 @@ final class ConsumerConfig {
     return FIXED.stream()
         .filter(field -> !json.path(field).equals(existing.json.path(field)))
         .findFirst();
+  }
+
+  /** Returns the fields that name a start which the deliver policy does not use. */
+  List<String> unusedStarts() {
+    String used =
+        switch (deliverPolicy()) {
+          case "by_start_sequence" -> "opt_start_seq";
+          case "by_start_time" -> "opt_start_time";
+          default -> "";
+        };
+    return Stream.of("opt_start_seq", "opt_start_time")
+        .filter(field -> Json.isSet(json, field) && !field.equals(used))
+        .toList();
   }
 
   boolean hasFiltersOf(ConsumerConfig other) {

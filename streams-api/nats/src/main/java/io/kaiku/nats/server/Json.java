@@ -35,7 +35,7 @@ final class Json {
       }
       throw ApiError.invalid("the request is not a JSON object");
     } catch (JsonProcessingException e) {
-      throw ApiError.invalid("the request is not JSON: " + e.getOriginalMessage());
+      throw ApiError.invalid("the request is not JSON: " + e.getOriginalMessage(), e);
     }
   }
 
@@ -45,11 +45,20 @@ final class Json {
 
   /** Returns a whole number, which is 0 if it is absent or negative, as both mean the default. */
   static long positive(JsonNode object, String field) {
+    return Math.max(0, number(object, field));
+  }
+
+  /** Returns a whole number, which is 0 if it is absent, or throws {@link ApiError}. */
+  static long number(JsonNode object, String field) {
     JsonNode value = object.path(field);
     if (object.hasNonNull(field) && !(value.isNumber() && value.canConvertToLong())) {
       throw ApiError.invalid(field + " is not a whole number");
     }
-    return Math.max(0, value.asLong());
+    if (value.asLong() == 0 && value.decimalValue().signum() != 0) {
+      throw ApiError.invalid(
+          field + " is " + value + ", which would be rounded to 0; use a whole number");
+    }
+    return value.asLong();
   }
 
   /** Returns a duration that is given in nanoseconds, rounded up to milliseconds. */
@@ -60,12 +69,17 @@ final class Json {
   /** Throws {@link ApiError} if any of some fields has a value other than its default. */
   static void refuseAny(JsonNode object, String kind, List<String> fields) {
     for (String field : fields) {
-      JsonNode value = object.path(field);
-      if (value.asLong() > 0
-          || !value.isEmpty()
-          || (value.isTextual() && !value.asText().isEmpty() && !value.asText().equals(NO_TIME))) {
+      if (isSet(object, field)) {
         throw ApiError.unsupported("the " + kind + " option " + field);
       }
     }
+  }
+
+  /** Returns whether a field has a value other than its default. */
+  static boolean isSet(JsonNode object, String field) {
+    JsonNode value = object.path(field);
+    return value.asDouble() > 0
+        || !value.isEmpty()
+        || (value.isTextual() && !value.asText().isEmpty() && !value.asText().equals(NO_TIME));
   }
 }

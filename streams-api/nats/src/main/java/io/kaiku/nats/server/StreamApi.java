@@ -23,6 +23,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** Serves JetStream's requests about streams, which are ordered topics. Its methods block. */
 final class StreamApi {
@@ -48,6 +49,18 @@ final class StreamApi {
           "allow_msg_schedules",
           "allow_batched",
           "consumer_limits");
+
+  /** The options that a stream can lack without breaking a guarantee. */
+  private static final List<String> ADVISORY =
+      List.of(
+          "description",
+          "metadata",
+          "storage",
+          "compression",
+          "persist_mode",
+          "allow_direct",
+          "discard_new_per_subject",
+          "subject_delete_marker_ttl");
 
   private final Gateway gateway;
 
@@ -171,7 +184,8 @@ final class StreamApi {
     if (found == null) {
       require(client, new Permission(Right.MANAGE, topic));
       int copies = (int) Math.min(Json.positive(config, "num_replicas"), Integer.MAX_VALUE) / 2 + 1;
-      TopicDefinition wanted = apply(config, TopicDefinition.of(topic));
+      TopicDefinition wanted =
+          apply(config, TopicDefinition.of(topic)).withDiscardOldest(discardsOld(config, true));
       var unused =
           Gateway.await(
               gateway.bus.catalogue().declare(copies > 1 ? wanted.withCopies(copies) : wanted));
@@ -186,10 +200,11 @@ final class StreamApi {
   ObjectNode update(Client client, String stream, ObjectNode config) {
     String topic = checkedTopicOf(stream, config);
     TopicDefinition found = gateway.topics.find(topic).orElseThrow(ApiError::noStream);
-    if (!apply(config, found).equals(found)) {
+    if (!updated(config, found).equals(found)) {
       require(client, new Permission(Right.MANAGE, topic));
+      requireReplicas(config, describe(client, stream, found));
       found =
-          Gateway.await(gateway.bus.catalogue().change(topic, current -> apply(config, current)));
+          Gateway.await(gateway.bus.catalogue().change(topic, current -> updated(config, current)));
     }
     return confirm(client, stream, found, config);
   }
@@ -244,10 +259,10 @@ final class StreamApi {
   /** Returns a definition with the properties that a configuration states. */
   private static TopicDefinition apply(ObjectNode config, TopicDefinition base) {
     TopicDefinition result = base;
-    if (Json.millis(config, "max_age") > 0) {
+    if (changes(config, "max_age", base.maxAge())) {
       result = result.withMaxAge(Duration.ofMillis(Json.millis(config, "max_age")));
     }
-    if (Json.millis(config, "duplicate_window") > 0) {
+    if (changes(config, "duplicate_window", base.deduplicationWindow())) {
       result =
           result.withDeduplicationWindow(
               Duration.ofMillis(Json.millis(config, "duplicate_window")));
@@ -256,9 +271,45 @@ final class StreamApi {
       result =
           result
               .withMaxBytes(Json.positive(config, "max_bytes"))
-              .withDiscardOldest(config.path("discard").asText("old").equals("old"));
+              .withDiscardOldest(discardsOld(config, base.discardOldest()));
     }
     return result;
+  }
+
+  /**
+   * Returns a definition after an update. Clients send a size of 0 and the policy "old" unasked, so
+   * neither changes a topic by itself.
+   */
+  private static TopicDefinition updated(ObjectNode config, TopicDefinition current) {
+    TopicDefinition result = apply(config, current);
+    if (Json.number(config, "max_bytes") < 0) {
+      result = result.withMaxBytes(0);
+    }
+    return discardsOld(config, true) ? result : result.withDiscardOldest(false);
+  }
+
+  /** Returns whether a duration is given, unless it repeats one that was too long to describe. */
+  private static boolean changes(ObjectNode config, String field, Duration current) {
+    long nanos = Json.positive(config, field);
+    return nanos > 0
+        && !(nanos == Long.MAX_VALUE && nanos == TimeUnit.NANOSECONDS.convert(current));
+  }
+
+  private static boolean discardsOld(ObjectNode config, boolean otherwise) {
+    return switch (config.path("discard").asText("")) {
+      case "" -> otherwise;
+      case "old" -> true;
+      case "new" -> false;
+      default -> throw ApiError.invalid("discard must be old or new");
+    };
+  }
+
+  private static void requireReplicas(ObjectNode config, ObjectNode description) {
+    long keepers = description.at("/config/num_replicas").asLong();
+    if (Json.positive(config, "num_replicas") > keepers) {
+      throw ApiError.invalid(
+          "the topic has " + keepers + " keepers, which is less than num_replicas");
+    }
   }
 
   /** Returns the response to a creation or an update, which repeats the subjects of the request. */
@@ -266,10 +317,20 @@ final class StreamApi {
       Client client, String stream, TopicDefinition topic, ObjectNode config) {
     ObjectNode response = describe(client, stream, topic);
     ObjectNode actual = response.withObjectProperty("config");
-    long keepers = actual.path("num_replicas").asLong();
-    if (seesState(client, topic.name()) && Json.positive(config, "num_replicas") > keepers) {
-      throw ApiError.invalid(
-          "the topic has " + keepers + " keepers, which is less than num_replicas");
+    if (seesState(client, topic.name())) {
+      requireReplicas(config, response);
+    }
+    List<String> ignored =
+        ADVISORY.stream()
+            .filter(
+                field ->
+                    Json.isSet(config, field)
+                        && !config.get(field).asText().matches("none|default")
+                        && !config.get(field).equals(actual.get(field)))
+            .toList();
+    if (!ignored.isEmpty()) {
+      LoggerFactory.getLogger(StreamApi.class)
+          .warn("the gateway ignores the options {} of the stream {}", ignored, stream);
     }
     if (!config.path("subjects").isEmpty()) {
       actual.set("subjects", config.get("subjects"));
@@ -299,7 +360,7 @@ final class StreamApi {
             .put("storage", "file")
             .put("max_age", TimeUnit.NANOSECONDS.convert(topic.maxAge()))
             .put("max_bytes", topic.maxBytes() == 0 ? -1 : topic.maxBytes())
-            .put("discard", topic.maxBytes() == 0 || topic.discardOldest() ? "old" : "new")
+            .put("discard", topic.discardOldest() ? "old" : "new")
             .put("duplicate_window", TimeUnit.NANOSECONDS.convert(topic.deduplicationWindow()))
             .put("num_replicas", replicas);
     List.of("max_consumers", "max_msgs", "max_msgs_per_subject", "max_msg_size")

@@ -1,0 +1,137 @@
+package io.kaiku.nats;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.TopicCatalogue;
+import io.kaiku.streams.bus.TopicDefinition;
+import io.nats.client.Connection;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests that an update of a stream or a consumer changes what it names, and nothing else. */
+class JetStreamUpdateTest extends GatewayFixture {
+  private static final JsonMapper JSON = new JsonMapper();
+
+  private Connection client;
+  private TopicCatalogue catalogue;
+
+  @BeforeEach
+  void createStream() throws Exception {
+    network.keepOrdered();
+    client = connect(gateway("a"));
+    catalogue = network.bus("a").catalogue();
+    call("STREAM.CREATE.t", json("{'discard': 'new'}"));
+  }
+
+  @Test
+  void anUpdateOfAStreamLeavesTheOtherProperties() throws IOException {
+    TopicDefinition open =
+        current()
+            .withMaxAge(Duration.ofDays(365_000))
+            .withDeduplicationWindow(Duration.ZERO)
+            .withMaxEventsPerPublisher(7)
+            .withCopies(1)
+            .withDataCentres(1)
+            .withPublishers(Set.of());
+    TopicDefinition limited = open.withMaxBytes(1 << 30).withDiscardOldest(true);
+    for (TopicDefinition original : List.of(open, limited)) {
+      var changes =
+          Map.of(
+              "{'max_age': 7200000000000}", original.withMaxAge(Duration.ofHours(2)),
+              "{'duplicate_window': 1000000000}",
+                  original.withDeduplicationWindow(Duration.ofSeconds(1)),
+              "{'max_bytes': 5000000}", original.withMaxBytes(5_000_000),
+              "{'max_bytes': -1}", original.withMaxBytes(0),
+              "{'discard': 'new'}", original.withDiscardOldest(false));
+      for (var change : changes.entrySet()) {
+        for (boolean editsDescription : List.of(true, false)) {
+          Wait.value(catalogue.change("t", topic -> original));
+          ObjectNode config = editsDescription ? configOf("STREAM.INFO.t") : json("{}");
+          call("STREAM.UPDATE.t", config.setAll(json(change.getKey())));
+          assertThat(current()).as("%s", config).isEqualTo(change.getValue());
+        }
+      }
+    }
+  }
+
+  @Test
+  void neitherARefusedUpdateNorTheDefaultsOfAClientChangeAStream() throws IOException {
+    TopicDefinition original = current();
+    for (String field :
+        List.of(
+            "'num_replicas': 3", "'max_bytes': 0.5", "'max_msgs': 0.5", "'discard': 'oldest'")) {
+      assertThat(
+              send("STREAM.UPDATE.t", json("{'max_age': 7200000000000, " + field + "}"))
+                  .has("error"))
+          .as(field)
+          .isTrue();
+      assertThat(current()).isEqualTo(original);
+    }
+    for (String operation : List.of("STREAM.CREATE.t", "STREAM.UPDATE.t")) {
+      call(operation, json("{'max_age': 0, 'max_bytes': 0, 'discard': 'old'}"));
+    }
+    assertThat(current()).isEqualTo(original);
+  }
+
+  @Test
+  void updatesAndResetsOfAConsumerLeaveEachOthersProperties() throws IOException {
+    var topic = topic("a", "t").durable();
+    request(client, "t.eu", "one");
+    call(
+        "CONSUMER.CREATE.t.c",
+        json(
+            "{'config': {'durable_name': 'c', 'ack_policy': 'explicit', 'max_deliver': 3,"
+                + " 'filter_subject': 't.eu'}}"));
+    ObjectNode config = configOf("CONSUMER.INFO.t.c");
+    Wait.value(topic.resetSubscription("c", Start.now()));
+    assertThat(configOf("CONSUMER.INFO.t.c")).isEqualTo(config);
+
+    for (String field :
+        List.of(
+            "'ack_wait': 5000000000",
+            "'max_deliver': 9",
+            "'max_ack_pending': 9",
+            "'max_waiting': 9",
+            "'backoff': [5000000000]",
+            "'description': 'd'",
+            "'metadata': {'a': 'b'}")) {
+      config.setAll(json("{" + field + "}"));
+      JsonNode updated =
+          call("CONSUMER.CREATE.t.c", json("{'action': 'update'}").set("config", config));
+      assertThat(configOf("CONSUMER.INFO.t.c")).isEqualTo(config);
+      assertThat(updated.path("num_pending").asLong(-1)).isZero();
+    }
+  }
+
+  private TopicDefinition current() {
+    return Wait.value(catalogue.find("t")).orElseThrow();
+  }
+
+  private ObjectNode configOf(String operation) throws IOException {
+    return call(operation, json("{}")).withObjectProperty("config");
+  }
+
+  private JsonNode call(String operation, JsonNode body) throws IOException {
+    JsonNode response = send(operation, body);
+    assertThat(response.has("error")).as("%s", response).isFalse();
+    return response;
+  }
+
+  private JsonNode send(String operation, JsonNode body) throws IOException {
+    return JSON.readTree(request(client, "$JS.API." + operation, body.toString()).getData());
+  }
+
+  private static ObjectNode json(String text) throws IOException {
+    return (ObjectNode) JSON.readTree(text.replace('\'', '"'));
+  }
+}
