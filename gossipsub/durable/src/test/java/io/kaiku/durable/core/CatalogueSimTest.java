@@ -32,6 +32,22 @@ class CatalogueSimTest {
       DurableWorld.specOf(
           new Manifest.Retention(DAY_MS, Long.MAX_VALUE, false), Manifest.Access.OPEN);
 
+  @Test
+  void aChangeCannotWriteTheListsThatWereReadWithoutTheRightToManage() {
+    var world = DurableWorld.ordered(1, 1);
+    SimOperator manager = world.operator();
+    var lists =
+        new Manifest.Access(List.copyOf(planOf(world.keepers, "").keepers().keySet()), null, null);
+    manager.declare("listed", SPEC.withAccess(lists));
+    TopicEntry seen = new SimOperator(world).find("listed");
+
+    var change =
+        CatalogueRequest.change("listed", seen.version(), ONE_DAY.withAccess(seen.spec().access()));
+
+    assertThat(manager.ask(change).outcome()).isEqualTo(Outcome.CONFLICT);
+    assertThat(manager.find("listed").spec().access()).isEqualTo(lists);
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
   void othersThanManagersCanOnlyDeclareWhatExists(int keepers) {

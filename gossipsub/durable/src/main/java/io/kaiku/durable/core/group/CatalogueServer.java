@@ -162,8 +162,11 @@ final class CatalogueServer {
             only(peer, spec.access().publishers()),
             only(peer, spec.access().readers()),
             only(peer, spec.access().managers()));
+    // The peer may become a manager before it sends a change. No topic has the version 0, so that
+    // change conflicts, instead of writing the shortened lists.
+    long version = access.equals(spec.access()) ? entry.version() : 0;
     return new TopicEntry(
-        entry.name(), entry.id(), entry.version(), spec.withAccess(access), entry.origin());
+        entry.name(), entry.id(), version, spec.withAccess(access), entry.origin());
   }
 
   private static @Nullable List<PeerId> only(PeerId peer, @Nullable List<PeerId> list) {
