@@ -319,7 +319,7 @@ final class AdminApi {
   }
 
   private CompletionStage<JsonFields> search(byte[] body) {
-    var query = new String(body, UTF_8).strip();
+    var query = HttpParameters.textOf(body).strip();
     long startNanos = System.nanoTime();
     var steps = new CopyOnWriteArrayList<JsonFields>();
     var dht =
@@ -355,7 +355,7 @@ final class AdminApi {
         call.body()
             .thenApply(
                 body -> {
-                  var level = new String(body, UTF_8).strip();
+                  var level = HttpParameters.textOf(body).strip();
                   Logging.setLevel(call.variable(), level);
                   return JsonFields.document().put("logger", call.variable()).put("level", level);
                 }));

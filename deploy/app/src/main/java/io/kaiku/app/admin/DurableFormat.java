@@ -8,6 +8,7 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
+import io.kaiku.streams.internal.NumberParser;
 import io.kaiku.streams.internal.TimeParser;
 import java.time.Instant;
 import java.util.regex.Pattern;
@@ -17,6 +18,10 @@ import org.jspecify.annotations.Nullable;
 final class DurableFormat {
   /** The space before a UTC offset, to which a query turns a plus sign that was not escaped. */
   private static final Pattern LOST_PLUS = Pattern.compile("(:\\d\\d(?:\\.\\d+)?) +(?=\\d\\d)");
+
+  /** A timestamp as a program with one type of number writes it. */
+  private static final Pattern FLOATING_POINT =
+      Pattern.compile("\\d{12,13}\\.0+|\\d(\\.\\d+)?[eE]\\+?1[12]");
 
   private DurableFormat() {}
 
@@ -35,6 +40,9 @@ final class DurableFormat {
 
   /** Rejects a local time, because the zone of the client is not known. */
   static Instant parseTime(String text) {
+    if (FLOATING_POINT.matcher(text).matches()) {
+      return TimeParser.time(Long.toString(NumberParser.wholeNumber(text)), null);
+    }
     return TimeParser.start(LOST_PLUS.matcher(text).replaceFirst("$1+"), Instant.now(), null);
   }
 

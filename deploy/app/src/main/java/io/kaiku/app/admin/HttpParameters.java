@@ -2,20 +2,26 @@ package io.kaiku.app.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonLocation;
+import com.fasterxml.jackson.core.JsonParseException;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.streams.internal.NumberParser;
 import io.kaiku.streams.internal.TimeParser;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -23,6 +29,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.eclipse.jetty.util.UrlEncoded;
 import org.jspecify.annotations.Nullable;
 
@@ -33,16 +40,17 @@ import org.jspecify.annotations.Nullable;
 final class HttpParameters {
   static final HttpParameters NONE = new HttpParameters();
 
-  private static final JsonMapper JSON =
-      JsonMapper.builder()
-          .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
-          .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-          .build();
+  private static final JsonFactory JSON =
+      JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
+
+  /** The ends of Jackson's messages that concern its own settings. */
+  private static final Pattern PARSER_DETAILS =
+      Pattern.compile("( \\((start marker|for \\w+ starting|not recognized)|: enable `).*");
 
   private final Map<String, List<String>> values = new LinkedHashMap<>();
 
   /** The fields of a JSON object that are null or an empty array. */
-  private final Set<String> blanks = new HashSet<>();
+  private final Set<String> blanks = new LinkedHashSet<>();
 
   private HttpParameters() {}
 
@@ -57,17 +65,36 @@ final class HttpParameters {
   /** Detects the format from the content, because {@code curl -d} labels JSON as a form. */
   static HttpParameters ofBody(byte[] body) {
     var result = new HttpParameters();
-    try {
-      String text = Bytes.wrap(body).strictUtf8().replaceFirst("^\uFEFF", "").strip();
-      if (text.startsWith("{") || text.equals("null")) {
-        JSON.readTree(text).forEachEntry(result::addJson);
-      } else {
-        result.addForm("the body", text);
-      }
-      return result;
-    } catch (IOException | MalformedException e) {
+    String text = textOf(body);
+    String content = text.strip();
+    if (content.startsWith("{")) {
+      result.addJson(text);
+    } else if (content.startsWith("[")) {
       throw new IllegalArgumentException(
-          "the body must be a form, or one JSON object without repeated fields, in UTF-8", e);
+          "the body is a JSON array instead of an object; send one object, without the brackets");
+    } else if (content.startsWith("\"") || content.startsWith("'")) {
+      throw new IllegalArgumentException(
+          "the body is a quoted string instead of a form or a JSON object; remove the outer quotes");
+    } else if (content.startsWith("//") || content.startsWith("/*") || content.startsWith("#")) {
+      throw new IllegalArgumentException(
+          "the body starts with a comment, which neither a form nor JSON allows; remove it");
+    } else if (!content.equals("null")) {
+      result.addForm("the body", content);
+    }
+    return result;
+  }
+
+  /** Decodes a body that must be text, and removes its byte order mark. */
+  static String textOf(byte[] body) {
+    try {
+      String text = Bytes.wrap(body).strictUtf8();
+      if (text.contains("\0")) {
+        throw new IllegalArgumentException(
+            "the body has zero bytes, as UTF-16 has; send it in UTF-8");
+      }
+      return text.replaceFirst("^\uFEFF", "");
+    } catch (MalformedException e) {
+      throw new IllegalArgumentException("the body is not UTF-8; convert it to UTF-8", e);
     }
   }
 
@@ -79,18 +106,48 @@ final class HttpParameters {
     }
   }
 
-  private void addJson(String name, JsonNode field) {
-    for (JsonNode item : field.isArray() ? field : List.of(field)) {
-      if (item.isContainerNode()) {
-        throw new IllegalArgumentException(
-            name + " must be a string, a number, a boolean or an array of these");
+  /** Reads tokens instead of a tree, which would round the numbers. */
+  private void addJson(String object) {
+    try (JsonParser parser = JSON.createParser(object)) {
+      parser.nextToken();
+      for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+        addField(name, parser);
       }
-      if (!item.isNull()) {
-        add(name, item.asText());
+      if (parser.nextToken() != null) {
+        throw new JsonParseException(parser, "another value follows the object");
       }
+    } catch (JsonProcessingException e) {
+      JsonLocation at = e.getLocation();
+      throw new IllegalArgumentException(
+          "the body is not valid JSON"
+              + (at == null ? "" : " at line " + at.getLineNr() + ", column " + at.getColumnNr())
+              + ": "
+              + PARSER_DETAILS.matcher(e.getOriginalMessage()).replaceFirst(""),
+          e);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private void addField(String name, JsonParser parser) throws IOException {
+    if (parser.nextToken() == JsonToken.START_ARRAY) {
+      while (parser.nextToken() != JsonToken.END_ARRAY) {
+        addValue(name, parser);
+      }
+    } else {
+      addValue(name, parser);
     }
     if (!values.containsKey(name)) {
       blanks.add(name);
+    }
+  }
+
+  private void addValue(String name, JsonParser parser) throws IOException {
+    if (!parser.currentToken().isScalarValue()) {
+      throw new IllegalArgumentException(
+          name + " must be a string, a number, a boolean or an array of these");
+    } else if (!parser.hasToken(JsonToken.VALUE_NULL)) {
+      add(name, parser.getText());
     }
   }
 
@@ -108,9 +165,9 @@ final class HttpParameters {
     return result;
   }
 
-  /** Returns whether a JSON object has this field without a value. */
-  boolean isBlank(String name) {
-    return blanks.contains(name);
+  /** Returns the fields of a JSON object that have no value. */
+  Set<String> blanks() {
+    return blanks;
   }
 
   Set<String> names() {
@@ -163,8 +220,7 @@ final class HttpParameters {
     if (!values.containsKey(name)) {
       return OptionalLong.empty();
     }
-    String text = single(name);
-    long value = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
+    long value = parse(name, min + " to " + max, NumberParser::wholeNumber).orElseThrow();
     if (value < min || value > max) {
       throw new IllegalArgumentException(name + " must be " + min + " to " + max);
     }

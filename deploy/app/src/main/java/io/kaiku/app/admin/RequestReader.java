@@ -61,6 +61,19 @@ final class RequestReader {
   /** The names that ask for another action than that of the route. */
   private static final Pattern OTHER_ACTION = Pattern.compile("dry[_-]?run|_method");
 
+  /**
+   * The headers that ask for something that no route does. They are not rejected, because the
+   * receiver of a webhook cannot turn them off.
+   */
+  private static final Pattern UNAPPLIED_HEADER =
+      Pattern.compile(
+          "(x-)?idempotency-key|(ce|nats)-.*|range|prefer"
+              + "|content-(md5|transfer-encoding)|(content-|repr-)?digest");
+
+  /** The parameters that are read as absent if they are empty, as an unset variable makes them. */
+  private static final List<String> NEED_A_VALUE =
+      List.of("eventId", "from", "key", "event", "subscription");
+
   private static final Map<String, String> REMEDIES =
       Map.of(
           "group",
@@ -91,6 +104,11 @@ final class RequestReader {
     Set<String> ignored = new LinkedHashSet<>();
     call.request().getHeaders().forEach(header -> checkHeader(route, call, header, ignored));
     var query = HttpParameters.ofQuery(call.request().getHttpURI().getQuery());
+    BodyEncoding.check(
+        hasBody(call) ? route.body() : HttpRoute.Body.IGNORED,
+        call,
+        route.parameters().contains("header") ? query.headers() : List.of(),
+        ignored);
     for (String name : query.names()) {
       if (isHarmlessTimestamp(route, name)) {
         ignored.add(name);
@@ -102,8 +120,15 @@ final class RequestReader {
         .thenApply(
             body -> {
               body.names().forEach(name -> checkParameter(route, call, name, body, ignored));
+              HttpParameters all = query.plus(body);
+              body.blanks().stream()
+                  .filter(name -> !route.parameters().contains(name))
+                  .forEach(ignored::add);
+              NEED_A_VALUE.stream()
+                  .filter(name -> all.all(name).equals(List.of("")))
+                  .forEach(ignored::add);
               report(route, call, ignored);
-              return call.with(query.plus(body));
+              return call.with(all);
             });
   }
 
@@ -185,30 +210,16 @@ final class RequestReader {
       return;
     }
     switch (name) {
-      case "content-encoding", "content-type" -> {
-        boolean encoded =
-            name.equals("content-type")
-                ? value.startsWith("multipart/form-data")
-                : !value.matches("identity|utf-?8");
-        if (encoded && hasParametersInBody(route, call)) {
-          throw new HttpCall.Rejected(
-              415,
-              "this "
-                  + header.getName()
-                  + " is not supported; send the parameters in the query, or as an uncompressed"
-                  + " URL-encoded form or JSON object");
-        }
-        // A payload is passed on unchanged, and its receivers can decode it.
-        if (encoded) {
-          ignored.add(name);
-        }
-      }
       case "if-match", "if-none-match", "if-unmodified-since", "content-range" -> {
         // Creating a subscription never changes one that exists.
         if (name.equals("if-none-match") && route.method().equals("PUT")) {
           ignored.add(name);
         } else {
           require(route.isGet(), header, "changes are neither conditional nor partial");
+          // Caches add If-None-Match, and a complete response satisfies it.
+          if (!name.equals("if-none-match")) {
+            ignored.add(name);
+          }
         }
       }
       case "x-http-method-override", "x-http-method", "x-method-override" ->
@@ -226,12 +237,18 @@ final class RequestReader {
           require(!mayChangeMeaning(route, parameter), header, "use a parameter");
           ignored.add(name);
         }
-        // The senders of webhooks add these, and their receivers cannot turn that off.
-        if (name.equals("idempotency-key") || name.startsWith("ce-")) {
+        if (UNAPPLIED_HEADER.matcher(name).matches() || resemblesParameter(route, name)) {
           ignored.add(name);
         }
       }
     }
+  }
+
+  /** Returns whether a header is a parameter, either bare or with a misspelled prefix. */
+  private static boolean resemblesParameter(HttpRoute route, String header) {
+    String name = header.replaceFirst("^x[-_]", "");
+    return Spelling.closestMatch(name.split("[-_.]", 2)[0], List.of("kaiku")).isPresent()
+        || route.parameters().stream().anyMatch(name.replaceAll("[-_]", "")::equalsIgnoreCase);
   }
 
   private static void require(boolean harmless, HttpField header, String remedy) {

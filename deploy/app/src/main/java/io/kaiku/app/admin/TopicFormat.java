@@ -1,12 +1,11 @@
 package io.kaiku.app.admin;
 
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.internal.NumberParser;
 import io.kaiku.streams.internal.TimeParser;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -67,7 +66,7 @@ final class TopicFormat {
     for (String name : PARAMETERS) {
       if (given.names().contains(name)) {
         result = apply(given, name, result);
-      } else if (given.isBlank(name)) {
+      } else if (given.blanks().contains(name)) {
         throw new IllegalArgumentException(
             name
                 + " is null or an empty array; omit it, or give 0 for no limit, auto for no list,"
@@ -80,7 +79,9 @@ final class TopicFormat {
   private static TopicDefinition apply(HttpParameters given, String name, TopicDefinition topic) {
     return switch (name) {
       case "maxAgeMs" -> topic.withMaxAge(duration(given, name));
-      case "maxBytes" -> topic.withMaxBytes(size(given.single(name)));
+      case "maxBytes" ->
+          topic.withMaxBytes(
+              given.parse(name, "a size, or 0 for no limit", NumberParser::size).orElseThrow());
       case "whenFull" -> topic.withDiscardOldest(discards(given.single(name)));
       case "deduplicationWindowMs" -> topic.withDeduplicationWindow(duration(given, name));
       case "maxEventsPerPublisher" ->
@@ -99,15 +100,6 @@ final class TopicFormat {
     return given
         .parse(name, "a duration", text -> TimeParser.duration(text, ChronoUnit.MILLIS))
         .orElseThrow();
-  }
-
-  private static long size(String text) {
-    try {
-      return ConfigValueFactory.fromAnyRef(text).atKey("size").getBytes("size");
-    } catch (ConfigException | IllegalArgumentException e) {
-      throw new IllegalArgumentException(
-          "'" + text + "' is not a size such as 500MB or 10GiB, or 0 for no limit", e);
-    }
   }
 
   private static boolean discards(String text) {

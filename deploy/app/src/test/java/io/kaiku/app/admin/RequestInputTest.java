@@ -7,6 +7,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -166,6 +168,7 @@ class RequestInputTest {
   @ParameterizedTest
   @CsvSource({
     "POST, durable/other/events?source=github,   200, source",
+    "POST, durable/other/events?eventId=,        200, eventId",
     "GET,  durable/orders/events?client=a,       200, client",
     "POST, deliveries/gone/ack?subscription=a,   404, subscription",
     "POST, deliveries/gone/nack?topic=orders,    404, topic",
@@ -181,7 +184,14 @@ class RequestInputTest {
 
   @ParameterizedTest
   @CsvSource({
-    "POST, events,          x,  content-encoding, gzip",
+    "POST, events,          x,  content-type,     text/plain; charset=ISO-8859-1",
+    "POST, events,          x,  content-md5,      AAAA",
+    "POST, events,          x,  kiaku-key,        42",
+    "POST, events,          x,  kaiku_key,        42",
+    "POST, events,          x,  x-event-id,       42",
+    "POST, events,          x,  nats-msg-id,      42",
+    "GET,  events/page,     '', if-match,         *",
+    "GET,  events/page,     '', range,            bytes=0-9",
     "POST, events,          x,  content-type,     multipart/form-data; boundary=x",
     "POST, events,          x,  x-kaiku-client,   billing",
     "PUT,  subscriptions/a, '', content-encoding, gzip",
@@ -212,6 +222,102 @@ class RequestInputTest {
   @Test
   void eachRouteDeclaresWhatIsDescribed() {
     assertThat(node.routes).isNotEmpty().allSatisfy(OpenApi::check);
+  }
+
+  /** Returns the routes that check their input. */
+  private static Stream<HttpRoute> checkedRoutes() {
+    return node.routes.stream()
+        .filter(
+            route ->
+                route.scope() == HttpRoute.Scope.READ || route.scope() == HttpRoute.Scope.ADMIN);
+  }
+
+  private static String pathOf(HttpRoute route) {
+    return route.path().replaceAll("\\{\\w+}", "untouched");
+  }
+
+  @Test
+  void noRouteReadsACompressedBody() {
+    assertThat(checkedRoutes())
+        .isNotEmpty()
+        .allSatisfy(
+            route -> {
+              var response =
+                  node.send(
+                      route.method(), pathOf(route), "x", "Content-Encoding", "identity, GZIP");
+              if (route.body() == HttpRoute.Body.IGNORED) {
+                assertThat(response.headers().allValues("Kaiku-Ignored"))
+                    .containsExactly("content-encoding, body");
+              } else {
+                assertThat(response.statusCode()).isEqualTo(415);
+                assertThat(response.headers().allValues("Accept-Encoding"))
+                    .containsExactly("identity");
+              }
+            });
+    assertUntouched();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"?header=Content-Encoding=gzip, gzip", "'', ISO-8859-1", "'', identity"})
+  void aPayloadThatItsReceiversCanReadIsAccepted(String query, String encoding) {
+    assertThat(
+            node.send(
+                    "POST", "/api/durable/other/events" + query, "x", "Content-Encoding", encoding)
+                .statusCode())
+        .isEqualTo(200);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      value = {
+        "`\n{\"a\": 1,\n}` | line 3, column 1: Unexpected character",
+        "{'a': 1} | line 1, column 2: Unexpected character",
+        "{\"a\": [1 | end-of-input",
+        "[{\"a\": 1}] | array instead of an object",
+        "'{a: 1}' | remove the outer quotes",
+        "{\0}\0x | UTF-16"
+      })
+  void everyRouteNamesTheFaultOfABody(String body, String cause) {
+    assertThat(checkedRoutes().filter(route -> route.body() == HttpRoute.Body.PARAMETERS))
+        .isNotEmpty()
+        .allSatisfy(
+            route ->
+                assertThat(node.send(route.method(), pathOf(route), body).body())
+                    .contains(cause)
+                    .doesNotContain("Source"));
+  }
+
+  @Test
+  void everyParameterIsRepeatableOrRejectsASecondValue() {
+    var lists =
+        Set.of("header", "delivery", "letter", "keeper", "publishers", "readers", "managers");
+    assertThat(checkedRoutes())
+        .allSatisfy(
+            route -> {
+              for (String name : route.parameters()) {
+                boolean isFilter =
+                    (name.equals("subject") && route.body() != HttpRoute.Body.PAYLOAD)
+                        || (name.equals("subscription") && route.parameters().contains("follow"));
+                if (!isFilter && !lists.contains(name)) {
+                  String query =
+                      "?" + name + "=1&" + name + "=0" + (name.equals("new") ? "&old=a" : "");
+                  assertThat(node.send(route.method(), pathOf(route) + query, "").body())
+                      .contains("only one " + name);
+                }
+              }
+            });
+  }
+
+  @Test
+  void aTimestampMayBeFloatingPointAndAnUnknownNullIsReported() {
+    var response =
+        node.send(
+            "PUT", ORDERS + "/subscriptions/float", "{\"from\": 1.7723538e12, \"subjet\": null}");
+
+    assertThat(response.body()).contains("2026-03-01T08:30:00Z");
+    assertThat(response.headers().allValues("Kaiku-Ignored")).containsExactly("subjet");
   }
 
   @Test
