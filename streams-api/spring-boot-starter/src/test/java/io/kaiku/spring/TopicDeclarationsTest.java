@@ -77,6 +77,31 @@ class TopicDeclarationsTest {
             });
   }
 
+  @Test
+  void aRestartKeepsWhatAnOperatorHasChanged(@TempDir Path store) {
+    Sources.application()
+        .withPropertyValues(
+            "kaiku.bus.settings.durable.catalogue.enabled=on",
+            "kaiku.bus.durable.directory=" + store)
+        .withUserConfiguration(Topics.class)
+        .run(
+            context -> {
+              var catalogue = context.getBean(EventBus.class).catalogue();
+              TopicDefinition changed =
+                  catalogue
+                      .change(
+                          "orders",
+                          topic -> topic.withMaxAge(Duration.ofDays(90)).withMaxBytes(1 << 30))
+                      .toCompletableFuture()
+                      .join();
+
+              context.getBean(TopicDeclarations.class).stop();
+              context.getBean(TopicDeclarations.class).start();
+
+              assertThat(catalogue.find("orders").toCompletableFuture().join()).contains(changed);
+            });
+  }
+
   record Price(int cents) {}
 
   static class Prices {

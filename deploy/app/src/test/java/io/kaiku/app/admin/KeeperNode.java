@@ -107,7 +107,7 @@ final class KeeperNode implements AutoCloseable {
     return all;
   }
 
-  private URI uri(String path) {
+  URI uri(String path) {
     return URI.create(server.url()).resolve(path);
   }
 

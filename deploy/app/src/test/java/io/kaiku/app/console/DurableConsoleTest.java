@@ -218,6 +218,39 @@ class DurableConsoleTest {
     }
   }
 
+  @Test
+  void eachFieldChangesOnlyItsPropertyOfATopic() {
+    var catalogue = EventBus.of(keeper.peer()).catalogue();
+    Wait.value(
+        catalogue.declare(
+            TopicDefinition.of("edited")
+                .withMaxAge(Duration.ofHours(999))
+                .withMaxBytes(1_234_567_891)
+                .withDiscardOldest(true)
+                .withDeduplicationWindow(Duration.ofMillis(61_001))
+                .withCopies(1)));
+    TopicDefinition original = Wait.value(catalogue.find("edited")).orElseThrow();
+    Map.of(
+            Map.entry("maxAgeMs", "30d"),
+            original.withMaxAge(Duration.ofDays(30)),
+            Map.entry("maxBytes", "0"),
+            original.withMaxBytes(0),
+            Map.entry("whenFull", "refuse"),
+            original.withDiscardOldest(false),
+            Map.entry("deduplicationWindowMs", "0"),
+            original.withDeduplicationWindow(Duration.ZERO))
+        .forEach(
+            (field, expected) -> {
+              Wait.value(catalogue.change("edited", current -> original));
+              browser.open(url.resolve("#durable=edited"));
+              submit("Change… the topic", Map.ofEntries(field, Map.entry("token", TOKEN)));
+              awaitText("The topic has been changed.");
+              assertThat(Wait.value(catalogue.find("edited"))).contains(expected);
+            });
+    browser.open(url);
+    Wait.value(catalogue.delete("edited"));
+  }
+
   private static void findTheBlockedEvent() throws IOException {
     browser.open(url);
     awaitText("is stalled: 1 blocked event.");
