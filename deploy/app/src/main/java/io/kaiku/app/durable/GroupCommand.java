@@ -88,7 +88,8 @@ public final class GroupCommand extends CommandGroup {
       if (groups.isEmpty()) {
         throw new CommandException(
             ExitCode.FAILED,
-            "no keeper of ordered topics is known; start one with `kaiku node --keeper`");
+            "no keeper of ordered topics is known; start one with `kaiku node --keeper`, and if the"
+                + " network has a policy, grant it the right keep");
       }
       groups.forEach(group -> print(group, output));
       return groups.valueStream().allMatch(group -> group.path("healthy").asBoolean())

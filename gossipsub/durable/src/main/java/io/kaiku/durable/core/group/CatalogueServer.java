@@ -13,7 +13,6 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -235,11 +234,7 @@ final class CatalogueServer {
   }
 
   GroupStatus status() {
-    Stream<GroupStatus.Member> others =
-        context.contacts.keySet().stream()
-            .map(context::pulseOf)
-            .filter(Objects::nonNull)
-            .map(Pulse::status);
+    Stream<GroupStatus.Member> others = context.statusOfOthers().stream();
     var topics =
         new Limit.Usage(
             Limit.TOPICS, context.catalogue.entries().size(), context.config.limits().topics());
