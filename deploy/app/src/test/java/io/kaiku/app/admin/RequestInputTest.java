@@ -86,6 +86,8 @@ class RequestInputTest {
           PUT  | subscriptions/s                 | {"from":{"at":1}}         | from must be
           PUT  | subscriptions/s                 | {"from":"now"}{}          | JSON
           PUT  | subscriptions/s                 | {"from":"now","from":"0"} | JSON
+          PUT  | subscriptions/s                 | {"from":"now",}           | line 1, column 15
+          PUT  | subscriptions/s                 | [{"from":"now"}]          | JSON array
           PUT  | subscriptions/s?from=now        | from=beginning            | only one from
           PUT  | subscriptions/s?from=1798553257 | ''                        | milliseconds
           PUT  | subscriptions/s?from=1M         | ''                        | ambiguous
@@ -110,6 +112,7 @@ class RequestInputTest {
   @CsvSource({
     "PUT,  subscriptions/s, Content-Encoding,       gzip,                            415",
     "PUT,  subscriptions/s, Content-Type,           multipart/form-data; boundary=x, 415",
+    "POST, events,          Content-Encoding,       gzip,                            415",
     "POST, events,          X-HTTP-Method-Override, GET,                             400",
     "POST, events,          Kaiku-Key,              42,                              400",
     "PUT,  subscriptions/s, If-Match,               *,                               400",
