@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
+import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.config.DeprecatedSettings;
@@ -29,6 +30,16 @@ import org.slf4j.LoggerFactory;
 public final class ReloadableSettings {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReloadableSettings.class);
+
+  private static final List<String> MEMBERSHIP_FILES =
+      List.of(
+          "kaiku.node.network-key-file",
+          "kaiku.node.members-file",
+          "kaiku.trust.directory",
+          "kaiku.trust.certificate-file",
+          "kaiku.trust.key-file",
+          "kaiku.trust.ca-file",
+          "kaiku.trust.policy-file");
 
   /** The loader of the thread that starts the peer; other threads may not see the same files. */
   private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
@@ -96,7 +107,7 @@ public final class ReloadableSettings {
     try {
       ConfigFactory.invalidateCaches();
       Config all = read();
-      apply.accept(PeerConfig.parse(all));
+      apply.accept(PeerConfig.parse(withoutFilesInUse(all)));
       Map<String, ConfigValue> values = values(all);
       var keys = new TreeSet<>(effective.keySet());
       keys.addAll(values.keySet());
@@ -113,6 +124,21 @@ public final class ReloadableSettings {
       throw new KaikuException.Misconfigured("config", e);
     }
     return changed;
+  }
+
+  /**
+   * Unsets the membership files, which the peer reloads separately, so that a damaged one does not
+   * block the settings. If other files are named, they stay and are checked for the next start.
+   */
+  private Config withoutFilesInUse(Config all) {
+    Config result = all;
+    for (String key : MEMBERSHIP_FILES) {
+      if (!all.getValue(key).equals(initial.getValue(key))) {
+        return all;
+      }
+      result = result.withValue(key, ConfigValueFactory.fromAnyRef(""));
+    }
+    return result;
   }
 
   private static boolean isReloadable(String key) {
