@@ -110,6 +110,8 @@ final class AdminServer implements AutoCloseable {
     connector.setHost(address.host());
     connector.setPort(address.port());
     connector.setIdleTimeout(IDLE_MS);
+    // Beyond the JDK's default of 50, a burst of clients waits for TCP's retransmissions.
+    connector.setAcceptQueueSize(2 * MAX_CONNECTIONS);
     server.addConnector(connector);
     var limit = new NetworkConnectionLimit(MAX_CONNECTIONS, connector);
     limit.setEndPointIdleTimeout(IDLE_WHEN_FULL_MS);

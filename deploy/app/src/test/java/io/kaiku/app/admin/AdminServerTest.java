@@ -65,6 +65,7 @@ class AdminServerTest {
   private static CommandPeer live;
   private static Telemetry telemetry;
   private static List<HttpRoute> routes;
+  private static TokenFile adminToken;
   private static AdminServer server;
 
   @BeforeAll
@@ -106,13 +107,15 @@ class AdminServerTest {
                 () -> new TreeMap<>(Map.of("a", true, "b", false)),
                 () -> List.of("a = 1"))
             .routes();
-    server = start(new TokenFile(token), routes);
+    adminToken = new TokenFile(token);
+    server = start(adminToken, routes);
   }
 
   private static PeerBuilder peer(String dataCentre) {
     return Peer.builder()
         .listen(CommandPeer.LOOPBACK)
         .dataCentre(dataCentre)
+        .config("kaiku.gossipsub.publish.min-ack-timeout = 15s")
         .dhtServer()
         .protocol(Records.protocol());
   }
@@ -497,9 +500,11 @@ class AdminServerTest {
   @Test
   void idleAndStalledClientsDoNotBlockTheServer() throws Exception {
     var stalled = new ArrayList<Socket>();
-    try {
+    // A full server closes idle connections, so other tests must not share this one.
+    try (var full = start(adminToken, routes)) {
+      var url = URI.create(full.url());
       for (int i = 0; i < 400; i++) { // more than the connection limit
-        var socket = connect();
+        var socket = new Socket(url.getHost(), url.getPort());
         stalled.add(socket);
         switch (i % 3) {
           case 0 -> {} // sends nothing
@@ -510,12 +515,19 @@ class AdminServerTest {
                       + "Authorization: Bearer "
                       + TOKEN
                       + "\r\n\r\nx");
-          default -> // never reads the responses
-              write(socket, "GET /api/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(99));
+          default -> // never reads; ten clients fill their buffers, more than there are threads
+              write(
+                  socket,
+                  "GET /api/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                      .repeat(i < 30 ? 99 : 1));
         }
       }
 
-      assertThat(get("/livez").statusCode()).isEqualTo(200);
+      try (var probe = new Socket(url.getHost(), url.getPort())) {
+        probe.setSoTimeout(25_000); // less than the idle timeout of a server that is not full
+        write(probe, "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        assertThat(probe.getInputStream().readNBytes(12)).asString(UTF_8).isEqualTo("HTTP/1.1 200");
+      }
     } finally {
       for (var socket : stalled) {
         socket.close();
