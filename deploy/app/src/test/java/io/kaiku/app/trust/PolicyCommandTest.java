@@ -1,9 +1,13 @@
 package io.kaiku.app.trust;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.app.Kaiku;
+import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.app.testing.TrustFixtures;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 /** How each policy command reports words without an effect. */
 @Tag("system")
@@ -34,8 +39,7 @@ class PolicyCommandTest {
 
   @TempDir Path directory;
 
-  private KaikuProcess run(String command) throws IOException {
-    Files.writeString(directory.resolve("policy"), TEXT);
+  private KaikuProcess run(String command) {
     return KaikuProcess.run(arguments(command));
   }
 
@@ -46,15 +50,20 @@ class PolicyCommandTest {
   @ParameterizedTest
   @ValueSource(strings = {"policy apply @policy", "policy sign @policy @signed"})
   void signingIsRefusedWithEveryFault(String command) throws IOException {
-    KaikuProcess process = run(command);
+    Files.writeString(directory.resolve("policy"), TEXT);
+    String[] arguments = arguments(command);
+    var parsed = Kaiku.commandLine(arguments).parseArgs(arguments);
 
-    assertThat(process.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(process.stderr()).contains(FAULTS);
+    assertThatThrownBy(() -> new CommandLine.RunLast().execute(parsed))
+        .cause()
+        .hasMessageContainingAll(FAULTS)
+        .isInstanceOfSatisfying(
+            CommandException.class, e -> assertThat(e.exitCode()).isEqualTo(ExitCode.USAGE));
   }
 
   @Test
   void aNodeStartsWithAStoredPolicyAndLogsItsFaults() throws IOException {
-    assertThat(run("ca new @pki").exitCode()).isZero();
+    TrustFixtures.createAdministrator(directory.resolve("pki"));
     Path data = Files.createDirectory(directory.resolve("data"));
     Files.copy(Path.of(SIGNED), data.resolve("policy.pem"));
     String command = "node --json --service-certificates @pki/admin --data-dir @data --listen ";
@@ -67,7 +76,7 @@ class PolicyCommandTest {
   }
 
   @Test
-  void showPrintsTheTextInUtf8AndTheWarningsApart() throws IOException {
+  void showPrintsTheTextInUtf8AndTheWarningsApart() {
     KaikuProcess process = run("policy show " + SIGNED);
 
     assertThat(process.lines()).isEqualTo(TEXT.lines().toList());
@@ -77,6 +86,7 @@ class PolicyCommandTest {
   @ParameterizedTest
   @ValueSource(strings = {"@policy", SIGNED})
   void explainNamesTheLinesThatFailToGrant(String file) throws IOException {
+    Files.writeString(directory.resolve("policy"), TEXT);
     var decision =
         run("policy explain orders publish orders --json --file " + file).event("decision");
 
