@@ -132,6 +132,14 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
           }
           call.reject(rejected.status(), rejected.message());
         });
+    if (rejection.isEmpty() && route.isGet() && !policy.isOpen(route.scope())) {
+      TokenWatch.start(
+          call.request(),
+          () ->
+              service.isPresent()
+                  ? services.serviceOf(authorization).equals(service)
+                  : policy.authorize(route.scope(), authorization).isEmpty());
+    }
     return rejection.isEmpty() ? Optional.of(call) : Optional.empty();
   }
 }

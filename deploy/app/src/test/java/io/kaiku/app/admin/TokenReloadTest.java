@@ -2,16 +2,23 @@ package io.kaiku.app.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.kaiku.app.command.NodeCommand;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.app.testing.TrustFixtures;
+import io.kaiku.kernel.bytes.MalformedException;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InputStreamReader;
+import java.io.OutputStream;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.assertj.core.api.SoftAssertions;
@@ -53,7 +60,7 @@ class TokenReloadTest {
 
   @Test
   @Tag("system")
-  void aBadFileAffectsOnlyItsTokenAndIsLoggedOnce() throws IOException {
+  void aBadFileAffectsOnlyItsTokenAndIsLoggedOnce() throws IOException, MalformedException {
     List<String> log;
     try (var node = startNode()) {
       admin = URI.create(node.await("admin").path("url").asText());
@@ -74,6 +81,8 @@ class TokenReloadTest {
           .doesNotContain("--admin");
       Files.writeString(path("read"), token("admin"));
       assertRefused("the administrator's", "read");
+      Files.writeString(path("read"), token("read"));
+      assertStreamsEndWithTheirTokens();
       node.handle().destroy();
       log = node.stderr().lines().toList();
     }
@@ -87,12 +96,37 @@ class TokenReloadTest {
     softly.assertAll();
   }
 
-  private KaikuProcess startNode() throws IOException {
-    Files.writeString(directory.resolve("policy"), "* may act-for, publish *");
-    for (String command :
-        List.of("ca new @pki", "policy sign @policy @signed --service-certificates @pki/admin")) {
-      assertThat(KaikuProcess.run(arguments(command)).exitCode()).as(command).isZero();
+  private void assertStreamsEndWithTheirTokens() throws IOException {
+    String events = "/api/topics/news/events";
+    try (var ofAdmin = openStream(events, "admin");
+        var ofReader = openStream("/api/stream", "read");
+        var ofBilling = openStream(events, "billing");
+        var ofOrders = openStream(events, "orders")) {
+      for (String file : List.of("admin", "read", "orders")) {
+        Files.writeString(path("next"), token("next-" + file));
+        Files.move(path("next"), path(file), StandardCopyOption.ATOMIC_MOVE);
+      }
+      for (InputStream stream : List.of(ofAdmin, ofReader, ofOrders)) {
+        assertTimeoutPreemptively(
+            Duration.ofSeconds(60), () -> stream.transferTo(OutputStream.nullOutputStream()));
+      }
+      assertThat(http("POST " + events + "?key=later", token("billing"))).contains(" 200 ");
+      var lines = new BufferedReader(new InputStreamReader(ofBilling, UTF_8)).lines();
+      assertThat(lines.anyMatch(line -> line.contains("later"))).isTrue();
     }
+  }
+
+  private InputStream openStream(String route, String file) throws IOException {
+    InputStream in = send("GET " + route, token(file)).getInputStream();
+    assertThat(in.readNBytes(12)).asString(UTF_8).isEqualTo("HTTP/1.1 200");
+    return in;
+  }
+
+  private KaikuProcess startNode() throws IOException, MalformedException {
+    Path signer = TrustFixtures.createAdministrator(directory.resolve("pki"));
+    Files.writeString(
+        directory.resolve("signed"),
+        TrustFixtures.sign("* may act-for, publish, subscribe *", signer));
     var command =
         new StringBuilder("node --json --service-certificates @pki/admin --policy-file @signed")
             .append(" --admin 0 --admin-auth api --nats 0 --listen " + KaikuProcess.LOOPBACK);
@@ -141,13 +175,18 @@ class TokenReloadTest {
   }
 
   private String http(String request, String token) throws IOException {
-    try (var socket = new Socket(admin.getHost(), admin.getPort())) {
-      String headers = "Host: localhost\r\nConnection: close\r\nAuthorization: Bearer " + token;
-      socket
-          .getOutputStream()
-          .write((request + " HTTP/1.1\r\n" + headers + "\r\n\r\n").getBytes(UTF_8));
+    try (var socket = send(request, token)) {
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
     }
+  }
+
+  private Socket send(String request, String token) throws IOException {
+    var socket = new Socket(admin.getHost(), admin.getPort());
+    String headers = "Host: localhost\r\nConnection: close\r\nAuthorization: Bearer " + token;
+    socket
+        .getOutputStream()
+        .write((request + " HTTP/1.1\r\n" + headers + "\r\n\r\n").getBytes(UTF_8));
+    return socket;
   }
 
   private boolean connectsToNats(String token) throws IOException {
