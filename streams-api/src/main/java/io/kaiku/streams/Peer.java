@@ -651,14 +651,23 @@ public final class Peer implements AutoCloseable {
    * need a restart. Blocks while it reads the files.
    *
    * @return the changed keys, each mapped to whether the new value is now in effect
-   * @throws KaikuException.Misconfigured if a setting is invalid; the old settings stay in effect
+   * @throws KaikuException.Misconfigured if a setting is invalid or a file is unusable. The old
+   *     settings, or the old content of that file, stay in effect, and the rest is applied
    */
   public SortedMap<String, Boolean> reload() {
-    return settings.reload(
-        changed -> {
-          handle.reloadMembers();
-          handle.reload(changed);
-        });
+    SortedMap<String, Boolean> changed;
+    try {
+      changed = settings.reload(handle::reload);
+    } catch (KaikuException.Misconfigured invalid) {
+      try {
+        reloadMembers();
+      } catch (KaikuException.Misconfigured unusable) {
+        invalid.addSuppressed(unusable);
+      }
+      throw invalid;
+    }
+    reloadMembers();
+    return changed;
   }
 
   /**
@@ -672,7 +681,7 @@ public final class Peer implements AutoCloseable {
     try {
       handle.reloadMembers();
     } catch (UnusableFileException e) {
-      throw new KaikuException.Misconfigured(e.setting(), e.problem(), e.remedy());
+      throw new KaikuException.Misconfigured(e.setting(), e.problem(), e.remedy(), e);
     }
   }
 

@@ -8,6 +8,7 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
@@ -28,6 +29,9 @@ import picocli.CommandLine.Model.OptionSpec;
  */
 final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   private static final String OPTIONS = "kaiku.options.";
+
+  /** What {@link Peer#reload} blames if the settings are invalid, and not a membership file. */
+  private static final String INVALID_SETTINGS = "config";
 
   private final Peer peer;
   private final boolean isRelay;
@@ -50,18 +54,41 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
 
   /**
    * Reloads the file, and maps each changed key to true if it was applied or false if it needs a
-   * restart.
+   * restart. An unusable file causes an exception after the other files have been applied.
    */
   @Override
   public synchronized SortedMap<String, Boolean> get() {
     var reparsed = isRelay ? new RelayCommand() : new NodeCommand();
     var line = new CommandLine(reparsed).setExpandAtFiles(false);
     new OptionDefaults(ProcessInput.environment(), variable -> true).install(line);
-    line.parseArgs(arguments.toArray(String[]::new));
+    try {
+      line.parseArgs(arguments.toArray(String[]::new));
+    } catch (RuntimeException invalid) {
+      try {
+        peer.reloadMembers();
+      } catch (KaikuException.Misconfigured unusable) {
+        invalid.addSuppressed(unusable);
+      }
+      throw invalid;
+    }
     recordOldNames(line.getCommandSpec());
-    var changed = new TreeMap<>(peer.reload());
+    var changed = new TreeMap<String, Boolean>();
+    try {
+      changed.putAll(peer.reload());
+    } catch (KaikuException.Misconfigured e) {
+      if (!e.setting().equals(INVALID_SETTINGS)) {
+        applyOptions(line.getCommandSpec(), reparsed, changed);
+      }
+      throw e;
+    }
     changed.keySet().removeIf(key -> key.startsWith(OPTIONS));
-    values(line.getCommandSpec())
+    applyOptions(line.getCommandSpec(), reparsed, changed);
+    return changed;
+  }
+
+  private void applyOptions(
+      CommandSpec command, NodeCommand reparsed, Map<String, Boolean> changed) {
+    values(command)
         .forEach(
             (name, value) -> {
               if (!Objects.equals(value, effective.get(name))) {
@@ -72,7 +99,6 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
                 }
               }
             });
-    return changed;
   }
 
   /**
@@ -139,7 +165,8 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
             var message = String.valueOf(ErrorReporter.unwrap(e).getMessage());
             output.notice(
                 JsonFields.event("reloadFailed").put("message", message),
-                () -> "reload failed, so no setting was changed: " + message);
+                () ->
+                    "reload failed for a file, whose previous content stays in effect: " + message);
           }
         });
   }
