@@ -120,6 +120,9 @@ public final class Compat {
               MixedFleet.faults(current, release.build(), false));
         }
       }
+      if (release.hasGroups() && (full || release.equals(releases.getFirst()))) {
+        runGroups(release, full);
+      }
       if (full && release.samples().exist()) {
         report(
             release,
@@ -133,6 +136,9 @@ public final class Compat {
             release,
             "mixed keepers and consumers with failing events",
             MixedFailures.faults(current, release.build()));
+      }
+      // These expect a release that cannot use an ordered topic.
+      if (full && release.samples().exist() && !release.hasGroups()) {
         report(
             release,
             "conversion of one keeper",
@@ -152,6 +158,22 @@ public final class Compat {
         report(release, "snapshots", staleSnapshots(release));
       }
     }
+  }
+
+  private void runGroups(Release release, boolean full) throws Exception {
+    Build build = release.build();
+    if (!full) {
+      MixedGroup.run(current, build, MixedGroup.Variant.SHORT);
+      report(release, "mixed keeper group", List.of());
+      return;
+    }
+    MixedGroup.run(current, build, MixedGroup.Variant.SNAPSHOTS);
+    report(release, "mixed keeper group with snapshots", List.of());
+    MixedGroup.run(current, build, MixedGroup.Variant.POLICY);
+    report(release, "mixed keeper group with a policy", List.of());
+    MixedTrust.run(build, current, release.ineffectivePolicyLines());
+    MixedTrust.run(current, build, "");
+    report(release, "mixed certificates and policies", List.of());
   }
 
   private static List<String> staleSnapshots(Release release) throws Exception {

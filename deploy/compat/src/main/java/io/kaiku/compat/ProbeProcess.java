@@ -14,7 +14,8 @@ import java.util.function.Predicate;
 
 /** A JVM that runs a program on the class path of a build, and the lines that it has printed. */
 final class ProbeProcess implements AutoCloseable {
-  private static final Duration TIMEOUT = Duration.ofSeconds(150);
+  /** The limit of each step, which an overloaded machine can raise. */
+  static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("compat.timeout-seconds", 150));
 
   private final String name;
   private final ChildProcess child;
@@ -90,6 +91,22 @@ final class ProbeProcess implements AutoCloseable {
     if (!await("done", done -> done.size() > before, TIMEOUT)) {
       throw failure("did not finish '" + line + "'");
     }
+  }
+
+  /** Executes a line, and returns what the program has meanwhile printed after a word. */
+  List<String> execute(String line, String word) throws IOException, InterruptedException {
+    int before = printed(word).size();
+    execute(line);
+    return printed(word).stream().skip(before).toList();
+  }
+
+  /** Returns the last warnings and errors of the program's log. */
+  List<String> warnings() {
+    List<String> all =
+        lines.entries().stream()
+            .filter(line -> line.contains("WARN") || line.contains("ERROR"))
+            .toList();
+    return all.subList(Math.max(0, all.size() - 5), all.size());
   }
 
   /**

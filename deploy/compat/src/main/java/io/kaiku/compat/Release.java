@@ -2,6 +2,7 @@ package io.kaiku.compat;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kaiku.compat.probe.Pki;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +34,19 @@ record Release(Path home, String commit) {
   /** Returns the event stores and other data that the release's code wrote, if it has keepers. */
   StoredSamples samples() {
     return new StoredSamples(directory().resolve("samples"));
+  }
+
+  /**
+   * Returns whether it has ordered topics, keeper groups and certificates, which came with 1.1.0.
+   */
+  boolean hasGroups() throws IOException {
+    return SourceTree.entries(directory().resolve("api.txt"))
+        .contains("io.kaiku.streams.bus.TopicCatalogue");
+  }
+
+  /** Returns the lines without an effect that it signs. Releases after 1.1.0 refuse them. */
+  String ineffectivePolicyLines() {
+    return commit.equals("0fc4bb79") ? Pki.INEFFECTIVE_LINES : "";
   }
 
   Path snapshotFile(Surface surface) {

@@ -26,6 +26,7 @@ final class Replicas implements AutoCloseable {
     this(program, directory, List.of("a", "b", "c"));
   }
 
+  /** Prepares the given keepers. Without any, the topic is not in the settings. */
   Replicas(Class<?> program, Path directory, List<String> keeperNames) throws IOException {
     this.program = program;
     this.directory = directory;
@@ -34,9 +35,11 @@ final class Replicas implements AutoCloseable {
       keepers.add(idOf(name));
     }
     settings =
-        "kaiku.durable.topics.orders { version = 1, delay-leases = off, keepers.eu = "
-            + keepers
-            + " }";
+        keepers.isEmpty()
+            ? ""
+            : "kaiku.durable.topics.orders { version = 1, delay-leases = off, keepers.eu = "
+                + keepers
+                + " }";
   }
 
   String idOf(String name) throws IOException {
@@ -72,6 +75,17 @@ final class Replicas implements AutoCloseable {
         replica.finish();
       }
     }
+  }
+
+  /** Returns the last warnings of the running replicas, each after a line break. */
+  String warnings() {
+    var text = new StringBuilder();
+    running.forEach(
+        (name, replica) ->
+            replica
+                .warnings()
+                .forEach(line -> text.append('\n').append(name).append(": ").append(line)));
+    return text.toString();
   }
 
   /** Sends SIGKILL to a running replica. */

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -16,14 +17,14 @@ import java.util.Map;
  * The data that a release has written with {@link Samples}, and what that release has found when it
  * read the data again. Every later build must find the same.
  *
- * <p>Events, records, grants and cards expire, so libfaketime sets the reader's clock to an hour
- * after the data was written.
+ * <p>Events, records, grants, cards and certificates expire, so libfaketime sets the reader's clock
+ * to an hour after the data was written.
  */
 record StoredSamples(Path directory) {
   private static final String DATA = "data";
   private static final String DUMP = "database.sql";
   private static final String WRITTEN = "written.txt";
-  private static final String FOUND = "found.txt";
+  private static final String FOUND = "found";
 
   boolean exist() {
     return Files.exists(directory.resolve(FOUND));
@@ -36,8 +37,10 @@ record StoredSamples(Path directory) {
    * @param work an empty directory
    */
   void record(Build release, String database, Path work) throws Exception {
-    try (var writer =
-        ProbeProcess.probe(release, Samples.class, "write", work.toString(), database)) {
+    try (var writer = start(release, Map.of(), database, work)) {
+      for (String name : Samples.NAMES) {
+        writer.execute("write " + name);
+      }
       writer.finish();
     }
     // A store creates its reserve of disk space again, which is 16 MiB of noise.
@@ -49,22 +52,34 @@ record StoredSamples(Path directory) {
     SourceTree.copyOwnerOnly(work, directory.resolve(DATA));
     Files.writeString(directory.resolve(WRITTEN), Instant.now() + "\n");
     runOnDump("pg_dump", database, "--no-owner");
-    Files.write(directory.resolve(FOUND), read(release, database, work));
+    Map<String, List<String>> found = read(release, Samples.NAMES, database, work);
+    Files.createDirectories(directory.resolve(FOUND));
+    for (var sample : found.entrySet()) {
+      Files.write(fileOf(sample.getKey()), sample.getValue());
+    }
   }
 
-  /** Returns what the release itself has found. */
-  List<String> expected() throws IOException {
-    return Files.readAllLines(directory.resolve(FOUND));
+  /** Returns the names of the samples that the release has recorded. */
+  List<String> names() throws IOException {
+    try (var samples = Files.list(directory.resolve(DATA))) {
+      return samples.map(sample -> sample.getFileName().toString()).sorted().toList();
+    }
   }
 
-  /** Restores the samples into an empty database and directory, and returns what a build finds. */
-  List<String> foundBy(Build build, String database, Path work) throws Exception {
+  /** Returns what the release itself has found in a sample. */
+  List<String> expected(String name) throws IOException {
+    return Files.readAllLines(fileOf(name));
+  }
+
+  /** Restores all samples into an empty database and directory. */
+  void restore(String database, Path work) throws IOException, InterruptedException {
     SourceTree.copyOwnerOnly(directory.resolve(DATA), work);
     runOnDump("psql", database, "--set=ON_ERROR_STOP=1");
-    return read(build, database, work);
   }
 
-  private List<String> read(Build build, String database, Path work) throws Exception {
+  /** Returns what a build finds in some of the restored samples, by their names. */
+  Map<String, List<String>> read(Build build, List<String> names, String database, Path work)
+      throws Exception {
     Instant written = Instant.parse(Files.readString(directory.resolve(WRITTEN)).strip());
     long offset = Duration.between(Instant.now(), written).plusHours(1).toSeconds();
     Map<String, String> clock =
@@ -73,15 +88,29 @@ record StoredSamples(Path directory) {
             "FAKETIME", String.format(Locale.ROOT, "%+d", offset),
             "FAKETIME_DONT_FAKE_MONOTONIC", "1",
             "FAKETIME_FORCE_MONOTONIC_FIX", "0");
-    try (var reader =
-        ProbeProcess.probe(build, clock, Samples.class, "read", work.toString(), database)) {
+    try (var reader = start(build, clock, database, work)) {
       if (Duration.between(written, Instant.parse(reader.await("time"))).toHours() > 1) {
         throw new IllegalStateException(
             "the reader's clock was not set; install the package libfaketime");
       }
+      Map<String, List<String>> found = new LinkedHashMap<>();
+      for (String name : names) {
+        found.put(name, reader.execute("read " + name, "found").stream().sorted().toList());
+      }
       reader.finish();
-      return reader.printed("found").stream().sorted().toList();
+      return found;
     }
+  }
+
+  private static ProbeProcess start(
+      Build build, Map<String, String> environment, String database, Path work) throws Exception {
+    String brokerClassPath = System.getProperty("java.class.path");
+    return ProbeProcess.probe(
+        build, environment, Samples.class, work.toString(), database, brokerClassPath);
+  }
+
+  private Path fileOf(String name) {
+    return directory.resolve(FOUND).resolve(name + ".txt");
   }
 
   private void runOnDump(String program, String database, String option)

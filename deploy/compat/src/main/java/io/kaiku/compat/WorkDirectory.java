@@ -12,7 +12,11 @@ record WorkDirectory(Path path) implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    try (var files = Files.walk(path)) {
+    delete(path);
+  }
+
+  static void delete(Path directory) throws IOException {
+    try (var files = Files.walk(directory)) {
       for (Path file : files.toList().reversed()) {
         Files.delete(file);
       }

@@ -5,6 +5,7 @@ import static io.kaiku.compat.WorkingTree.HOME;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -129,18 +130,17 @@ class IncompatibleChangesTest {
         .containsExactly("a b 2: received 0 times", "a b 3: received 2 times");
   }
 
-  /** Overlays the classes that contain a name with copies that have another of the same length. */
+  @Test
+  void aKeeperThatReadsEventIdsDifferentlyFailsInAMixedGroup() throws Exception {
+    Build changed = renamed("kaiku-event-id", "kaiku-event-iX");
+    Build release = WorkingTree.releases().getFirst().build();
+
+    assertThatThrownBy(() -> MixedGroup.run(changed, release, MixedGroup.Variant.SHORT))
+        .hasMessageContaining("is a repeated ID dropped: expected [true]");
+  }
+
   private Build renamed(String name, String replacement) throws IOException {
-    Build build = BUILD.with(overlay);
-    for (var type : build.classFiles().entrySet()) {
-      String content = new String(type.getValue(), ISO_8859_1);
-      if (content.contains(name)) {
-        Files.write(
-            file(type.getKey() + ".class"),
-            content.replace(name, replacement).getBytes(ISO_8859_1));
-      }
-    }
-    return build;
+    return WorkingTree.renamed(overlay, name, replacement);
   }
 
   private void write(String name, String content) throws IOException {

@@ -1,34 +1,123 @@
 package io.kaiku.compat;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.compat.probe.Samples;
 import io.kaiku.durable.postgres.PostgresServer;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("system")
 class StoredSamplesTest {
+  @TempDir Path cluster;
+  @TempDir Path work;
+
+  private interface Damage {
+    void apply() throws IOException;
+  }
+
   static Stream<Release> releases() throws IOException {
     return WorkingTree.releases().stream().filter(release -> release.samples().exist());
   }
 
+  @Test
+  void everyRecordedSampleHasAReaderAndAResult() throws IOException {
+    for (Release release : releases().toList()) {
+      for (String name : release.samples().names()) {
+        assertThat(name).isIn(Samples.NAMES);
+        assertThat(release.samples().expected(name)).as(name).isNotEmpty();
+      }
+    }
+    assertThat(newest().names()).containsExactlyInAnyOrderElementsOf(Samples.NAMES);
+  }
+
+  /** Reads each sample in the oldest release that has it, except the one that needs a broker. */
+  @Tag("system")
   @ParameterizedTest
   @MethodSource("releases")
-  void theWorkingTreeFindsWhatTheReleaseHasStored(
-      Release release, @TempDir Path cluster, @TempDir Path work) throws Exception {
+  void theWorkingTreeReadsTheFormatsThatAReleaseHasIntroduced(Release release) throws Exception {
+    List<String> names = new ArrayList<>(release.samples().names());
+    names.remove("kafka");
+    for (Release older : releases().dropWhile(other -> !other.equals(release)).skip(1).toList()) {
+      names.removeAll(older.samples().names());
+    }
+
+    check(release.samples(), names, WorkingTree.BUILD, () -> {});
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @MethodSource("releases")
+  void theWorkingTreeFindsAllThatAReleaseHasStored(Release release) throws Exception {
+    check(release.samples(), release.samples().names(), WorkingTree.BUILD, () -> {});
+  }
+
+  /** The other members would repair this one, and the events alone would not show the fault. */
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(strings = {"snapshots/", "log_inprogress"})
+  void aRaftFileThatOneMemberCannotReadFails(String name) {
+    Damage damage =
+        () -> {
+          for (Path file : SourceTree.files(work.resolve("group/ap/group-log"))) {
+            if (file.toString().contains(name)) {
+              Files.writeString(file, "another format");
+            }
+          }
+        };
+
+    assertThatThrownBy(() -> check(newest(), List.of("group"), WorkingTree.BUILD, damage))
+        .hasMessageContaining("the keeper ap has set its Raft log aside");
+  }
+
+  /** Each of these builds agrees with itself, so only the data of a release shows the change. */
+  @Tag("long")
+  @ParameterizedTest
+  @CsvSource({
+    "lone-keeper, kaiku-event-id, kaiku-event-iX, log published 5 duplicate",
+    "policy, kaiku-policy, kaiku-policX, signature",
+    "kafka, kaiku1:, kaikuX:, kafka blocked",
+    "kafka, topicId, topicIX, kafka unhandled by late"
+  })
+  void aChangedFormatFails(
+      String sample, String constant, String replacement, String symptom, @TempDir Path overlay)
+      throws IOException {
+    Build changed = WorkingTree.renamed(overlay, constant, replacement);
+
+    assertThatThrownBy(() -> check(newest(), List.of(sample), changed, () -> {}))
+        .hasMessageContaining(symptom);
+  }
+
+  private static StoredSamples newest() throws IOException {
+    return WorkingTree.releases().getFirst().samples();
+  }
+
+  private void check(StoredSamples samples, List<String> names, Build build, Damage damage)
+      throws Exception {
     var server = new PostgresServer(cluster);
     try {
       int port = server.dataSource("public").getPortNumbers()[0];
       String database = "jdbc:postgresql://127.0.0.1:" + port + "/postgres?user=kaiku";
 
-      assertThat(release.samples().foundBy(WorkingTree.BUILD, database, work))
-          .isNotEmpty()
-          .containsExactlyElementsOf(release.samples().expected());
+      samples.restore(database, work);
+      damage.apply();
+
+      for (var found : samples.read(build, names, database, work).entrySet()) {
+        assertThat(MixedBus.differences(samples.expected(found.getKey()), found.getValue()))
+            .as(found.getKey())
+            .isEmpty();
+      }
     } finally {
       server.stop();
     }

@@ -1,6 +1,8 @@
 package io.kaiku.compat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -10,6 +12,20 @@ final class WorkingTree {
   static final Build BUILD = Build.current(HOME.resolve("../..").normalize());
 
   private WorkingTree() {}
+
+  /** Overlays the classes that contain a name with copies that have another of the same length. */
+  static Build renamed(Path overlay, String name, String replacement) throws IOException {
+    Build build = BUILD.with(overlay);
+    for (var type : build.classFiles().entrySet()) {
+      String content = new String(type.getValue(), StandardCharsets.ISO_8859_1);
+      if (content.contains(name)) {
+        Path copy = overlay.resolve(type.getKey() + ".class");
+        Files.createDirectories(copy.getParent());
+        Files.writeString(copy, content.replace(name, replacement), StandardCharsets.ISO_8859_1);
+      }
+    }
+    return build;
+  }
 
   static List<Release> releases() throws IOException {
     return Release.all(HOME);

@@ -7,24 +7,18 @@ import static io.kaiku.compat.probe.Probes.print;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
-import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.IntStream;
 
@@ -64,13 +58,9 @@ public final class ConvertingMember {
     this.orders = bus.topic(TOPIC, Codec.utf8()).durable();
   }
 
-  public static void main(String[] args) throws Exception {
-    try (EventBus bus = FleetMember.start(args);
-        var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      var member = new ConvertingMember(bus);
-      for (String line; (line = in.readLine()) != null; print("done", line)) {
-        member.execute(List.of(line.split(" ")));
-      }
+  public static void main(String[] args) {
+    try (EventBus bus = FleetMember.start(args)) {
+      Probes.executeLines(new ConvertingMember(bus)::execute);
     }
   }
 
@@ -96,25 +86,9 @@ public final class ConvertingMember {
       case "found" -> found(rest);
       case "settled" -> awaitUntil(() -> isSettled(orders) && isSettled(orders.deadLetters()));
       case "ordered" -> awaitUntil(() -> await(orders.status()).ordered());
-      case "convert" ->
-          await(
-              PeerAccess.durableOf(bus.peer())
-                  .module()
-                  .catalogue()
-                  .convert(
-                      TOPIC,
-                      Boolean.parseBoolean(rest.getFirst()),
-                      text -> print("progress", text)));
-      case "replay" ->
-          await(
-              orders
-                  .replay(Start.beginning())
-                  .forEach(event -> print("replayed", event.value() + "@" + event.offset())));
-      case "retry" -> {
-        List<Message<DeadLetter>> letters = new CopyOnWriteArrayList<>();
-        await(orders.deadLetters().replay(Start.beginning()).forEach(letters::add));
-        await(orders.retryDeadLetters(letters));
-      }
+      case "convert" -> new GroupAdmin(bus).convert(TOPIC, Boolean.parseBoolean(rest.getFirst()));
+      case "replay" -> Probes.valuesAndOffsets(orders).forEach(event -> print("replayed", event));
+      case "retry" -> await(orders.retryDeadLetters(Probes.replay(orders.deadLetters())));
       default -> throw new IllegalArgumentException("unknown command: " + words);
     }
   }

@@ -4,6 +4,7 @@ import static io.kaiku.compat.probe.Probes.LOOPBACK;
 import static io.kaiku.compat.probe.Probes.await;
 import static io.kaiku.compat.probe.Probes.awaitHandled;
 import static io.kaiku.compat.probe.Probes.awaitUntil;
+import static io.kaiku.compat.probe.Probes.replay;
 import static io.kaiku.compat.probe.Samples.found;
 
 import com.typesafe.config.ConfigUtil;
@@ -13,7 +14,6 @@ import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Postbox;
@@ -27,7 +27,6 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.IntStream;
 
@@ -159,12 +158,6 @@ record KeeperSample(Path directory, String database) implements Samples.Sample {
       awaitHandled(orders, name);
     }
     found(store, "unhandled by", name, numbers.stream().sorted().toList());
-  }
-
-  private static <T> List<Message<T>> replay(EventLog<T> topic) {
-    List<Message<T>> messages = new CopyOnWriteArrayList<>();
-    await(topic.replay(Start.beginning()).forEach(messages::add));
-    return messages;
   }
 
   private static DurableTopic<Order> orders(EventBus bus) {

@@ -2,8 +2,18 @@ package io.kaiku.compat.probe;
 
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventLog;
+import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Start;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
@@ -13,7 +23,27 @@ import java.util.stream.Stream;
 final class Probes {
   static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
 
+  /** Executes the words of a line. */
+  interface Command {
+    void execute(List<String> words) throws Exception;
+  }
+
   private Probes() {}
+
+  /**
+   * Executes each line of the standard input, and prints {@code done LINE} after it. A failure ends
+   * the process, even if peers still run.
+   */
+  static void executeLines(Command command) {
+    try (var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+      for (String line; (line = in.readLine()) != null; print("done", line)) {
+        command.execute(List.of(line.split(" ")));
+      }
+    } catch (Exception | LinkageError e) {
+      e.printStackTrace(System.out);
+      System.exit(1);
+    }
+  }
 
   static <T> T await(CompletionStage<T> stage) {
     return stage.toCompletableFuture().join();
@@ -31,6 +61,35 @@ final class Probes {
         () ->
             await(topic.status()).subscriptions().stream()
                 .anyMatch(status -> status.name().equals(subscription) && status.lag() == 0));
+  }
+
+  static <T> List<Message<T>> replay(EventLog<T> topic) {
+    List<Message<T>> messages = new CopyOnWriteArrayList<>();
+    await(topic.replay(Start.beginning()).forEach(messages::add));
+    return messages;
+  }
+
+  /** Returns all events in their order, each as {@code VALUE@OFFSET}. */
+  static List<String> valuesAndOffsets(EventLog<String> topic) {
+    return replay(topic).stream().map(event -> event.value() + "@" + event.offset()).toList();
+  }
+
+  /** Returns the status of a topic, or prints why its keepers do not report it yet. */
+  static Optional<LogStatus> statusOf(EventLog<?> topic) {
+    try {
+      return Optional.of(await(topic.status()));
+    } catch (CompletionException e) {
+      print("waiting", String.valueOf(e.getCause()));
+      return Optional.empty();
+    }
+  }
+
+  /** Returns whether a group has a leader, and all its members have equally many events. */
+  static boolean isReplicated(LogStatus status) {
+    return status.leader().isPresent()
+        && status.keepers().stream()
+            .allMatch(keeper -> keeper.upToDate() && keeper.problem().isEmpty())
+        && status.keepers().stream().map(LogStatus.Keeper::events).distinct().count() == 1;
   }
 
   static String addressOf(Peer peer) {

@@ -8,14 +8,29 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Writes or reads a sample of each format that releases from 1.0.0 on store.
+ * Writes or reads samples of the formats that releases from 1.0.0 on store.
  *
- * <p>Arguments: {@code write} or {@code read}, a directory, and the JDBC URL of a PostgreSQL
- * database. Reading uses the data as an application would, and so changes it. It prints {@code time
- * INSTANT}, and a line {@code found …} for each item. These lines depend only on the data, although
- * their order varies.
+ * <p>Arguments: a directory, the JDBC URL of a PostgreSQL database, and the class path of a {@link
+ * KafkaServer}. It prints {@code time INSTANT}, and executes the lines {@code write NAME} and
+ * {@code read NAME}. Reading uses the data as an application would, and so changes it. It prints a
+ * line {@code found …} for each item. These lines depend only on the data, although their order
+ * varies.
  */
 public final class Samples {
+  /** The samples that a new release records. */
+  public static final List<String> NAMES =
+      List.of(
+          "group",
+          "kafka",
+          "keepers",
+          "leaf",
+          "lone-keeper",
+          "personas",
+          "policy",
+          "records",
+          "telemetry",
+          "transactions");
+
   /** The data of one feature. */
   interface Sample {
     void write() throws Exception;
@@ -25,24 +40,35 @@ public final class Samples {
 
   private Samples() {}
 
-  public static void main(String[] args) throws Exception {
+  public static void main(String[] args) {
     print("time", Instant.now());
-    Path root = Path.of(args[1]);
-    List<Sample> samples =
-        List.of(
-            new KeeperSample(Files.createDirectories(root.resolve("keepers")), args[2]),
-            new TransactionSample(Files.createDirectories(root.resolve("transactions")), args[2]),
-            new LeafSample(Files.createDirectories(root.resolve("leaf"))),
-            new PersonaSample(Files.createDirectories(root.resolve("personas"))),
-            new RecordSample(Files.createDirectories(root.resolve("records"))),
-            new TelemetrySample(Files.createDirectories(root.resolve("telemetry"))));
-    for (Sample sample : samples) {
-      if (args[0].equals("write")) {
-        sample.write();
-      } else {
-        sample.read();
-      }
-    }
+    Probes.executeLines(
+        words -> {
+          String name = words.get(1);
+          Sample sample =
+              named(name, Files.createDirectories(Path.of(args[0], name)), args[1], args[2]);
+          if (words.getFirst().equals("write")) {
+            sample.write();
+          } else {
+            sample.read();
+          }
+        });
+  }
+
+  private static Sample named(String name, Path directory, String database, String broker) {
+    return switch (name) {
+      case "keepers" -> new KeeperSample(directory, database);
+      case "transactions" -> new TransactionSample(directory, database);
+      case "leaf" -> new LeafSample(directory);
+      case "personas" -> new PersonaSample(directory);
+      case "records" -> new RecordSample(directory);
+      case "telemetry" -> new TelemetrySample(directory);
+      case "lone-keeper" -> new LoneKeeperSample(directory, database);
+      case "group" -> new GroupSample(directory);
+      case "policy" -> new PolicySample(directory);
+      case "kafka" -> new KafkaSample(directory, broker);
+      default -> throw new IllegalArgumentException("unknown sample: " + name);
+    };
   }
 
   static void found(Object... values) {
