@@ -208,7 +208,9 @@ public final class ClientCall {
       requireNotCancelled();
       Map<String, String> context = channel.replaceContext(request.context());
       Bytes declaration =
-          replica.hasAccepted(request.declaration()) ? Bytes.EMPTY : request.declaration();
+          replica.hasAccepted(request.declaration(), lastResort)
+              ? Bytes.EMPTY
+              : request.declaration();
       var call =
           new CallFrame.Call(
               request.method(),
@@ -220,8 +222,8 @@ public final class ClientCall {
       CallFrame first = read(channel);
       replica.onResponse();
       Status result = first.status();
-      if (!declaration.isEmpty() && !lastResort && (result == null || result.isOk())) {
-        replica.onAccepted(declaration);
+      if (!declaration.isEmpty() && (result == null || result.isOk())) {
+        replica.onAccepted(declaration, lastResort);
       }
       accept(
           first,

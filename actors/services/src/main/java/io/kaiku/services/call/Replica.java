@@ -147,16 +147,16 @@ final class Replica {
     declarations.onNewChannel();
   }
 
-  synchronized void onAccepted(Bytes declaration) {
-    declarations.onAccepted(declaration);
+  synchronized void onAccepted(Bytes declaration, boolean lastResort) {
+    declarations.onAccepted(declaration, lastResort);
   }
 
   synchronized void onRefused(Bytes declaration) {
     declarations.onRefused(declaration, nowMs());
   }
 
-  synchronized boolean hasAccepted(Bytes declaration) {
-    return declarations.isAccepted(declaration);
+  synchronized boolean hasAccepted(Bytes declaration, boolean lastResort) {
+    return declarations.isAccepted(declaration, lastResort);
   }
 
   synchronized boolean hasRefused(Bytes declaration) {

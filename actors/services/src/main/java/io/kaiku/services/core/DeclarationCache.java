@@ -16,8 +16,11 @@ public final class DeclarationCache {
   private final SequencedSet<Bytes> accepted = new LinkedHashSet<>();
   private final SequencedMap<Bytes, Long> refusedAtMs = new LinkedHashMap<>();
 
-  public void onAccepted(Bytes declaration) {
-    refusedAtMs.remove(declaration);
+  /** Records a call that has run. As a last resort, it does not end a refusal. */
+  public void onAccepted(Bytes declaration, boolean lastResort) {
+    if (!lastResort) {
+      refusedAtMs.remove(declaration);
+    }
     if (accepted.add(declaration) && accepted.size() > MAX_ENTRIES) {
       accepted.removeFirst();
     }
@@ -27,7 +30,8 @@ public final class DeclarationCache {
     accepted.remove(declaration);
     refusedAtMs.putLast(declaration, nowMs);
     if (refusedAtMs.size() > MAX_ENTRIES) {
-      refusedAtMs.pollFirstEntry();
+      Bytes oldest = refusedAtMs.sequencedKeySet().removeFirst();
+      accepted.remove(oldest);
     }
   }
 
@@ -37,8 +41,8 @@ public final class DeclarationCache {
   }
 
   /** Returns whether calls may omit a declaration. */
-  public boolean isAccepted(Bytes declaration) {
-    return accepted.contains(declaration);
+  public boolean isAccepted(Bytes declaration, boolean lastResort) {
+    return accepted.contains(declaration) && (lastResort || !refusedAtMs.containsKey(declaration));
   }
 
   /** Returns whether calls with a declaration should go to other replicas. */
