@@ -9,6 +9,7 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.OutboxRelay;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.access.KryoLayout;
 import io.micrometer.observation.transport.Kind;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -122,10 +123,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     boolean late = checkTransaction(opened.database, topic);
     Codec<Object> codec = codecs.get(event.getClass());
     Bytes payload = codec.encode(event);
-    Meta typed =
-        meta.headers().containsKey(ContentTypes.HEADER)
-            ? meta
-            : meta.header(ContentTypes.HEADER, codec.contentType());
+    Meta typed = meta.headers().containsKey(ContentTypes.HEADER) ? meta : withTypeOf(codec, meta);
     CompletionStage<String> added =
         observations.send(
             "publish",
@@ -148,6 +146,14 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
                                   return id;
                                 })));
     return added.toCompletableFuture().join();
+  }
+
+  private static Meta withTypeOf(Codec<?> codec, Meta meta) {
+    Meta typed = meta.header(ContentTypes.HEADER, codec.contentType());
+    String fields = KryoLayout.of(codec).fields();
+    return fields == null || typed.headers().size() == Meta.MAX_HEADERS
+        ? typed
+        : typed.header(KryoLayout.HEADER, fields);
   }
 
   /**

@@ -22,6 +22,7 @@ import io.kaiku.streams.internal.ContentTypeDecoder;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.access.KryoLayout;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.json.Difference;
@@ -45,6 +46,7 @@ final class EventDecoder<T> {
   private final RateLimitedLog log;
   private final PayloadSampler sampler;
   private final String contentType;
+  private final KryoLayout kryo;
   private final boolean needsContentType;
 
   /**
@@ -80,6 +82,7 @@ final class EventDecoder<T> {
     this.log = PeerAccess.runtimeOf(peer).handle().tools().log();
     this.sampler = new PayloadSampler(codec);
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
+    this.kryo = KryoLayout.of(codec);
     this.needsContentType = codec instanceof ContentTypeDecoder;
     this.checksFirst =
         contentType.startsWith(ContentTypes.PROTOBUF)
@@ -140,8 +143,8 @@ final class EventDecoder<T> {
     if (event.origin() != origin) {
       origin = event.origin();
       publisher = publisherOf(origin.stream().author(), origin.receivedAtMs());
-      if (contentType.startsWith(ContentTypes.KRYO)) {
-        compareKryoClasses(contentTypeOf(event.attributes()));
+      if (kryo.isKryo()) {
+        compareKryoClasses(KryoLayout.ofHeaders(attributesOf(event).headers()));
       }
     }
     return decodePayload(authorOf(event), event.payload(), event.attributes());
@@ -234,8 +237,8 @@ final class EventDecoder<T> {
   }
 
   /** Only warns, because a class that was renamed or registered last does no harm. */
-  private void compareKryoClasses(@Nullable String written) {
-    String problem = ContentTypes.kryoMismatch(written, contentType);
+  private void compareKryoClasses(KryoLayout written) {
+    String problem = written.readAs(kryo);
     if (problem != null) {
       warnOfOtherType(
           publisher,

@@ -10,6 +10,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.access.KryoLayout;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
@@ -74,6 +75,9 @@ public final class EventTopic<T> {
   /** The encoded header with the codec's content type; empty if the codec has none of its own. */
   private final Bytes contentType;
 
+  /** The same with the header of a {@link KryoLayout}, if the codec has one. */
+  private final Bytes contentTypeAndLayout;
+
   private final Runnable warnIfKept;
 
   EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
@@ -88,6 +92,13 @@ public final class EventTopic<T> {
         type.isEmpty() || type.equals(ContentTypes.BYTES)
             ? Bytes.EMPTY
             : new EventAttributes("", "", Map.of(ContentTypes.HEADER, type)).encode();
+    String fields = KryoLayout.of(codec).fields();
+    this.contentTypeAndLayout =
+        fields == null
+            ? contentType
+            : new EventAttributes(
+                    "", "", Map.of(ContentTypes.HEADER, type, KryoLayout.HEADER, fields))
+                .encode();
   }
 
   /** Returns the name of the topic. */
@@ -173,10 +184,13 @@ public final class EventTopic<T> {
 
   /** Returns the attributes to add to an event if they fit. */
   Bytes contentTypeFor(Meta meta) {
-    boolean addsType =
-        !meta.headers().containsKey(ContentTypes.HEADER)
-            && meta.headers().size() < Meta.MAX_HEADERS;
-    return addsType ? contentType : Bytes.EMPTY;
+    int room = Meta.MAX_HEADERS - meta.headers().size();
+    if (room < 1 || meta.headers().containsKey(ContentTypes.HEADER)) {
+      return Bytes.EMPTY;
+    }
+    return room < 2 || meta.headers().containsKey(KryoLayout.HEADER)
+        ? contentType
+        : contentTypeAndLayout;
   }
 
   /**

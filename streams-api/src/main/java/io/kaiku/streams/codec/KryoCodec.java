@@ -46,6 +46,9 @@ public final class KryoCodec<T> implements Codec<T> {
   private static final int INITIAL_BUFFER_BYTES = 256;
   private static final int MAX_REASON_CHARS = 300;
 
+  /** Read by {@code KryoLayout}. */
+  final String fieldsHash;
+
   private final Class<T> type;
   private final int maxBytes;
   private final String contentType;
@@ -62,9 +65,11 @@ public final class KryoCodec<T> implements Codec<T> {
     maxBytes = builder.maxBytes;
     var registered = List.copyOf(builder.registered);
     contentType =
-        ContentTypes.kryo(
-            registered.stream().map(Class::getSimpleName).toList().hashCode(),
-            registered.stream().map(KryoCodec::layoutOf).toList().hashCode());
+        ContentTypes.KRYO
+            + Integer.toHexString(
+                registered.stream().map(Class::getSimpleName).toList().hashCode());
+    fieldsHash =
+        Integer.toHexString(registered.stream().map(KryoCodec::layoutOf).toList().hashCode());
     pool =
         new Pool<>(true, true, 2 * Runtime.getRuntime().availableProcessors()) {
           @Override

@@ -22,11 +22,11 @@ public final class ContentTypes {
   /** The media type of JSON. */
   public static final String JSON = "application/json";
 
-  /** The media type of Kryo. Its parameters are hashes of the registered classes. */
-  public static final String KRYO = "application/x-kryo";
-
-  private static final Pattern KRYO_HASHES =
-      Pattern.compile(KRYO + "(?:; fields=(\\w+))?; classes=(\\w+)");
+  /**
+   * The content type of Kryo, which a hash of the registered classes completes. It can have no
+   * further parameter, because release 1.1 compares the whole text.
+   */
+  public static final String KRYO = "application/x-kryo; classes=";
 
   private static final Pattern PROTO = Pattern.compile(";\\s*proto=\"?([\\w.]+)");
 
@@ -49,36 +49,6 @@ public final class ContentTypes {
                 && (fromMessage.isEmpty() || toMessage.isEmpty() || fromMessage.equals(toMessage)));
     String shown = written.substring(0, Math.min(written.length(), 200)).replaceAll("[^ -~]", "?");
     return compatible ? null : "it was written as " + shown + ", but is read as " + read;
-  }
-
-  /**
-   * Returns the content type of a Kryo codec. Release 1.1 warns of any other text that begins with
-   * {@code classes}, so that parameter is last.
-   */
-  public static String kryo(int classesHash, int fieldsHash) {
-    return KRYO
-        + "; fields="
-        + Integer.toHexString(fieldsHash)
-        + "; classes="
-        + Integer.toHexString(classesHash);
-  }
-
-  /** Returns how two Kryo codecs differ, or null if they are not known to. */
-  public static @Nullable String kryoMismatch(@Nullable String written, String read) {
-    if (written == null || written.equals(read)) {
-      return null;
-    }
-    Matcher from = KRYO_HASHES.matcher(written);
-    Matcher to = KRYO_HASHES.matcher(read);
-    if (!from.matches() || !to.matches()) {
-      return null;
-    }
-    if (!from.group(2).equals(to.group(2))) {
-      return "the sender has another list of Kryo classes";
-    }
-    return from.group(1) == null || to.group(1) == null
-        ? null
-        : "the sender's Kryo classes have other fields or enum constants";
   }
 
   private static boolean isText(String mediaType) {

@@ -8,6 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.services.core.CallFrame;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.access.KryoLayout;
 import io.kaiku.streams.internal.json.Difference;
 import io.kaiku.streams.internal.json.Shape;
 import io.kaiku.streams.internal.json.Shaped;
@@ -34,6 +35,7 @@ final class Declaration {
   private static final String ARGUMENTS = "arguments";
   private static final String RESULT = "result";
   private static final String TYPE = "type";
+  private static final String FIELDS = "fields";
   private static final String SHAPE = "shape";
 
   /** The levels that are sent of the methods that are not called. */
@@ -71,10 +73,10 @@ final class Declaration {
     try {
       caller = JSON.readTree(declaration.array(), declaration.offset(), declaration.size());
     } catch (IOException e) {
-      return new Difference("the caller's declaration is not JSON", false);
+      return new Difference("the caller's declaration is not JSON");
     }
     if (!methods.containsKey(method)) {
-      return new Difference("the server has no method " + method, false);
+      return new Difference("the server has no method " + method);
     }
     JsonNode declared = caller.path(METHODS);
     Difference found = compareMethod(method, declared.path(method));
@@ -92,12 +94,12 @@ final class Declaration {
           methods.containsKey(method.getKey())
               ? compareMethod(method.getKey(), method.getValue())
               : null;
-      if (found != null && found.unrelated()) {
+      if (found != null && found.degree() != Difference.Degree.VERSIONS) {
         return found.asRelated();
       }
     }
     return Shape.areUnrelated(names, methods.keySet())
-        ? new Difference("the interfaces have few methods in common", false)
+        ? new Difference("the interfaces have few methods in common")
         : null;
   }
 
@@ -122,8 +124,7 @@ final class Declaration {
                   + expected.size()
                   + " parameters at the server, but "
                   + sent.size()
-                  + " at the caller",
-              false));
+                  + " at the caller"));
     }
     for (int i = 0; i < expected.size(); i++) {
       String place = method.isEmpty() ? "the request" : "argument " + (i + 1) + " of " + method;
@@ -139,11 +140,13 @@ final class Declaration {
     String read = reader.path(TYPE).asText(ContentTypes.JSON);
     String problem = ContentTypes.mismatch(written, read);
     if (problem == null) {
-      problem = ContentTypes.kryoMismatch(written, read);
+      problem =
+          new KryoLayout(written, writer.path(FIELDS).textValue())
+              .readAs(new KryoLayout(read, reader.path(FIELDS).textValue()));
     }
     // One format can have two names, as when a protobuf message has moved to another package.
     return problem != null
-        ? new Difference(problem, false)
+        ? new Difference(problem)
         : new Shape(writer.path(SHAPE)).readAs(new Shape(reader.path(SHAPE)));
   }
 
@@ -186,6 +189,10 @@ final class Declaration {
   private static JsonNode describe(Codec<?> codec, Shape.Use use, int depth) {
     String type = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     ObjectNode node = JSON.createObjectNode();
+    String fields = KryoLayout.of(codec).fields();
+    if (fields != null) {
+      node.put(FIELDS, fields);
+    }
     return type.equals(ContentTypes.JSON)
         ? node.set(SHAPE, Shaped.shapeOf(codec, use).limit(depth).json())
         : node.put(TYPE, type);

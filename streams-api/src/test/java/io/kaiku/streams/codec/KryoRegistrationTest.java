@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.access.KryoLayout;
 import io.kaiku.streams.testing.CapturedLog;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -14,6 +17,17 @@ class KryoRegistrationTest {
   record Debit(long cents) {}
 
   record Credit(long cents) {}
+
+  @Test
+  void theContentTypeIsThatOfRelease11WhoseEventsAgree() {
+    Codec<Debit> codec = Codec.kryo(Debit.class).register(Debit.class, Credit.class).build();
+    String released =
+        "application/x-kryo; classes=" + Integer.toHexString(List.of("Debit", "Credit").hashCode());
+
+    assertThat(codec.contentType()).isEqualTo(released);
+    assertThat(KryoLayout.ofHeaders(Map.of("content-type", released)).readAs(KryoLayout.of(codec)))
+        .isNull();
+  }
 
   @Test
   void aSubscriberReportsAPublisherWithAnotherOrder() {

@@ -11,10 +11,14 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.PropertyNamingStrategies;
 import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.services.core.CallFrame;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.json.Difference;
+import io.kaiku.streams.internal.json.Shape;
+import io.kaiku.streams.internal.json.Shaped;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -112,14 +116,63 @@ class DeclarationPropertyTest {
 
   @Test
   void typesWithLittleInCommonAreUnrelated() {
-    for (Class<?> type :
-        List.of(Account.class, Lookup.class, Tree.class, Login[].class, Built.class, Long.class)) {
+    for (Class<?> type : List.of(Tree.class, Login[].class, Built.class, Long.class)) {
       assertThat(compare(Codec.json(type), Codec.json(Login.class)))
           .as("from %s", type)
           .isEqualTo("unrelated");
       assertThat(compare(Codec.json(Login.class), Codec.json(type)))
           .as("to %s", type)
           .isEqualTo("unrelated");
+    }
+  }
+
+  interface Moved {
+    record Account(String id, long cents) {}
+  }
+
+  interface Foreign {
+    record Account(String id, String email) {}
+
+    record Session(String id, int attempts) {}
+  }
+
+  @Test
+  void fewCommonPropertiesAreRefusedOnlyIfANumberWouldBeInvented() {
+    record Row(String id, String localNote, boolean selected) {}
+
+    for (Class<?> type : List.of(Login.class, Foreign.Account.class, Foreign.Session.class)) {
+      assertThat(compare(Codec.json(type), ACCOUNT)).as("from %s", type).isEqualTo("unrelated");
+    }
+    assertThat(compare(Codec.json(Login.class), Codec.json(Lookup.class))).isEqualTo("unrelated");
+    assertThat(
+            List.of(
+                compare(ACCOUNT, Codec.json(Row.class)),
+                compare(ACCOUNT, Codec.json(Moved.Account.class)),
+                compare(Codec.json(Moved.Account.class), ACCOUNT)))
+        .containsOnly("differ");
+  }
+
+  @Test
+  void aSubsetOrACustomFormAgrees() {
+    record Reference(String id) {}
+    @JsonSerialize(using = ToStringSerializer.class)
+    record Custom(long other) {}
+
+    assertThat(
+            List.of(
+                compare(ACCOUNT, Codec.json(Reference.class)),
+                compare(Codec.json(Reference.class), ACCOUNT),
+                compare(Codec.json(Custom.class), Codec.json(String.class)),
+                compare(Codec.utf8(), ACCOUNT),
+                compare(ACCOUNT, Codec.bytes())))
+        .containsOnly("agree");
+  }
+
+  @Test
+  void aCodecThatIsCreatedForEachCallDoesNotExamineItsClassAgain() {
+    for (Shape.Use use : Shape.Use.values()) {
+      assertThat(Shaped.shapeOf(Codec.json(Account.class), use))
+          .isSameAs(Shaped.shapeOf(ACCOUNT, use));
     }
   }
 

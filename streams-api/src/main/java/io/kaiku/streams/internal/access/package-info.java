@@ -1,5 +1,5 @@
 /**
- * Access to the private parts of a {@code Peer}, for the layers that are built on it.
+ * Access to the private parts of a {@code Peer} and of codecs, for the layers that use them.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

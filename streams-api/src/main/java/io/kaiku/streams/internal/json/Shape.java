@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import io.kaiku.streams.internal.json.Difference.Degree;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -35,6 +37,7 @@ public record Shape(JsonNode json) {
   private static final String VALUES = "values";
   private static final String DERIVED = "derived";
   private static final String CLASS = "class";
+  private static final String SIMPLE_NAME = "name";
   private static final String ANY_CASE = "anyCase";
   private static final int MAX_NAMES_CHARS = 80;
 
@@ -65,7 +68,7 @@ public record Shape(JsonNode json) {
       boolean anyCase) {
     ObjectNode node = newNode();
     if (type != null) {
-      node.put(CLASS, type.getName().hashCode());
+      node.put(CLASS, type.getName().hashCode()).put(SIMPLE_NAME, type.getSimpleName().hashCode());
     }
     if (anyCase) {
       node.put(ANY_CASE, true);
@@ -125,7 +128,8 @@ public record Shape(JsonNode json) {
     if (!written.equals(read)) {
       // Jackson converts between strings, numbers and booleans where it can.
       return new Difference(
-          written + " is read as " + read, json.isObject() || reader.json.isObject());
+          written + " is read as " + read,
+          json.isObject() || reader.json.isObject() ? Degree.UNRELATED : Degree.VERSIONS);
     }
     if (json.has(PROPERTIES) && reader.json.has(PROPERTIES)) {
       return compareProperties(reader);
@@ -158,13 +162,12 @@ public record Shape(JsonNode json) {
             .toList();
     List<String> missing = onlyIn(read, written);
     if (!ignored.isEmpty() && !missing.isEmpty()) {
-      boolean sameClass = json.has(CLASS) && json.get(CLASS).equals(reader.json.get(CLASS));
       return new Difference(
           "the receiver expects the properties "
               + JsonErrors.shorten(missing.toString(), MAX_NAMES_CHARS)
               + ", but gets "
               + JsonErrors.shorten(ignored.toString(), MAX_NAMES_CHARS),
-          !sameClass && areUnrelated(names(true).keySet(), reader.names(true).keySet()));
+          degreeFor(reader, ignored, missing));
     }
     for (var name : read.entrySet()) {
       String source = written.get(name.getKey());
@@ -178,6 +181,30 @@ public record Shape(JsonNode json) {
       }
     }
     return null;
+  }
+
+  /**
+   * Few common properties do not make two objects unrelated, because a reader may use only those,
+   * and leave its others null. A number that is missing looks like a real zero.
+   */
+  private Degree degreeFor(Shape reader, List<String> ignored, List<String> missing) {
+    Set<String> written = names(true).keySet();
+    Set<String> read = reader.names(true).keySet();
+    if (hasSame(CLASS, reader) || !areUnrelated(written, read)) {
+      return Degree.VERSIONS;
+    }
+    boolean mayBeRenamed = hasSame(SIMPLE_NAME, reader) && hasNumberAmong(ignored);
+    return Collections.disjoint(written, read) || (reader.hasNumberAmong(missing) && !mayBeRenamed)
+        ? Degree.UNRELATED
+        : Degree.DISTANT;
+  }
+
+  private boolean hasSame(String key, Shape other) {
+    return json.has(key) && json.get(key).equals(other.json.get(key));
+  }
+
+  private boolean hasNumberAmong(List<String> properties) {
+    return properties.stream().map(this::property).anyMatch(NUMBER::equals);
   }
 
   /** Returns the names of the properties, by the form in which they are compared. */

@@ -29,6 +29,7 @@ import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -52,6 +53,19 @@ public final class ShapeIntrospector {
   /** Bounds the work for classes that refer to many others, as entities do. */
   private static final int MAX_OBJECTS = 64;
 
+  /** The shapes under Kaiku's mapper, because a program may create its codecs for each call. */
+  private static final ClassValue<Map<Shape.Use, Shape>> OF_CLASSES =
+      new ClassValue<>() {
+        @Override
+        protected Map<Shape.Use, Shape> computeValue(Class<?> type) {
+          return Map.of(
+              Shape.Use.WRITE,
+              examine(type, Shape.Use.WRITE, null),
+              Shape.Use.READ,
+              examine(type, Shape.Use.READ, null));
+        }
+      };
+
   private final ObjectMapper mapper;
   private final @Nullable JsonMapping application;
   private final Shape.Use use;
@@ -69,8 +83,9 @@ public final class ShapeIntrospector {
    * @param application another mapper that may write or read the values, or null
    */
   public static Shape of(Type type, Shape.Use use, @Nullable JsonMapping application) {
-    return new ShapeIntrospector(Jackson2Mapping.DEFAULT_MAPPER, application, use)
-        .shapeOf(JavaTypes.resolve(type), Shape.MAX_DEPTH);
+    return application == null && type instanceof Class<?> raw && !JavaTypes.isJdk(raw)
+        ? Objects.requireNonNull(OF_CLASSES.get(raw).get(use))
+        : examine(type, use, application);
   }
 
   /** Returns the shape that an application's mapper gives a type. */
@@ -85,6 +100,11 @@ public final class ShapeIntrospector {
     return changesNesting
         ? Shape.ANY
         : new ShapeIntrospector(mapper, null, use).shapeOf(type, Shape.MAX_DEPTH);
+  }
+
+  private static Shape examine(Type type, Shape.Use use, @Nullable JsonMapping application) {
+    return new ShapeIntrospector(Jackson2Mapping.DEFAULT_MAPPER, application, use)
+        .shapeOf(JavaTypes.resolve(type), Shape.MAX_DEPTH);
   }
 
   private Shape shapeOf(JavaType type, int depth) {
