@@ -38,7 +38,7 @@ class OpensslPropertyTest {
    */
   private static final String STRICTER =
       ".*(extended key usage|digitalSignature|X.509-SVID|is that of a CA"
-          + "|name constraints check failed|not supported for OtherName).*";
+          + "|name constraints check failed|not supported for (OtherName|OIDNames)).*";
 
   /** Names of one form, and constraints that are near them. */
   private record Form(String prefix, String names, String constraints) {}
