@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs outboxes and their relays. {@code RelaySessionTest} covers the lock and the waiting. */
-@Tag("long")
+@Tag("system")
 class JdbcOutboxTest extends JdbcFixture {
   private static final String ACTIVE_RELAY =
       "pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 1 AND granted)";
@@ -56,6 +56,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void anEventIsPublishedWithItsMetadataOnlyIfItsTransactionCommits() throws Exception {
     outbox.startRelay();
     String hostile = "'); DROP TABLE ledger; {\"ä\", \\ NULL}";
@@ -86,6 +87,7 @@ class JdbcOutboxTest extends JdbcFixture {
 
   /** The trap is https://event-driven.io/en/ordering_in_postgres_outbox/. */
   @Test
+  @Tag("long")
   void serialNumbersThatCommitOutOfOrderAreAllPublished() throws Exception {
     outbox.startRelay();
     try (Connection slow = begin()) {
@@ -126,6 +128,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void replicasKeepTheOrderOfEachKeyWhileTheyReplaceEachOther() throws Exception {
     List<OutboxRelay> relays = new ArrayList<>();
     for (int replica = 0; replica < 3; replica++) {
@@ -175,6 +178,7 @@ class JdbcOutboxTest extends JdbcFixture {
 
   /** The keeper stores its events in PostgreSQL, where a lock delays it beyond the timeout. */
   @Test
+  @Tag("long")
   void anEventWithAnUnknownOutcomeIsPublishedAgainAndTakesEffectOnce() throws Exception {
     try (var store = new TestDatabase(server);
         Connection blocker = store.direct().getConnection()) {
@@ -203,6 +207,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void anEventThatCannotBePublishedHoldsBackOnlyItsKey() throws Exception {
     commit("bad", 1, 2);
     commit("", 3, 4);
@@ -233,6 +238,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aCommittedEventSurvivesACrashOfAServerThatCommitsAsynchronously() throws Exception {
     commit("one", 1);
     server.killAndRestart();
@@ -249,6 +255,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void relaysShareAConnectionButStopAndWaitSeparately() throws Exception {
     DataSource pool = database.pool();
     var unkept = JdbcOutbox.open(pool, keeper.topic("unkept", Codec.utf8()).durable());
@@ -276,6 +283,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aRelayStopsWithItsPeer() throws Exception {
     outbox.startRelay();
     Poll.until("the relay is active", () -> database.sessions(ACTIVE_RELAY) == 1);
@@ -286,6 +294,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void badInputIsRefusedBeforeItReachesTheTransaction() throws Exception {
     var texts = JdbcOutbox.open(database.pool(), keeper.topic("texts", Codec.utf8()).durable());
     try (Connection connection = begin()) {

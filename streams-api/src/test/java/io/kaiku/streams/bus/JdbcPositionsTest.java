@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Runs consumers with exactly-once effects. {@code EffectLogTest} covers the transactions. */
-@Tag("long")
+@Tag("system")
 class JdbcPositionsTest extends JdbcFixture {
 
   /** Stops the keeper, and copies it with its key and its store. */
@@ -46,6 +46,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   @ResourceLock(CapturedLog.LOCK)
   void anIdThatIsPassedOnToAnotherEventIsReported() {
     keeper = buses.start("eu", keptIn("forgetful") + "durable.topic.deduplication-window = 0");
@@ -61,6 +62,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void twoLiveOwnersOfEveryKeyApplyEachEventOnceAndInOrder() throws IOException {
     Orders.publish(keeper, 1, 300);
     backUp("clone");
@@ -103,6 +105,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aResetAppliesExactlyTheEventsThatTheDatabaseLacks() {
     publishWithOneKey(1, 2);
     Poll.done(Orders.of(keeper).createSubscription("ledger", Start.now()));
@@ -125,6 +128,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aDeadLetterIsNotAppliedByARedeliveryButOnceWhenItIsPublishedAgain() throws IOException {
     var id = Meta.key("one").header(JdbcPositions.ID_HEADER, "first");
     Poll.done(Orders.of(keeper).publish(1, id));
@@ -156,6 +160,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aRetriedDeadLetterIsAppliedOnce() {
     publishWithOneKey(1, 2);
     var isFixed = new AtomicBoolean();
@@ -179,6 +184,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aDeadLetterThatIsPublishedAgainIsDroppedByTheSubscriptionsThatHaveAppliedIt() {
     publishWithOneKey(1);
     Orders.of(keeper)
@@ -197,6 +203,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void anAppliedEventDoesNotBecomeADeadLetterOfAConsumerThatCannotDecodeIt() throws IOException {
     publishWithOneKey(1);
     backUp("backup");
@@ -216,6 +223,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aCommitWithAnUnknownResultIsNeitherRepeatedNorGivenUp() {
     var hides = new AtomicBoolean();
     database.afterCommit =
@@ -241,6 +249,7 @@ class JdbcPositionsTest extends JdbcFixture {
 
   /** The server commits asynchronously by default, so the crash would also undo the first event. */
   @Test
+  @Tag("long")
   void aCrashOfTheDatabaseLosesNoEffectAndUsesNoAttempt() throws Exception {
     database.execute("CHECKPOINT");
     var inHandler = new CompletableFuture<Boolean>();
@@ -280,6 +289,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void aHandlerThatHangsInTheDatabaseEndsAsADeadLetter() {
     publishWithOneKey(1);
 
@@ -302,6 +312,7 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  @Tag("long")
   void rowsAreKeptForTwiceTheRetention() {
     publishWithOneKey(1);
     DurableConsumer first = consume(keeper, BOOK);

@@ -7,6 +7,7 @@ import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.sql.Connection;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs outboxes on an ordered topic, whose keeper removes the copies that relays make. */
@@ -17,6 +18,7 @@ class OrderedJdbcOutboxTest extends JdbcOutboxTest {
   }
 
   @Test
+  @Tag("long")
   void anotherReplicaRepeatsNothingThatARelayHasPublishedBeforeItsCrash() throws Exception {
     EventBus crashing = buses.start("eu", "streams.shutdown-timeout = 50ms", keeper);
     JdbcOutbox<Integer> first = outboxOf(crashing);

@@ -6,6 +6,7 @@ import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.testing.Poll;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs consumers with exactly-once effects on ordered and converted topics. */
@@ -16,6 +17,7 @@ class OrderedJdbcPositionsTest extends JdbcPositionsTest {
   }
 
   @Test
+  @Tag("long")
   void rowsHaveTheTimestampsByWhichTheKeeperExpiresTheirEvents() {
     Stored stored = Poll.done(Orders.of(keeper).publish(1));
     consume(keeper, BOOK);
@@ -29,6 +31,7 @@ class OrderedJdbcPositionsTest extends JdbcPositionsTest {
   }
 
   @Test
+  @Tag("long")
   void rowsAndDeadLettersStayValidAcrossAConversion() {
     keeper =
         buses.start(

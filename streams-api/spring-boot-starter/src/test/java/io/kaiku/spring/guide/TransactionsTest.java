@@ -40,7 +40,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Tests the outbox and exactly-once listeners on PostgreSQL. The manual quotes this class. */
-@Tag("long")
+@Tag("system")
 @ExtendWith(KaikuExtension.class)
 class TransactionsTest {
   private static final AtomicInteger SCHEMAS = new AtomicInteger();
