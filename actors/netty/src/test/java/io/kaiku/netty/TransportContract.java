@@ -282,9 +282,14 @@ public interface TransportContract {
 
   @Test
   default void cancelledDialsReleaseTheirPermits() {
+    cancelDialsTo(transports());
+  }
+
+  /** Cancels dials to a listener of these transports, and waits until it holds no permit. */
+  default void cancelDialsTo(Function<Identity, Transport> listening) {
     CountingGate gate = new CountingGate();
     List<CompletableFuture<Boolean>> dials = new ArrayList<>();
-    try (TransportHost listener = new TransportHost(1, transports());
+    try (TransportHost listener = new TransportHost(1, listening);
         TransportHost dialer = new TransportHost(2, transports())) {
       Listener at = listener.listen(anyAddress(), gate, connection -> {});
       for (int i = 0; i < 50; i++) {

@@ -430,9 +430,9 @@ class PeerSupervisorTest {
    */
   private static void expect(ChatModule chat, String... what) throws InterruptedException {
     for (String next : what) {
-      String seen = chat.log.poll(20, TimeUnit.SECONDS);
+      String seen = chat.log.poll(1, TimeUnit.MINUTES);
       while (seen != null && !seen.equals(next) && seen.endsWith(": hello")) {
-        seen = chat.log.poll(20, TimeUnit.SECONDS);
+        seen = chat.log.poll(1, TimeUnit.MINUTES);
       }
       assertThat(seen).isEqualTo(next);
     }

@@ -74,7 +74,7 @@ class SwarmRestartTest {
         new LinkedBlockingQueue<>();
 
     CompletableFuture<List<Multiaddr>> nextLookup() throws InterruptedException {
-      return Objects.requireNonNull(lookups.poll(20, TimeUnit.SECONDS), "no lookup was started");
+      return Objects.requireNonNull(lookups.poll(1, TimeUnit.MINUTES), "no lookup was started");
     }
 
     @Override

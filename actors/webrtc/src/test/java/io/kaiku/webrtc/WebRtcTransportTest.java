@@ -14,9 +14,12 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.TransportContract;
+import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.HostPair;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -74,6 +77,19 @@ class WebRtcTransportTest extends WebRtcFixture implements TransportContract {
                   dialer.transport().dial(Dial.to(at.addresses().getFirst())).connection()))
           .isInstanceOf(TransportException.HandshakeFailed.class)
           .hasMessageContaining("access_denied");
+    }
+  }
+
+  /** A dialer cannot announce that it abandons a DTLS handshake, so only a timeout ends that. */
+  @Test
+  @Override
+  public void cancelledDialsReleaseTheirPermits() {
+    NettyTransports impatient =
+        start(NettyConfigs.with(new TimeoutConfig(50_000, 2_000, 50_000, 1, 2_000)));
+    try {
+      cancelDialsTo(identity -> new DialingTransport(impatient.environment(identity, "")));
+    } finally {
+      Wait.value(impatient.close());
     }
   }
 

@@ -2,6 +2,7 @@ package io.kaiku.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.bus.DeadLetter;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -145,11 +147,15 @@ class DurableListenerTest {
         context -> {
           Audit listener = context.getBean(Audit.class);
           listener.audited.take();
-          var stopped = CompletableFuture.runAsync(closes ? context::close : context::stop);
+          var stopped = new FutureTask<Void>(closes ? context::close : context::stop, null);
+          Thread stopping = Thread.ofPlatform().start(stopped);
+          Wait.until(
+              "the stop waits or has ended",
+              () -> stopping.getState() == Thread.State.WAITING || stopped.isDone());
           publish(shop, "tea");
           assertThat(stopped).isNotDone();
           listener.mayReturn.complete(null);
-          stopped.join();
+          stopped.get();
         });
     publish(shop, "last");
 

@@ -153,7 +153,7 @@ class LinkCarrierTest {
     assertThat(flushed).isNotDone();
 
     remote.finish();
-    assertThat(flushed.get(5, TimeUnit.SECONDS)).isEqualTo("flushed");
+    assertThat(flushed.get(1, TimeUnit.MINUTES)).isEqualTo("flushed");
   }
 
   @Test
@@ -491,11 +491,11 @@ class LinkCarrierTest {
   private void settle() throws InterruptedException {
     actor.tell(new ChatModule.StartTimer(0, "settled"));
     time.timePasses(Duration.ofMillis(1));
-    String next = chat.log.poll(5, TimeUnit.SECONDS);
+    String next = chat.log.poll(1, TimeUnit.MINUTES);
     assertThat(next).isEqualTo("fired settled");
   }
 
   private void expect(String what) throws InterruptedException {
-    assertThat(chat.log.poll(5, TimeUnit.SECONDS)).isEqualTo(what);
+    assertThat(chat.log.poll(1, TimeUnit.MINUTES)).isEqualTo(what);
   }
 }

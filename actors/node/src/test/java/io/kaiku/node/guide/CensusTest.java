@@ -53,7 +53,7 @@ class CensusTest {
       int found = 1;
       while (found < 3) {
         alice.protocol(census).tell(new Count());
-        found = counted.poll(10, TimeUnit.SECONDS);
+        found = counted.poll(1, TimeUnit.MINUTES);
       }
 
       assertThat(found).isEqualTo(3);

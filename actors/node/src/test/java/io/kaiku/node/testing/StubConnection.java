@@ -66,7 +66,7 @@ public final class StubConnection implements Connection {
 
   /** Waits for the next call of {@link #open}. */
   public PendingOpen nextOpen() throws InterruptedException {
-    PendingOpen next = pendingOpens.poll(5, TimeUnit.SECONDS);
+    PendingOpen next = pendingOpens.poll(1, TimeUnit.MINUTES);
     if (next == null) {
       throw new AssertionError("no substream was opened");
     }

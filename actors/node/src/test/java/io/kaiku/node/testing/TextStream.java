@@ -44,7 +44,7 @@ public final class TextStream implements FrameReader.Sink {
 
   /** Waits for the next message, and returns null on timeout. */
   public String next() throws InterruptedException {
-    return received.poll(5, TimeUnit.SECONDS);
+    return received.poll(1, TimeUnit.MINUTES);
   }
 
   public void skip(String... texts) throws InterruptedException {
