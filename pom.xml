@@ -53,6 +53,8 @@
     <!-- Most test JVMs exit before the optimising compiler and G1 have paid for themselves. The long tests run
          with the defaults, including the verification of bytecode. -->
     <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.jvm>
+    <!-- Ends the JDK's warnings about Pekko and protobuf. Netty stays without Unsafe, as in an application that sets no option. -->
+    <test.unsafe>-Dsun.misc.unsafe.memory.access=allow -Dio.netty.noUnsafe=true</test.unsafe>
     <test.timeout>180 s</test.timeout>
     <!--
       A module whose test classes mostly wait, or that other modules wait for, runs several of them at once.
@@ -60,6 +62,8 @@
     -->
     <test.concurrent>false</test.concurrent>
     <test.threads>2</test.threads>
+    <!-- Whether `mvn verify` builds all modules first, and then runs their tests side by side; see .mvn/session.bsh. -->
+    <test.pool>true</test.pool>
     <jacoco.agent />
     <jacoco.skip>true</jacoco.skip>
     <!-- The profile "checks" compiles and runs the tests. -->
@@ -68,6 +72,8 @@
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <!-- The optional modules with an API of their own get their Javadoc only in a release. -->
     <optional.javadoc.skip>true</optional.javadoc.skip>
+    <!-- The Javadoc of the API, the tarball and its bill of materials. No test needs them, so the profile "checks" skips them. -->
+    <downloads.skip>false</downloads.skip>
     <!-- The JPMS name of a jar. Each library module sets its own, and never changes it; programs share this one. -->
     <module.name>io.kaiku.deploy</module.name>
     <house>${maven.multiModuleProjectDirectory}</house>
@@ -200,7 +206,7 @@
             </dependency>
           </dependencies>
           <configuration>
-            <argLine>@{jacoco.agent} ${test.jvm} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
+            <argLine>@{jacoco.agent} ${test.jvm} ${test.unsafe} -Xmx${test.heap} --enable-native-access=ALL-UNNAMED</argLine>
             <groups>${test.tags}</groups>
             <!-- Pekko's test kit waits 3 s by default, which a busy machine can exceed. -->
             <systemPropertyVariables>
@@ -225,8 +231,18 @@
               </configurationParameters>
             </properties>
             <forkedProcessTimeoutInSeconds>1200</forkedProcessTimeoutInSeconds>
+            <!-- Many tests provoke errors. Their logs and the time of each class are in target/surefire-reports. -->
+            <redirectTestOutputToFile>true</redirectTestOutputToFile>
+            <statelessTestsetInfoReporter>
+              <disable>true</disable>
+            </statelessTestsetInfoReporter>
             <trimStackTrace>false</trimStackTrace>
           </configuration>
+        </plugin>
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>build-helper-maven-plugin</artifactId>
+          <version>3.6.1</version>
         </plugin>
         <plugin>
           <groupId>de.thetaphi</groupId>
@@ -372,9 +388,27 @@
       </activation>
       <properties>
         <maven.test.skip>false</maven.test.skip>
+        <downloads.skip>true</downloads.skip>
       </properties>
       <build>
         <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>build-helper-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>session</id>
+                <inherited>false</inherited>
+                <phase>validate</phase>
+                <goals>
+                  <goal>bsh-property</goal>
+                </goals>
+                <configuration>
+                  <source>this.interpreter.source(new File(project.getBasedir(), ".mvn/session.bsh").getPath());</source>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-enforcer-plugin</artifactId>
@@ -635,6 +669,8 @@
       <id>coverage</id>
       <properties>
         <jacoco.skip>false</jacoco.skip>
+        <!-- The report is written in the phase verify, so the tests must have run by then. -->
+        <test.pool>false</test.pool>
       </properties>
       <build>
         <plugins>

@@ -94,15 +94,21 @@ mvn_on_build_jdk() {
   JAVA_HOME=${java%/bin/java} mvn -B "$@"
 }
 
-# maven ARGUMENT…: runs Maven, and then prints the test classes that took longest.
+# maven ARGUMENT…: runs Maven, and then prints the details of the tests that failed, and the test classes that took longest.
 maven() {
-  local log status=0
-  log=$(mktemp)
-  mvn_on_build_jdk "$@" | tee "$log" || status=$?
+  local start status=0
+  start=$(mktemp)
+  mvn_on_build_jdk "$@" || status=$?
+  local reports=(. -name node_modules -prune -o -path '*/surefire-reports/TEST-*.xml' -newer "$start")
+  ((status == 0)) || find "${reports[@]}" -exec awk '
+    /<testcase / { test = $0 }
+    /<(failure|error) / { print "\n" test; lines = 200 }
+    lines-- > 0
+    /<\/testcase>/ { lines = 0 }' {} +
   printf '\nSlowest test classes:\n'
-  sed -n 's/.*Tests run: .*Time elapsed: \([0-9.]*\) s.* in \(.*\)$/\1 \2/p' "$log" \
+  find "${reports[@]}" -exec sed -n 's/^<testsuite .* name="\([^"]*\)" time="\([0-9.]*\)".*/\2 \1/p' {} + \
     | sort -rn | awk 'NR <= 15 { printf "%7.1f s  %s\n", $1, $2 }'
-  rm "$log"
+  rm "$start"
   return "$status"
 }
 

@@ -50,6 +50,11 @@
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <executions>
+          <!-- The codec of this module is not generated. -->
+          <execution>
+            <id>default</id>
+            <phase>none</phase>
+          </execution>
           <!-- The schema as the specs have it: what our codec is tested against. -->
           <execution>
             <id>test-schema</id>

@@ -15,7 +15,7 @@
 
   <properties>
     <module.name>io.kaiku.streams</module.name>
-    <maven.javadoc.skip>false</maven.javadoc.skip>
+    <maven.javadoc.skip>${downloads.skip}</maven.javadoc.skip>
     <test.concurrent>true</test.concurrent>
     <test.threads>12</test.threads>
   </properties>

@@ -14,6 +14,11 @@
   <name>Kaiku release</name>
   <description>An event bus that needs no broker, as a tarball that runs with a JRE 21 or newer.</description>
 
+  <properties>
+    <assembly.skipAssembly>${downloads.skip}</assembly.skipAssembly>
+    <cyclonedx.skip>${downloads.skip}</cyclonedx.skip>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>
