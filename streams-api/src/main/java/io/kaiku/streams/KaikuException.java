@@ -1,12 +1,11 @@
 package io.kaiku.streams;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.SwarmException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
@@ -30,14 +29,15 @@ public abstract sealed class KaikuException extends RuntimeException {
   private final String setting;
   private final String remedy;
 
-  private KaikuException(String setting, String problem, String remedy, @Nullable Throwable cause) {
-    super(problem + "; " + remedy + " [" + setting + "]", cause);
+  private KaikuException(String setting, String problem, String remedy) {
+    super(problem + "; " + remedy + " [" + setting + "]");
     this.setting = setting;
     this.remedy = remedy;
   }
 
-  private KaikuException(String setting, String problem, String remedy) {
-    this(setting, problem, remedy, null);
+  private KaikuException(String setting, String problem, String remedy, @Nullable Throwable cause) {
+    this(setting, problem, remedy);
+    initCause(cause);
   }
 
   /**
@@ -395,12 +395,6 @@ public abstract sealed class KaikuException extends RuntimeException {
    * only the path.
    */
   private static String messageOf(Throwable cause) {
-    String message = cause.getMessage();
-    return switch (cause) {
-      case NoSuchFileException missing -> "there is no such file";
-      case AccessDeniedException denied -> "permission denied";
-      case FileAlreadyExistsException exists -> "it exists already";
-      default -> message == null || message.isBlank() ? cause.getClass().getSimpleName() : message;
-    };
+    return cause instanceof NoSuchFileException ? "there is no such file" : Causes.reason(cause);
   }
 }

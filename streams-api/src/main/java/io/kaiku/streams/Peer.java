@@ -2,6 +2,7 @@ package io.kaiku.streams;
 
 import io.kaiku.identify.actor.PingModule;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
@@ -704,7 +705,7 @@ public final class Peer implements AutoCloseable {
    */
   public CompletionStage<Done> stopped() {
     return ApiFutures.translated(
-        handle.stopped(), cause -> new KaikuException.Stopped(String.valueOf(cause.getMessage())));
+        handle.stopped(), cause -> new KaikuException.Stopped(Causes.describe(cause)));
   }
 
   /**

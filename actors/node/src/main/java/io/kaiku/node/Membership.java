@@ -5,6 +5,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
@@ -202,7 +203,7 @@ public final class Membership {
         peers.add(parsePeer(line));
       }
     } catch (IOException e) {
-      throw new MalformedException(TextReader.describe(e), e);
+      throw new MalformedException(Causes.reason(e), e);
     }
     if (peers.isEmpty()) {
       throw new MalformedException("it lists no PeerId");

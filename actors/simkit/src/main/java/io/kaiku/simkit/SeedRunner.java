@@ -1,5 +1,6 @@
 package io.kaiku.simkit;
 
+import io.kaiku.kernel.error.Causes;
 import java.util.stream.LongStream;
 
 /** Runs a randomized test with several seeds, and reports the seed of a failing run. */
@@ -31,6 +32,6 @@ public final class SeedRunner {
 
   /** Returns the failure's message, followed by the option that reproduces it. */
   static String describe(long seed, Throwable failure) {
-    return failure.getMessage() + " (run again with -Dkaiku.sim.seed=" + seed + ")";
+    return Causes.describe(failure) + " (run again with -Dkaiku.sim.seed=" + seed + ")";
   }
 }

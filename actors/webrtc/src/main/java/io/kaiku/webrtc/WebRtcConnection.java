@@ -2,6 +2,7 @@ package io.kaiku.webrtc;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
@@ -290,7 +291,7 @@ final class WebRtcConnection implements Muxer {
     try {
       task.run();
     } catch (IOException alert) {
-      abort(new End(End.By.PEER, ErrorCode.NO_ERROR, "DTLS alert " + alert.getMessage()));
+      abort(new End(End.By.PEER, ErrorCode.NO_ERROR, "DTLS alert " + Causes.describe(alert)));
     } catch (RuntimeException | AssertionError | LinkageError bug) {
       raw.reportIncident("connection.internal_error", bug.toString());
       abort("internal error: " + bug);

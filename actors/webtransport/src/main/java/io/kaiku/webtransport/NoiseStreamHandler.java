@@ -1,6 +1,7 @@
 package io.kaiku.webtransport;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.SecurityProtocol.Handshake;
 import io.kaiku.wire.SecurityProtocol.HandshakeResult;
@@ -60,7 +61,7 @@ final class NoiseStreamHandler extends ChannelInboundHandlerAdapter {
 
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-    fail(new WireException(Fault.MALFORMED_HANDSHAKE, String.valueOf(cause.getMessage())));
+    fail(new WireException(Fault.MALFORMED_HANDSHAKE, Causes.describe(cause)));
     ChannelOperations.close(ctx);
   }
 

@@ -2,6 +2,7 @@ package io.kaiku.wire;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Thrown when the remote peer violates a protocol, fails to authenticate, or supports no common
@@ -55,7 +56,12 @@ public sealed class WireException extends Exception {
    *     peer
    */
   public WireException(Fault fault, String message) {
-    super(message, null, false, false);
+    this(fault, message, null);
+  }
+
+  /** Creates the exception with the failure that has revealed the fault. */
+  public WireException(Fault fault, String message, @Nullable Throwable cause) {
+    super(message, cause, false, false);
     this.fault = fault;
   }
 

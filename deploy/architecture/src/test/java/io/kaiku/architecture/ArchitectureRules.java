@@ -175,7 +175,27 @@ final class ArchitectureRules {
     rules.put("no Java serialisation", noJavaSerialisation());
     rules.put("only keeper groups use Ratis", onlyKeeperGroupsUseRatis());
     rules.put("neither reads nor exits through Ratis", noRatisReadsOrExits());
+    rules.put("messages name the cause of a general exception", noBareMessages());
     return rules;
+  }
+
+  /** The exempt classes examine the text, or cannot use the kernel's internal classes. */
+  private static ArchRule noBareMessages() {
+    String general =
+        "java\\..*\\.(Throwable|Error|(Runtime|IO|UncheckedIO|Execution|Completion)?Exception)";
+    return noClasses()
+        .that()
+        .resideOutsideOfPackages("io.kaiku.examples..", "io.kaiku.harness..")
+        .and()
+        .haveNameNotMatching(".*\\.(Causes|NativeLibrary|ErrorReporter|AdminClient)")
+        .should()
+        .callMethodWhere(
+            DescribedPredicate.describe(
+                "getMessage is called on a general exception",
+                call ->
+                    call.getName().equals("getMessage")
+                        && call.getTargetOwner().getName().matches(general)))
+        .because("that message can be null or only a path; use Causes.describe");
   }
 
   private static String topLevelName(JavaClass type) {

@@ -37,6 +37,7 @@ class RuleViolationsTest {
                   "the leaf reaches neither Pekko nor virtual threads", "LeafWithVirtualThread"),
               Map.entry("only keeper groups use Ratis", "NodeReadingThroughRatis"),
               Map.entry("neither reads nor exits through Ratis", "NodeReadingThroughRatis"),
+              Map.entry("messages name the cause of a general exception", "NodeQuotingAMessage"),
               Map.entry("no Java serialisation", "NodeUsingSerialisation")));
 
   @TestFactory

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Transcript;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -225,7 +226,7 @@ public final class PeerProcess implements AutoCloseable {
     try {
       child.write(bytes);
     } catch (IOException e) {
-      throw failed("has closed its input: " + e.getMessage());
+      throw Causes.attach(failed("has closed its input: " + e.getMessage()), e);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.interop;
 
 import io.kaiku.interop.InteropCase.SkippedException;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -72,7 +73,8 @@ final class VirtualLan implements AutoCloseable {
                 + ")");
       }
     } catch (IOException e) {
-      throw new SkippedException("the Linux command `ip` is required: " + e.getMessage());
+      throw Causes.attach(
+          new SkippedException("the Linux command `ip` is required: " + e.getMessage()), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InteropException("interrupted");

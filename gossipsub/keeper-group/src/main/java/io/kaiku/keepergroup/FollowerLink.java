@@ -1,6 +1,7 @@
 package io.kaiku.keepergroup;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Backoff;
 import java.io.IOException;
@@ -237,7 +238,7 @@ final class FollowerLink {
           "the keeper {} does not receive the group's log: {}; check that it runs and can be"
               + " reached, or replace it",
           peer,
-          failure.getMessage());
+          Causes.describe(failure));
     }
     fate.pause(pauseMs);
     pauseMs = PAUSE.nextMs(pauseMs);

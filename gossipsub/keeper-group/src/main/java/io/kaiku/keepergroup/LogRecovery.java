@@ -2,6 +2,7 @@ package io.kaiku.keepergroup;
 
 import io.kaiku.durable.core.group.GroupLog.Event;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -161,7 +162,7 @@ final class LogRecovery {
         throw new DamagedLogException(file, "has lost the latest term or vote");
       }
     } catch (IllegalArgumentException e) {
-      throw new DamagedLogException(file, "is missing or damaged");
+      throw Causes.attach(new DamagedLogException(file, "is missing or damaged"), e);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.keepergroup;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.InetSocketAddress;
@@ -97,7 +98,7 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
     try {
       frame = response.get();
     } catch (ExecutionException e) {
-      throw new IOException(Objects.requireNonNullElse(e.getCause(), e).getMessage(), e);
+      throw new IOException(Causes.describe(e), e);
     }
     return switch (frame.isEmpty() ? -1 : frame.at(0)) {
       case RaftFrames.REPLY, RaftFrames.BACKLOGGED -> RaftFrames.parse(parser, frame.slice(1));

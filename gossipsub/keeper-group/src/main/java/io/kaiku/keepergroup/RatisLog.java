@@ -5,6 +5,7 @@ import io.kaiku.durable.core.group.GroupLog.Event;
 import io.kaiku.durable.core.group.GroupLog.Snapshot;
 import io.kaiku.durable.core.group.GroupLog.Voter;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
 import java.io.IOException;
@@ -266,7 +267,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
       return describe(cause);
     }
     return error.getClass() == IOException.class || error instanceof DamagedLogException
-        ? String.valueOf(error.getMessage())
+        ? Causes.describe(error)
         : error.toString();
   }
 

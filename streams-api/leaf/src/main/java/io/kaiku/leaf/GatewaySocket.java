@@ -1,6 +1,7 @@
 package io.kaiku.leaf;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.leaf.core.GatewaySession;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -119,7 +120,7 @@ final class GatewaySocket {
     try {
       count = channel.read(input.clear());
     } catch (IOException e) {
-      throw new IOException("the connection was lost (" + e.getMessage() + ")" + hint, e);
+      throw new IOException("the connection was lost (" + Causes.describe(e) + ")" + hint, e);
     }
     if (count < 0) {
       throw new IOException("it closed the connection" + hint);
@@ -145,7 +146,7 @@ final class GatewaySocket {
 
   private SocketChannel connectToNext(Exception previous) throws IOException {
     if (untried.isEmpty()) {
-      throw new IOException("cannot connect: " + previous.getMessage(), previous);
+      throw new IOException("cannot connect: " + Causes.describe(previous), previous);
     }
     long nowMs = Sockets.nowMs();
     connectDeadlineMs = nowMs + (handshakeDeadlineMs - nowMs) / untried.size();

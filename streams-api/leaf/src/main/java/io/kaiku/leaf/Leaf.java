@@ -7,6 +7,7 @@ import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.disk.Disk;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.Printable;
@@ -275,11 +276,11 @@ public final class Leaf implements AutoCloseable {
           throw new InterruptedIOException("the sync was interrupted while " + name);
         }
         if (e instanceof HandlerFailure) {
-          failures.add(new IOException(name + ": " + e.getMessage(), e.getCause()));
+          failures.add(new IOException(name + ": " + Causes.describe(e), e.getCause()));
           return;
         }
         // The reason can quote the gateway.
-        String printable = Printable.replaceControls(String.valueOf(e.getMessage()), '?');
+        String printable = Printable.replaceControls(Causes.describe(e), '?');
         attempts.add(new IOException(gateway + ": " + printable, e.getCause()));
       }
     }
@@ -312,7 +313,7 @@ public final class Leaf implements AutoCloseable {
       return NetworkKey.parse(
           TextReader.readBytes(Files.newInputStream(networkKeyFile), MAX_NETWORK_KEY_BYTES));
     } catch (IOException | MalformedException e) {
-      String problem = e instanceof MalformedException ? e.getMessage() : e.toString();
+      String problem = Causes.describe(e);
       throw new IOException("the network key " + networkKeyFile + " is unusable: " + problem, e);
     }
   }

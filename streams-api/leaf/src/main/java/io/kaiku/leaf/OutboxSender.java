@@ -4,6 +4,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
@@ -125,7 +126,7 @@ final class OutboxSender {
         event = context.outbox.read(offered);
       } catch (IOException e) {
         // The error may pass, so the file stays.
-        report("the event in outbox/" + offered + " cannot be read: " + e.getMessage());
+        report("the event in outbox/" + offered + " cannot be read: " + Causes.describe(e));
         continue;
       }
       if (event == null) {

@@ -1,5 +1,6 @@
 package io.kaiku.leaf;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.leaf.core.GatewaySession;
 import io.kaiku.leaf.core.SecureLayer;
@@ -76,7 +77,7 @@ final class Sockets implements AutoCloseable {
       socket.session.open(protocol, nowMs());
       return socket.session;
     } catch (IOException e) {
-      giveUp(gateway, String.valueOf(e.getMessage()));
+      giveUp(gateway, Causes.describe(e));
       throw e;
     }
   }
@@ -193,7 +194,7 @@ final class Sockets implements AutoCloseable {
   }
 
   private void onFailure(Gateway gateway, GatewaySocket socket, IOException cause) {
-    String reason = String.valueOf(cause.getMessage());
+    String reason = Causes.describe(cause);
     if (socket.hasResponded() && dials.getOrDefault(gateway.id(), 0) < MAX_DIALS_PER_GATEWAY) {
       disconnect(gateway, reason);
     } else {

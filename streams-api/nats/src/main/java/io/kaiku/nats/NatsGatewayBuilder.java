@@ -2,6 +2,7 @@ package io.kaiku.nats;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
 import io.kaiku.nats.server.Gateway;
@@ -283,7 +284,7 @@ public final class NatsGatewayBuilder {
               + ":"
               + endpoint.address().getPort()
               + ": "
-              + e.getMessage(),
+              + Causes.describe(e),
           "use another address",
           e);
     }

@@ -1,6 +1,7 @@
 package io.kaiku.persona;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.nat.dcutr.core.HolePuncher.LocalCandidates;
@@ -14,7 +15,6 @@ import io.kaiku.persona.core.SignedCard;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -147,7 +147,7 @@ final class CallSetup implements AutoCloseable {
 
   private void noteDial(@Nullable Throwable failure) {
     if (failure != null) {
-      dialFailure = " (" + ApiFutures.cause(failure).getMessage() + ")";
+      dialFailure = " (" + Causes.describe(failure) + ")";
     }
   }
 

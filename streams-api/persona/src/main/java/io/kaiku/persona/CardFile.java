@@ -2,6 +2,7 @@ package io.kaiku.persona;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.persona.core.SignedCard;
@@ -45,7 +46,7 @@ final class CardFile {
       return content;
     } catch (IOException e) {
       throw new KaikuException.Misconfigured(
-          "card", "cannot read " + file + ": " + TextReader.describe(e), "check the file", e);
+          "card", "cannot read " + file + ": " + Causes.reason(e), "check the file", e);
     }
   }
 
@@ -95,7 +96,7 @@ final class CardFile {
       }
     } catch (IOException e) {
       throw new KaikuException.Misconfigured(
-          "book", "cannot write " + file + ": " + TextReader.describe(e), "check its directory", e);
+          "book", "cannot write " + file + ": " + Causes.reason(e), "check its directory", e);
     }
   }
 }

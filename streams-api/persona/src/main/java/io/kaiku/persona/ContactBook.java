@@ -60,7 +60,7 @@ public final class ContactBook {
   public Optional<Card> find(String idOrName) {
     try {
       return card(PeerId.parse(idOrName));
-    } catch (MalformedException notAnId) {
+    } catch (MalformedException selectsFallback) {
       List<Card> named =
           cards.values().stream().filter(card -> card.name().equals(idOrName)).toList();
       if (named.size() > 1) {

@@ -2,6 +2,7 @@ package io.kaiku.persona;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.persona.core.ChannelRoute;
 import io.kaiku.persona.core.Signalling;
 import io.kaiku.persona.core.SignedOffer;
@@ -16,7 +17,6 @@ import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.time.Duration;
 import java.time.Instant;
@@ -168,7 +168,7 @@ final class DurableChannel implements Channel {
         try {
           readOnce(peer, route, receiver);
         } catch (ExecutionException | KaikuException e) {
-          receiver.onFailure(String.valueOf(ApiFutures.cause(e).getMessage()));
+          receiver.onFailure(Causes.describe(e));
         }
       } while (!stopped.await(RETRY_MS, TimeUnit.MILLISECONDS));
     } catch (InterruptedException replaced) {

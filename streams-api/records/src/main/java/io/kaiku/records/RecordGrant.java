@@ -2,6 +2,7 @@ package io.kaiku.records;
 
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Multibase;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
@@ -80,7 +81,7 @@ public final class RecordGrant {
       throw invalid(file.toString(), e);
     } catch (IOException e) {
       throw new KaikuException.Misconfigured(
-          "grant", "cannot read " + file + ": " + TextReader.describe(e), "check the file", e);
+          "grant", "cannot read " + file + ": " + Causes.reason(e), "check the file", e);
     }
   }
 

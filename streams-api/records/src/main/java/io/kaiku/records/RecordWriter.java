@@ -1,6 +1,7 @@
 package io.kaiku.records;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.records.actor.RecordModule;
 import io.kaiku.records.core.RecordCommand;
 import io.kaiku.records.core.RecordEvent;
@@ -97,7 +98,7 @@ public final class RecordWriter {
           try {
             return SlotValues.ofNumber(Math.addExact(share, amount));
           } catch (ArithmeticException e) {
-            throw invalid("the sum does not fit into 64 bits", "add less");
+            throw Causes.attach(invalid("the sum does not fit into 64 bits", "add less"), e);
           }
         });
   }

@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.KaikuException;
 import java.time.Duration;
 import java.time.temporal.TemporalAccessor;
@@ -121,7 +122,7 @@ final class AttributeResolver {
               + " \""
               + text
               + "\" cannot be resolved: "
-              + NestedExceptionUtils.getMostSpecificCause(e).getMessage(),
+              + Causes.describe(NestedExceptionUtils.getMostSpecificCause(e)),
           "define the property, or correct the expression",
           e);
     }

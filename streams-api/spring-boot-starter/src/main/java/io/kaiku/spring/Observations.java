@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.Message;
@@ -239,7 +240,7 @@ final class Observations {
               + " topic {}: {}",
           count,
           topic,
-          cause.getMessage());
+          Causes.describe(cause));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.TopicDefinition;
@@ -105,7 +106,7 @@ final class TopicDeclarations implements SmartLifecycle {
     } else if (isOutage(failure)) {
       var unused = declare(topic).thenRunAsync(() -> repeat(topic, current), AFTER_PAUSE);
     } else {
-      LOG.error("the topic {} cannot be declared: {}", topic.name(), failure.getMessage());
+      LOG.error("the topic {} cannot be declared: {}", topic.name(), Causes.describe(failure));
     }
   }
 
@@ -121,7 +122,7 @@ final class TopicDeclarations implements SmartLifecycle {
   /** Returns why each topic has not been declared. */
   SortedMap<String, String> problems() {
     SortedMap<String, String> problems = new TreeMap<>();
-    failures.forEach((name, failure) -> problems.put(name, String.valueOf(failure.getMessage())));
+    failures.forEach((name, failure) -> problems.put(name, Causes.describe(failure)));
     return problems;
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.KaikuException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -114,6 +115,6 @@ final class TransactionalDataSource extends AbstractDataSource {
 
   /** The caller recognizes an outage by the type of a failure and the SQLSTATE of its causes. */
   private static SQLException translate(RuntimeException failure) {
-    return new SQLException(failure.getMessage(), failure);
+    return new SQLException(Causes.describe(failure), failure);
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.consumer.PermanentException;
@@ -75,7 +76,7 @@ final class DurableApplication<T> implements MemberHost.Application {
     Throwable cause = Objects.requireNonNull(event.why().getCause());
     throw new PermanentException(
         (cause instanceof DurableException ? "" : "the codec cannot decode it: ")
-            + cause.getMessage());
+            + Causes.describe(cause));
   }
 
   private final class Calls implements HandlerRunner.Handler<MemberJob> {

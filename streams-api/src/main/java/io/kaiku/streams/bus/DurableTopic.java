@@ -15,6 +15,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -74,8 +75,10 @@ public final class DurableTopic<T> extends EventLog<T> {
     try {
       DurableSettings.checkName(name());
     } catch (IllegalArgumentException e) {
-      throw new KaikuException.TopicRefused(
-          name(), String.valueOf(e.getMessage()), "use another name");
+      throw Causes.attach(
+          new KaikuException.TopicRefused(
+              name(), String.valueOf(e.getMessage()), "use another name"),
+          e);
     }
     if (live.hasUplink()) {
       throw new KaikuException.TopicRefused(

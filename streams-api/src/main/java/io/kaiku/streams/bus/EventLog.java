@@ -6,6 +6,7 @@ import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -172,7 +173,7 @@ public class EventLog<T> {
 
   /** Translates a failure of the module into an exception of the API. */
   KaikuException failureOf(String operation, Throwable cause) {
-    String reason = String.valueOf(cause.getMessage());
+    String reason = Causes.describe(cause);
     boolean isDenied = cause instanceof DurableFailure known && known.isDenied();
     return switch (cause instanceof DurableFailure failure
         ? failure.kind()

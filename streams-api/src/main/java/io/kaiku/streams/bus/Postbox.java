@@ -10,6 +10,7 @@ import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.services.PeerNames;
@@ -193,7 +194,7 @@ public final class Postbox<T> {
       throw new DurableException.NotStored(
           log.name(),
           "the key that the recipient leaves at its first receive was not found: "
-              + cause.getMessage(),
+              + Causes.describe(cause),
           cause instanceof DurableFailure failure && failure.isDenied());
     }
   }

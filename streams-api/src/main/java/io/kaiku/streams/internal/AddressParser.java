@@ -2,6 +2,7 @@ package io.kaiku.streams.internal;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
 import java.net.IDN;
@@ -30,10 +31,13 @@ public final class AddressParser {
   public static Multiaddr parse(String setting, String text) {
     try {
       return Multiaddr.parse(text.startsWith("/") ? text : fromHostAndPort(text));
-    } catch (MalformedException | IllegalArgumentException malformed) {
+    } catch (MalformedException | IllegalArgumentException quotesASecret) {
       throw new KaikuException.Misconfigured(
           setting,
-          "\"" + ProxyUrl.redact(text) + "\" is not a valid address: " + malformed.getMessage(),
+          "\""
+              + ProxyUrl.redact(text)
+              + "\" is not a valid address: "
+              + Causes.describe(quotesASecret),
           "write host:port, or a multiaddr such as /ip4/192.0.2.1/tcp/4001");
     }
   }

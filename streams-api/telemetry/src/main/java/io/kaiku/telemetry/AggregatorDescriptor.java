@@ -2,6 +2,7 @@ package io.kaiku.telemetry;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
@@ -64,7 +65,7 @@ public final class AggregatorDescriptor {
     } catch (IOException | MalformedException e) {
       throw new KaikuException.Misconfigured(
           "aggregator",
-          "cannot read an aggregator's descriptor from " + file + ": " + TextReader.describe(e),
+          "cannot read an aggregator's descriptor from " + file + ": " + Causes.reason(e),
           REMEDY,
           e);
     }

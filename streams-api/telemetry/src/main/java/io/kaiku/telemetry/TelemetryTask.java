@@ -2,6 +2,7 @@ package io.kaiku.telemetry;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.telemetry.core.TaskConfig;
@@ -75,7 +76,7 @@ public final class TelemetryTask {
   private static KaikuException invalid(String problem, Exception cause) {
     return new KaikuException.Misconfigured(
         "task",
-        problem + ": " + TextReader.describe(cause),
+        problem + ": " + Causes.reason(cause),
         "use a copy of what `kaiku telemetry task` has written",
         cause);
   }

@@ -2,6 +2,7 @@ package io.kaiku.kernel.access;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
@@ -82,7 +83,7 @@ public final class Policy {
         policy.checkComment(line);
       }
     } catch (IOException e) {
-      throw new MalformedException(TextReader.describe(e), e);
+      throw new MalformedException(Causes.reason(e), e);
     }
     return policy;
   }

@@ -6,6 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.PrivateKeyDer;
 import io.kaiku.kernel.crypto.RsaKeyParameters;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.Pem;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -112,7 +113,7 @@ final class KeyImport {
 
   private static MalformedException cannotDecrypt(Exception cause) {
     return new MalformedException(
-        "the password is wrong, or the key or its cipher is unsupported: " + cause.getMessage(),
+        "the password is wrong, or the key or its cipher is unsupported: " + Causes.describe(cause),
         cause);
   }
 

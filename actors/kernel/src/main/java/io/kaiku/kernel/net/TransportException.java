@@ -3,6 +3,7 @@ package io.kaiku.kernel.net;
 import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import java.net.BindException;
@@ -59,10 +60,7 @@ public abstract sealed class TransportException extends Exception {
     if (cause instanceof LinkageError) {
       return cause.toString(); // the message is only the name of the missing class or symbol
     }
-    String message = cause.getMessage();
-    return message == null
-        ? cause.getClass().getSimpleName()
-        : NETTY_NATIVE_ERROR.matcher(message).replaceFirst("$1");
+    return NETTY_NATIVE_ERROR.matcher(Causes.describe(cause)).replaceFirst("$1");
   }
 
   /** No local transport supports the address. */
@@ -103,8 +101,7 @@ public abstract sealed class TransportException extends Exception {
     public String remedy() {
       Throwable cause = Objects.requireNonNull(getCause());
       // Netty's native transports report some errors of bind(2) as plain IOExceptions.
-      if (!(cause instanceof BindException)
-          && !String.valueOf(cause.getMessage()).startsWith("bind(")) {
+      if (!(cause instanceof BindException) && !Causes.describe(cause).startsWith("bind(")) {
         return "fix that, or listen on other addresses";
       }
       return describe(cause).contains("Permission denied")

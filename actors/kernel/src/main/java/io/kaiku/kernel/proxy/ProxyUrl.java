@@ -86,7 +86,7 @@ public record ProxyUrl(InetSocketAddress address, Optional<Credentials> credenti
           ? Component.parse(Protocol.IP6, server.group("ip6")).ip()
           : Component.parse(Protocol.IP4, host.equalsIgnoreCase("localhost") ? "127.0.0.1" : host)
               .ip();
-    } catch (MalformedException quotesTheText) {
+    } catch (MalformedException quotesASecret) {
       throw new MalformedException(
           "its host must be an IP address or localhost, because a peer with a proxy sends no DNS"
               + " queries");
@@ -105,7 +105,7 @@ public record ProxyUrl(InetSocketAddress address, Optional<Credentials> credenti
     Bytes value;
     try {
       value = Bytes.utf8(URLDecoder.decode(text.replace("+", "%2B"), StandardCharsets.UTF_8));
-    } catch (IllegalArgumentException quotesTheText) {
+    } catch (IllegalArgumentException quotesASecret) {
       throw new MalformedException("a % in its user name or password must be written as %25");
     }
     if (value.isEmpty() || value.size() > MAX_CREDENTIAL_BYTES) {

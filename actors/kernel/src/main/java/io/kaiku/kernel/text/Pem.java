@@ -2,6 +2,7 @@ package io.kaiku.kernel.text;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.ArrayList;
@@ -27,7 +28,7 @@ public record Pem(String label, boolean hasHeaders, Bytes content) {
             new Pem(next.getType(), !next.getHeaders().isEmpty(), Bytes.wrap(next.getContent())));
       }
     } catch (IOException | DecoderException e) {
-      throw new MalformedException("it is not valid PEM: " + e.getMessage(), e);
+      throw new MalformedException("it is not valid PEM: " + Causes.describe(e), e);
     }
     return blocks;
   }

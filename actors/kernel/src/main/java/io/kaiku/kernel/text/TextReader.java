@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -113,7 +114,7 @@ public final class TextReader implements Closeable {
       case NoSuchFileException e -> "no such file";
       case AccessDeniedException e -> "permission denied";
       case FileSystemException e when e.getReason() != null -> e.getReason();
-      default -> failure.getMessage() == null ? failure.toString() : failure.getMessage();
+      default -> Causes.describe(failure);
     };
   }
 
@@ -271,7 +272,7 @@ public final class TextReader implements Closeable {
       try {
         return bytes.strictUtf8();
       } catch (MalformedException e) {
-        throw notUtf8();
+        throw notUtf8(e);
       }
     }
 
@@ -280,7 +281,7 @@ public final class TextReader implements Closeable {
       String text = verbatimText();
       // NUL is valid UTF-8, but here it indicates UTF-16 without a byte order mark, or UTF-32.
       if (text.indexOf('\0') >= 0) {
-        throw notUtf8();
+        throw notUtf8(null);
       }
       return trim(text);
     }
@@ -294,8 +295,9 @@ public final class TextReader implements Closeable {
       return new Line(number, bytes.slice(0, end)).text();
     }
 
-    private MalformedException notUtf8() {
-      return new MalformedException("line " + number + " is not UTF-8; save the file as UTF-8");
+    private MalformedException notUtf8(@Nullable Throwable cause) {
+      return new MalformedException(
+          "line " + number + " is not UTF-8; save the file as UTF-8", cause);
     }
 
     private static String trim(String text) {

@@ -1,5 +1,6 @@
 package io.kaiku.netty.connection;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
@@ -193,7 +194,8 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
     if (rejection != null) {
       return report(rejection);
     }
-    String detail = "the connection was lost" + (cause == null ? "" : ": " + cause.getMessage());
+    String detail =
+        "the connection was lost" + (cause == null ? "" : ": " + Causes.describe(cause));
     raw.reportIncident("upgrade.ended_early", detail);
     return new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, step(), detail);
   }

@@ -1,6 +1,7 @@
 package io.kaiku.netty.connection;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Substream;
 import io.netty.buffer.ByteBuf;
@@ -137,7 +138,7 @@ public final class SubstreamChannel extends AbstractChannel
   public void onError(Throwable cause) {
     pipeline()
         .fireExceptionCaught(
-            new IOException("the relayed stream was reset: " + cause.getMessage()));
+            new IOException("the relayed stream was reset: " + Causes.describe(cause)));
     unsafe().close(voidPromise());
   }
 

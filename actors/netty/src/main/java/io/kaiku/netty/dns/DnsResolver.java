@@ -6,6 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.kernel.proxy.ProxyUrl;
@@ -369,7 +370,7 @@ public final class DnsResolver implements NameResolver {
     }
     return failure instanceof UnknownHostException
         ? "neither the hosts file nor DNS has an address for the name"
-        : String.valueOf(failure.getMessage());
+        : Causes.describe(failure);
   }
 
   private static void fail(

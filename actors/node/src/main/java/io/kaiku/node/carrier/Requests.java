@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
@@ -358,7 +359,7 @@ public final class Requests<M> implements Carrier<M> {
   }
 
   private void recordFailure(PeerId peer, Throwable cause) {
-    String detail = "cannot read a request: " + cause.getMessage();
+    String detail = "cannot read a request: " + Causes.describe(cause);
     tools().counters().count("requests.failed");
     tools().log().note("requests.failed", peer, () -> detail);
   }

@@ -1,10 +1,10 @@
 package io.kaiku.node.resume;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.node.protocol.SwarmException;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -132,6 +132,6 @@ final class CarrierSelector {
   }
 
   private static String messageOf(Throwable cause) {
-    return String.valueOf(SwarmException.causeOf(cause).getMessage());
+    return Causes.describe(cause);
   }
 }

@@ -1,8 +1,8 @@
 package io.kaiku.node.storage;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.protocol.Notes;
 import java.io.EOFException;
 import java.io.IOException;
@@ -89,7 +89,7 @@ public final class DataDirectory implements Notes.Book {
     } catch (IOException e) {
       // Only log the failure: a directory without a version file is read as version 1, which is
       // harmless as long as that is the current version.
-      LOG.warn("Cannot write the format version of {}: {}", directory, TextReader.describe(e));
+      LOG.warn("Cannot write the format version of {}: {}", directory, Causes.reason(e));
     }
     return opened;
   }
@@ -195,7 +195,7 @@ public final class DataDirectory implements Notes.Book {
     String problem =
         cause instanceof FileAlreadyExistsException
             ? "it is not a directory"
-            : TextReader.describe(cause);
+            : Causes.reason(cause);
     return switch (code) {
       case DataUtils.ERROR_FILE_LOCKED ->
           unusable(directory, "another peer uses it", "give each peer its own directory", failure);

@@ -7,6 +7,7 @@ import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
@@ -84,7 +85,7 @@ public final class DataDirectoryFormat {
     } catch (IOException | MalformedException e) {
       throw new UnusableFileException(
           SETTING,
-          "the format version in " + file + " cannot be read: " + TextReader.describe(e),
+          "the format version in " + file + " cannot be read: " + Causes.reason(e),
           "restore that file, or use another directory",
           e);
     }

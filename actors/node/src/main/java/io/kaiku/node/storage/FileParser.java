@@ -2,6 +2,7 @@ package io.kaiku.node.storage;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,7 +21,7 @@ public interface FileParser<V> {
     try {
       return parser.parse(TextReader.readBytes(Files.newInputStream(file), MAX_BYTES));
     } catch (IOException e) {
-      throw new MalformedException("cannot read " + file + ": " + TextReader.describe(e), e);
+      throw new MalformedException("cannot read " + file + ": " + Causes.reason(e), e);
     } catch (MalformedException e) {
       throw new MalformedException(file + ": " + e.getMessage(), e);
     }

@@ -223,7 +223,8 @@ public final class KeyFile {
       linker.link(target, temporary);
     } catch (FileAlreadyExistsException exists) {
       throw exists;
-    } catch (UnsupportedOperationException | FileSystemException noLinks) {
+    } catch (UnsupportedOperationException | FileSystemException selectsFallback) {
+      // The file system has no hard links.
       Files.createFile(target);
       try {
         Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);

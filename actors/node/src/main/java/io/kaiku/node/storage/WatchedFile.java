@@ -100,7 +100,7 @@ public final class WatchedFile<V> {
     } catch (AccessDeniedException e) {
       throw unusable("this user has no permission to read it", e);
     } catch (IOException e) {
-      throw unusable(TextReader.describe(e), e);
+      throw unusable(Causes.reason(e), e);
     }
   }
 

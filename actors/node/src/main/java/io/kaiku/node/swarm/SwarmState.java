@@ -3,6 +3,7 @@ package io.kaiku.node.swarm;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
@@ -198,7 +199,7 @@ public final class SwarmState {
     }
     return bound.exceptionally(
         failure -> {
-          String cause = SwarmException.causeOf(failure).getMessage();
+          String cause = Causes.describe(failure);
           LOG.info("skipping the IPv6 listen address {}: {}", address, cause);
           return null;
         });

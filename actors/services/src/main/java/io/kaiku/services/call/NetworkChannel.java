@@ -1,6 +1,7 @@
 package io.kaiku.services.call;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
@@ -82,7 +83,7 @@ abstract class NetworkChannel extends CallChannel {
     onFailure(
         Status.of(
             exhausted ? Status.RESOURCE_EXHAUSTED : Status.INTERNAL,
-            "the remote peer's data was refused: " + cause.getMessage()));
+            "the remote peer's data was refused: " + Causes.describe(cause)));
     reset(exhausted ? ErrorCode.RESOURCE_LIMIT_EXCEEDED : ErrorCode.PROTOCOL_VIOLATION);
   }
 

@@ -1,8 +1,8 @@
 package io.kaiku.services.call;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.services.core.ReplicaSelector.Link;
 import io.kaiku.swarm.peers.Provenance;
@@ -99,10 +99,7 @@ public final class ReplicaDialer {
                       (same, old) ->
                           failure == null
                               ? null
-                              : new Attempt(
-                                  System.nanoTime(),
-                                  true,
-                                  String.valueOf(SwarmException.causeOf(failure).getMessage())));
+                              : new Attempt(System.nanoTime(), true, Causes.describe(failure)));
                   if (failure != null) {
                     onFailure.accept(peer);
                   }

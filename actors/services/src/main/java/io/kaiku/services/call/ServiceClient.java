@@ -3,6 +3,7 @@ package io.kaiku.services.call;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
@@ -255,8 +256,7 @@ public final class ServiceClient {
           SubstreamResetException.codeOf(cause).equals(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       throw new CallFailure(
           Status.refusal(
-              exhausted ? Status.RESOURCE_EXHAUSTED : Status.UNAVAILABLE,
-              String.valueOf(cause.getMessage())));
+              exhausted ? Status.RESOURCE_EXHAUSTED : Status.UNAVAILABLE, Causes.describe(cause)));
     }
     return opened.resultNow();
   }

@@ -2,6 +2,7 @@ package io.kaiku.wire.pnet;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -77,7 +78,7 @@ public final class NetworkKey {
         keys.add(new NetworkKey(readSecret(reader)));
       }
     } catch (IOException e) {
-      throw new MalformedException(TextReader.describe(e), e);
+      throw new MalformedException(Causes.reason(e), e);
     }
     if (keys.isEmpty() || keys.size() > MAX_KEYS) {
       throw new MalformedException(
@@ -109,7 +110,7 @@ public final class NetworkKey {
       return encoding.equals(BASE16)
           ? Bytes.fromHex(digits)
           : Bytes.wrap(Base64.getDecoder().decode(digits));
-    } catch (IllegalArgumentException e) { // not kept as the cause, because it may quote the key
+    } catch (IllegalArgumentException quotesASecret) {
       throw malformed("line " + line.number() + " is not valid " + encoding);
     }
   }

@@ -3,6 +3,7 @@ package io.kaiku.wire.tls;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.NativeCrypto;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.wire.WireException;
@@ -191,7 +192,8 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
         | IllegalStateException
         | IndexOutOfBoundsException
         | DateTimeException e) {
-      throw invalid("invalid certificate: " + e.getMessage());
+      throw new WireException(
+          Fault.BAD_IDENTITY, "tls: invalid certificate: " + Causes.describe(e), e);
     }
   }
 

@@ -2,8 +2,10 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.error.Causes;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.server.DetectorConnectionFactory;
 import org.eclipse.jetty.server.Handler;
@@ -130,9 +132,7 @@ final class AdminServer implements AutoCloseable {
               "cannot listen on %s:%d (%s); %s",
               address.host(),
               address.port(),
-              e.getCause() == null || e.getCause().getMessage() == null
-                  ? e.getMessage()
-                  : e.getCause().getMessage(),
+              Causes.describe(Objects.requireNonNullElse(e.getCause(), e)),
               bindRemedy),
           e);
     }

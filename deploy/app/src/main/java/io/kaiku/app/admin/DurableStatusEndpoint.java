@@ -1,7 +1,7 @@
 package io.kaiku.app.admin;
 
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.TopicDefinition;
@@ -94,9 +94,7 @@ final class DurableStatusEndpoint {
                 JsonFields.document()
                     .put("name", name)
                     .put("status", status)
-                    .put(
-                        "error",
-                        failure == null ? null : ErrorReporter.unwrap(failure).getMessage()));
+                    .put("error", failure == null ? null : Causes.describe(failure)));
   }
 
   /** Concurrent requests for a topic share one result. */

@@ -2,8 +2,8 @@ package io.kaiku.app.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.kernel.error.Causes;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
@@ -105,9 +105,7 @@ final class EventStreams {
         if (failure == null) {
           send("end", JsonFields.event("end"));
         } else {
-          send(
-              "error",
-              JsonFields.event("error").put("error", ErrorReporter.unwrap(failure).getMessage()));
+          send("error", JsonFields.event("error").put("error", Causes.describe(failure)));
         }
         end();
       } finally {

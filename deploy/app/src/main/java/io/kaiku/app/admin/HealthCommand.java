@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -52,7 +53,7 @@ public final class HealthCommand implements Callable<Integer> {
         return ready ? List.of() : reasons(url, body);
       }
     } catch (IOException e) {
-      return List.of("cannot reach a node at " + url + " (" + e.getMessage() + ")");
+      return List.of("cannot reach a node at " + url + " (" + Causes.describe(e) + ")");
     }
   }
 

@@ -4,6 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import java.nio.ByteBuffer;
@@ -125,7 +126,7 @@ record HttpCall(
   /** Responds with the status and message of a failure. */
   void fail(Throwable failure) {
     var cause = ErrorReporter.unwrap(failure);
-    var error = JsonFields.document().put("error", String.valueOf(cause.getMessage()));
+    var error = JsonFields.document().put("error", Causes.describe(cause));
     if (status(cause) == 500) {
       LoggerFactory.getLogger(HttpCall.class)
           .warn("{} {} failed", request.getMethod(), request.getHttpURI().getPath(), cause);

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.Version;
+import io.kaiku.kernel.error.Causes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -139,7 +139,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
     try {
       return new Part(true, response.join());
     } catch (CompletionException e) {
-      return new Part(false, String.valueOf(ErrorReporter.unwrap(e).getMessage()));
+      return new Part(false, Causes.describe(e));
     }
   }
 

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.overlay.Sighting;
@@ -81,7 +82,9 @@ final class TraceExporter implements AutoCloseable {
     } catch (ConfigurationException | IllegalArgumentException | IllegalStateException e) {
       throw new CommandException(
           ExitCode.USAGE,
-          "cannot export traces (" + e.getMessage() + "); correct the OTEL_* environment variables",
+          "cannot export traces ("
+              + Causes.describe(e)
+              + "); correct the OTEL_* environment variables",
           e);
     }
   }

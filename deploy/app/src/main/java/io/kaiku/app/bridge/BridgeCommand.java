@@ -10,8 +10,8 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kafka.KafkaBridge;
 import io.kaiku.kafka.KafkaBridgeBuilder;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.PropertiesFile;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import java.io.IOException;
@@ -138,9 +138,7 @@ public final class BridgeCommand implements Callable<Integer> {
       return PropertiesFile.read(Files.newInputStream(file));
     } catch (IOException | IllegalArgumentException e) {
       throw new CommandException(
-          ExitCode.USAGE,
-          "cannot read " + file + ": " + TextReader.describe(e) + " (--kafka-config)",
-          e);
+          ExitCode.USAGE, "cannot read " + file + ": " + Causes.reason(e) + " (--kafka-config)", e);
     }
   }
 

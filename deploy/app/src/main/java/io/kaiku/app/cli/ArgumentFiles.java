@@ -1,5 +1,6 @@
 package io.kaiku.app.cli;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.File;
 import java.io.IOException;
@@ -99,9 +100,7 @@ public final class ArgumentFiles {
       return expanded.subList(before.size(), expanded.size());
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.USAGE,
-          "cannot read the argument file " + file + ": " + TextReader.describe(e),
-          e);
+          ExitCode.USAGE, "cannot read the argument file " + file + ": " + Causes.reason(e), e);
     } finally {
       open.remove(identity);
     }

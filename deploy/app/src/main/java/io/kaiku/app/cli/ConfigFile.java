@@ -8,6 +8,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.config.DeprecatedSettings;
@@ -41,7 +42,6 @@ public final class ConfigFile {
    * @param names the names of the options that the file may set
    * @return the section {@code kaiku.options}
    */
-  @SuppressWarnings("UnusedException") // the message of the cause can quote secrets
   static Config options(Path file, CommandSpec command, Set<String> names) {
     if (!Files.isReadable(file)) {
       throw new ParameterException(
@@ -56,12 +56,12 @@ public final class ConfigFile {
       var nested = ConfigFactory.defaultApplication().atKey(FILE).withFallback(all);
       rejectUnknown(nested.resolve().getConfig(FILE), names);
       return all.hasPath(OPTIONS) ? all.getConfig(OPTIONS) : ConfigFactory.empty();
-    } catch (ConfigException e) {
+    } catch (ConfigException quotesASecret) {
       throw new ParameterException(
-          command.commandLine(), "cannot load " + file + ": " + describe(e));
+          command.commandLine(), "cannot load " + file + ": " + describe(quotesASecret));
     } catch (IOException | IllegalArgumentException e) {
       throw new ParameterException(
-          command.commandLine(), "cannot load " + file + ": " + TextReader.describe(e), e);
+          command.commandLine(), "cannot load " + file + ": " + Causes.reason(e), e);
     }
   }
 
@@ -70,7 +70,6 @@ public final class ConfigFile {
    * with U+FFFD; that is accepted in comments and rejected in keys and values, also in included
    * files.
    */
-  @SuppressWarnings("UnusedException") // the message of the cause can quote secrets
   public static Config parse(Path file) throws IOException {
     try {
       if (Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
@@ -81,8 +80,8 @@ public final class ConfigFile {
       var config = ConfigLoader.parse(file);
       requireUtf8("", config.root());
       return config;
-    } catch (ConfigException e) {
-      throw new IOException(describe(e));
+    } catch (ConfigException quotesASecret) {
+      throw new IOException(describe(quotesASecret));
     }
   }
 
@@ -98,12 +97,11 @@ public final class ConfigFile {
   }
 
   /** Parses a file like {@link #parse}, and replaces its substitutions. */
-  @SuppressWarnings("UnusedException") // the message of the cause can quote secrets
   public static Config resolve(Path file) throws IOException {
     try {
       return parse(file).resolve();
-    } catch (ConfigException e) {
-      throw new IOException(describe(e));
+    } catch (ConfigException quotesASecret) {
+      throw new IOException(describe(quotesASecret));
     }
   }
 

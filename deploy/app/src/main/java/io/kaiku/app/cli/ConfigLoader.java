@@ -11,6 +11,7 @@ import com.typesafe.config.ConfigOriginFactory;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigSyntax;
 import com.typesafe.config.DefaultConfigLoadingStrategy;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.File;
 import java.io.IOException;
@@ -72,7 +73,7 @@ public final class ConfigLoader extends DefaultConfigLoadingStrategy {
           options.setSyntax(ConfigSyntax.PROPERTIES).setOriginDescription(file.toString()));
     } catch (IOException e) {
       throw new ConfigException.IO(
-          ConfigOriginFactory.newFile(file.toString()), TextReader.describe(e), e);
+          ConfigOriginFactory.newFile(file.toString()), Causes.reason(e), e);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.app.cli;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.DurableException;
@@ -152,11 +153,7 @@ public final class ErrorReporter {
                     file.getFile()));
         case KaikuException known ->
             new Problem(exitCode(known), option(known.setting()), message(known));
-        default ->
-            new Problem(
-                ExitCode.FAILED,
-                "",
-                cause.getMessage() == null ? cause.toString() : cause.getMessage());
+        default -> new Problem(ExitCode.FAILED, "", Causes.describe(cause));
       };
     }
 

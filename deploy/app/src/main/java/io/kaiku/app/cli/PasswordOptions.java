@@ -1,6 +1,7 @@
 package io.kaiku.app.cli;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
@@ -106,9 +107,7 @@ public final class PasswordOptions {
           e);
     } catch (IOException | MalformedException e) {
       throw new CommandException(
-          ExitCode.USAGE,
-          "cannot read the password file " + file + ": " + TextReader.describe(e),
-          e);
+          ExitCode.USAGE, "cannot read the password file " + file + ": " + Causes.reason(e), e);
     }
   }
 

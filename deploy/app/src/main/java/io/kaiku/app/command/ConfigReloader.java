@@ -1,11 +1,11 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
@@ -162,7 +162,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
           try {
             get().forEach((key, applied) -> printChange(output, key, applied));
           } catch (RuntimeException e) {
-            var message = String.valueOf(ErrorReporter.unwrap(e).getMessage());
+            var message = Causes.describe(e);
             output.notice(
                 JsonFields.event("reloadFailed").put("message", message),
                 () ->

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.command.DoctorReport.Status;
 import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.KaikuException;
 import java.util.Locale;
 import java.util.Optional;
@@ -57,7 +58,7 @@ final class DoctorReport {
     try {
       return Optional.of(CommandFutures.await(future, check, stepTimeoutS));
     } catch (KaikuException | CommandException e) {
-      add(Status.FAIL, check, String.valueOf(e.getMessage()));
+      add(Status.FAIL, check, Causes.describe(e));
       return Optional.empty();
     }
   }

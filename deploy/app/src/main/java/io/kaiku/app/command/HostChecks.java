@@ -6,6 +6,7 @@ import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
@@ -77,7 +78,9 @@ final class HostChecks {
           given / 1024 + " KiB" + (given < UDP_BUFFER ? remedy : ""));
     } catch (IOException e) {
       report.add(
-          Status.WARN, "udp-buffers", "cannot open a UDP socket (" + e.getMessage() + "); use TCP");
+          Status.WARN,
+          "udp-buffers",
+          "cannot open a UDP socket (" + Causes.describe(e) + "); use TCP");
     }
   }
 

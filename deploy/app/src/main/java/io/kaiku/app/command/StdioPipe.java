@@ -1,8 +1,8 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
@@ -50,8 +50,7 @@ final class StdioPipe {
       return ExitCode.OK;
     } catch (ExecutionException e) {
       substream.reset(ErrorCode.NO_ERROR);
-      throw new CommandException(
-          ExitCode.FAILED, String.valueOf(ErrorReporter.unwrap(e).getMessage()), e);
+      throw new CommandException(ExitCode.FAILED, Causes.describe(e), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       substream.reset(ErrorCode.NO_ERROR);

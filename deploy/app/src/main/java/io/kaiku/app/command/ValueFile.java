@@ -3,6 +3,7 @@ package io.kaiku.app.command;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,9 +21,7 @@ final class ValueFile {
       return TextReader.readBytes(Files.newInputStream(file), MAX_BYTES);
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.USAGE,
-          "cannot read " + file + ": " + TextReader.describe(e) + "; correct --file",
-          e);
+          ExitCode.USAGE, "cannot read " + file + ": " + Causes.reason(e) + "; correct --file", e);
     }
   }
 }

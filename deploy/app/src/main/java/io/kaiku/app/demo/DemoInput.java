@@ -1,5 +1,6 @@
 package io.kaiku.app.demo;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
@@ -97,7 +98,7 @@ final class DemoInput {
     exhausted = true;
     var cause = failure;
     if (cause != null) {
-      throw new IOException("cannot read the input: " + cause.getMessage(), cause);
+      throw new IOException("cannot read the input: " + Causes.describe(cause), cause);
     }
     return null;
   }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.harness.ChildProcess;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
@@ -72,7 +73,7 @@ final class DemoPeerProcess {
                             : "cannot read the output of the peer "
                                 + name
                                 + ": "
-                                + failure.getMessage()));
+                                + Causes.describe(failure)));
     return member;
   }
 

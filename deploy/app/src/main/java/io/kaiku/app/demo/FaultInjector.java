@@ -3,6 +3,7 @@ package io.kaiku.app.demo;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -126,7 +127,7 @@ final class FaultInjector {
       member.restart(arguments);
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.FAILED, member.name + " could not be restarted: " + e.getMessage(), e);
+          ExitCode.FAILED, member.name + " could not be restarted: " + Causes.describe(e), e);
     }
     awaitMesh(member);
   }

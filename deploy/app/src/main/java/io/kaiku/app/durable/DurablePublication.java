@@ -7,6 +7,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -198,8 +199,6 @@ public final class DurablePublication {
     if (cause instanceof DurableException known) {
       return known.reason();
     }
-    return cause instanceof KaikuException known
-        ? known.remedy()
-        : String.valueOf(cause.getMessage());
+    return cause instanceof KaikuException known ? known.remedy() : Causes.describe(cause);
   }
 }

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -53,7 +54,7 @@ final class ProgressWatch {
         result = poll.apply(result);
         step = result.path("progress").asText("");
       } catch (DurableException | CommandException e) {
-        step = "the progress is unknown: " + e.getMessage();
+        step = "the progress is unknown: " + Causes.describe(e);
       }
     }
     return result;

@@ -3,6 +3,7 @@ package io.kaiku.app.peer;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.error.Causes;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -28,7 +29,7 @@ public final class CommandFutures {
         throw unchecked;
       }
       throw new CommandException(
-          ExitCode.FAILED, operation + " failed: " + cause.getMessage(), cause);
+          ExitCode.FAILED, operation + " failed: " + Causes.describe(cause), cause);
     } catch (TimeoutException e) {
       throw new CommandException(
           ExitCode.FAILED, operation + " timed out after " + seconds + " s; try again", e);

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
@@ -164,7 +165,7 @@ public final class CommandPeer implements AutoCloseable {
       peer.stop().toCompletableFuture().get(STOP_TIMEOUT_S, TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
       throw new CommandException(
-          ExitCode.FAILED, "the peer did not stop gracefully: " + e.getMessage(), e);
+          ExitCode.FAILED, "the peer did not stop gracefully: " + Causes.describe(e), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -9,7 +9,7 @@ import io.kaiku.app.cli.ConfigFile;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -421,7 +421,7 @@ public final class PeerOptions {
     } catch (IOException e) {
       throw new CommandException(
           ExitCode.USAGE,
-          "cannot load " + settingsFile + ": " + TextReader.describe(e) + " (--settings)",
+          "cannot load " + settingsFile + ": " + Causes.reason(e) + " (--settings)",
           e);
     }
   }

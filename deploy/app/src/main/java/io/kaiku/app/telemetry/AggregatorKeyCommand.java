@@ -6,9 +6,9 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.PasswordOptions;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.telemetry.AggregatorDescriptor;
 import java.io.IOException;
@@ -54,7 +54,7 @@ final class AggregatorKeyCommand implements Runnable {
       Files.writeString(published, descriptor + "\n");
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.FAILED, "cannot write " + published + ": " + TextReader.describe(e), e);
+          ExitCode.FAILED, "cannot write " + published + ": " + Causes.reason(e), e);
     }
     outputOptions
         .output()

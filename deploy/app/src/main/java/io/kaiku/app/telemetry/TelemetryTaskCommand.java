@@ -5,7 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.telemetry.AggregatorDescriptor;
 import io.kaiku.telemetry.TelemetryTask;
 import java.io.IOException;
@@ -107,7 +107,7 @@ final class TelemetryTaskCommand implements Runnable {
           ExitCode.FAILED, file + " already exists; choose another name for a new task", e);
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.FAILED, "cannot write " + file + ": " + TextReader.describe(e), e);
+          ExitCode.FAILED, "cannot write " + file + ": " + Causes.reason(e), e);
     }
     outputOptions
         .output()

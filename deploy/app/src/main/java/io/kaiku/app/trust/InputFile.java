@@ -4,6 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,7 +28,7 @@ public final class InputFile {
       return parser.parse(TextReader.readBytes(Files.newInputStream(file), MAX_BYTES));
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.USAGE, "cannot read " + file + ": " + TextReader.describe(e), e);
+          ExitCode.USAGE, "cannot read " + file + ": " + Causes.reason(e), e);
     } catch (MalformedException e) {
       throw new CommandException(ExitCode.USAGE, file + ": " + e.getMessage(), e);
     }

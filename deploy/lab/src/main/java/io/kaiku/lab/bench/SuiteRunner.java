@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.Output;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.lab.bench.RowResult.Status;
 import io.kaiku.lab.bench.Suite.Run;
 import java.io.IOException;
@@ -70,7 +71,7 @@ final class SuiteRunner {
       Figures figures = benchmarks.apply(run).measure();
       return run.rows().stream().map(row -> RowResult.of(run, row, figures)).toList();
     } catch (IOException | GeneralSecurityException | RuntimeException e) {
-      String error = e instanceof CommandException ? String.valueOf(e.getMessage()) : e.toString();
+      String error = e instanceof CommandException ? Causes.describe(e) : e.toString();
       return run.rows().stream().map(row -> new RowResult(run, row, Map.of(), error)).toList();
     }
   }

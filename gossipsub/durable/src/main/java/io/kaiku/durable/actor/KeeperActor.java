@@ -15,6 +15,7 @@ import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -153,7 +154,7 @@ final class KeeperActor
       }
       replaceKeeper();
     } catch (RuntimeException e) {
-      onStoreFailed(String.valueOf(e.getMessage()));
+      onStoreFailed(Causes.describe(e));
       return;
     }
     startKeeper();

@@ -8,6 +8,7 @@ import io.kaiku.durable.file.FileDisk;
 import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.durable.postgres.PostgresStore;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
@@ -135,7 +136,7 @@ public record StoreSettings(
     } catch (IOException | MalformedException e) {
       throw new UnusableFileException(
           "kaiku.durable.jdbc.password-file",
-          "the file " + passwordFile + " cannot be read: " + TextReader.describe(e),
+          "the file " + passwordFile + " cannot be read: " + Causes.reason(e),
           "name a file whose first line is the password",
           e);
     }

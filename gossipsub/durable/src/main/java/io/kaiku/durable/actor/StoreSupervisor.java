@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.node.metrics.LogThrottle;
 import java.util.List;
@@ -112,7 +113,7 @@ final class StoreSupervisor {
           handOver(recover());
           return;
         } catch (RuntimeException | OutOfMemoryError e) {
-          report(String.valueOf(e.getMessage()));
+          report(Causes.describe(e));
         }
       }
     } catch (InterruptedException e) {

@@ -8,8 +8,8 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -58,7 +58,7 @@ public final class GroupAdmin {
       StoppedKeeper.found(events, self, plan, new SecureRandom(), System.currentTimeMillis());
       return true;
     } catch (IllegalArgumentException e) {
-      throw location.failure("cannot found a group: " + e.getMessage());
+      throw new StoreException.Failed(location + " cannot found a group: " + e.getMessage(), e);
     }
   }
 
@@ -175,7 +175,7 @@ public final class GroupAdmin {
       }
     } catch (IOException e) {
       throw new StoreException.Failed(
-          "the group's log in " + log + " cannot be read: " + TextReader.describe(e), e);
+          "the group's log in " + log + " cannot be read: " + Causes.reason(e), e);
     }
   }
 
@@ -192,7 +192,7 @@ public final class GroupAdmin {
   }
 
   private static String cannotSetAside(Path log, IOException cause) {
-    return "the group's log in " + log + " cannot be set aside: " + TextReader.describe(cause);
+    return "the group's log in " + log + " cannot be set aside: " + Causes.reason(cause);
   }
 
   private static GroupLogProvider provider() {
@@ -239,7 +239,7 @@ public final class GroupAdmin {
                 + " cannot be read after "
                 + entries
                 + " entries ("
-                + TextReader.describe(e)
+                + Causes.reason(e)
                 + "); later events are lost unless the store has them");
       }
     }

@@ -6,7 +6,7 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileDisk;
 import io.kaiku.durable.file.FileSnapshot;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,8 +90,7 @@ final class StoreLocation {
   }
 
   StoreException unreadable(IOException cause) {
-    return new StoreException.Failed(
-        this + " cannot be read: " + TextReader.describe(cause), cause);
+    return new StoreException.Failed(this + " cannot be read: " + Causes.reason(cause), cause);
   }
 
   @Override

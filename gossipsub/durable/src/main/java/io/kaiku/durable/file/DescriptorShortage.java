@@ -1,5 +1,6 @@
 package io.kaiku.durable.file;
 
+import io.kaiku.kernel.error.Causes;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -94,7 +95,7 @@ final class DescriptorShortage {
 
   /** Java reports an error number only as text in the locale's language, so this also probes. */
   private static boolean isShortage(IOException failure) {
-    if (NoSpace.reason(failure).contains("Too many open files")) {
+    if (Causes.reason(failure).contains("Too many open files")) {
       return true;
     }
     try {

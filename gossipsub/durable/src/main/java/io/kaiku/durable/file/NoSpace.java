@@ -1,9 +1,9 @@
 package io.kaiku.durable.file;
 
 import io.kaiku.kernel.disk.Disk;
+import io.kaiku.kernel.error.Causes;
 import java.io.FileOutputStream;
 import java.io.IOException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,14 +31,8 @@ final class NoSpace {
 
   /** Returns a {@link Disk.Full} if the failure is a lack of space, and otherwise the failure. */
   static IOException translate(IOException failure) {
-    String reason = reason(failure);
+    String reason = Causes.reason(failure);
     return REASONS.contains(reason) ? new Disk.Full(reason, failure) : failure;
-  }
-
-  /** Returns the message without the path, which could contain any text. */
-  static String reason(IOException failure) {
-    return String.valueOf(
-        failure instanceof FileSystemException named ? named.getReason() : failure.getMessage());
   }
 
   private static String localText() {
@@ -47,7 +41,7 @@ final class NoSpace {
       try (var out = new FileOutputStream(device.toFile())) {
         out.write(0);
       } catch (IOException e) {
-        return reason(e);
+        return Causes.reason(e);
       }
     }
     return ENGLISH;

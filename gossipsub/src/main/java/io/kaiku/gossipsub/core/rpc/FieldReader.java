@@ -4,6 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -112,6 +113,6 @@ final class FieldReader {
   }
 
   static MalformedException malformed(IOException cause) {
-    return new MalformedException("not protobuf: " + cause.getMessage(), cause);
+    return new MalformedException("not protobuf: " + Causes.describe(cause), cause);
   }
 }

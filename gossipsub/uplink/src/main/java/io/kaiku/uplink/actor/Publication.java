@@ -10,6 +10,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.shaping.Lease;
@@ -193,7 +194,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
       case PublishException.Rejected rejected -> completed(Status.REJECTED, rejected.reason());
       // The device sends the message again when the connection has closed.
       case PublishException.Stopping stopping -> completed(null, "");
-      case Throwable cause -> completed(Status.UNCONFIRMED, String.valueOf(cause.getMessage()));
+      case Throwable cause -> completed(Status.UNCONFIRMED, Causes.describe(cause));
     };
   }
 

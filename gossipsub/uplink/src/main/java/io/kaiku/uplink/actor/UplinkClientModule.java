@@ -5,6 +5,7 @@ import io.kaiku.gossipsub.actor.Outlet;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
@@ -252,7 +253,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
                   true,
                   "it does not serve uplinks; set kaiku.uplink.serve.enabled there, or start it"
                       + " with --uplink-service")
-              : new UplinkClient.Ended(relay, false, String.valueOf(cause.getMessage())));
+              : new UplinkClient.Ended(relay, false, Causes.describe(cause)));
     }
 
     /** Runs a task in the actor, unless an attempt is over by then. */

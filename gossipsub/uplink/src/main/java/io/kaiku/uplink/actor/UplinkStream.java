@@ -2,6 +2,7 @@ package io.kaiku.uplink.actor;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.ByteBudget;
@@ -58,7 +59,7 @@ final class UplinkStream {
 
               @Override
               public void onError(Throwable cause) {
-                onEnd.accept(String.valueOf(cause.getMessage()));
+                onEnd.accept(Causes.describe(cause));
               }
             });
     this.writer = new FrameWriter(substream.outbound(), () -> take(outgoing));

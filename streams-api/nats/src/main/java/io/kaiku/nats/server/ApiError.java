@@ -2,6 +2,7 @@ package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +67,7 @@ final class ApiError extends RuntimeException {
 
   /** Returns the response for any failure of the bus. */
   static ApiError of(Throwable failure) {
-    String text = failure.getMessage();
+    String text = Causes.describe(failure);
     return switch (failure) {
       case ApiError known -> known;
       case DurableException.NoTopic absent -> noStream();

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
@@ -147,9 +148,9 @@ final class Client implements Session.Host, Link.Listener {
         Gateway.inBackground(() -> serviceOf(presented)),
         (found, failure) -> {
           if (failure instanceof MalformedException) {
-            reject(failure.getMessage());
+            reject(Causes.describe(failure));
           } else if (failure != null) {
-            drop("its credentials cannot be checked: " + failure.getMessage());
+            drop("its credentials cannot be checked: " + Causes.describe(failure));
           } else {
             credentials = presented;
             service = found;

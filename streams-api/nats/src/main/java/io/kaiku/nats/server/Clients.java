@@ -1,6 +1,7 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.transport.Link;
 import java.util.Collections;
 import java.util.Comparator;
@@ -90,7 +91,7 @@ final class Clients {
     } catch (MalformedException e) {
       gateway.execute(() -> holders.forEach(client -> client.reject(e.getMessage())));
     } catch (RuntimeException e) {
-      gateway.report("client.unchecked", 1, () -> "cannot check the tokens: " + e.getMessage());
+      gateway.report("client.unchecked", 1, () -> "cannot check the tokens: " + Causes.describe(e));
     }
   }
 

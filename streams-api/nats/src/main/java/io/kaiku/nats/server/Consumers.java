@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Delivery;
@@ -316,7 +317,7 @@ final class Consumers {
       requireRight(client, key);
       consumer = source.get();
     } catch (ApiError | KaikuException e) {
-      client.refuse(message.subject(), e.getMessage());
+      client.refuse(message.subject(), Causes.describe(e));
       return;
     }
     String body =

@@ -2,6 +2,7 @@ package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
@@ -122,7 +123,7 @@ final class OrderedConsumer extends JetStreamConsumer {
       gateway.report(
           "consumer.failed",
           1,
-          () -> "an ordered consumer of " + owner + " has ended: " + failure.getMessage());
+          () -> "an ordered consumer of " + owner + " has ended: " + Causes.describe(failure));
       end(DELETED);
       return;
     }

@@ -7,6 +7,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
@@ -107,7 +108,7 @@ final class Publications {
     try {
       action.accept(HeaderBlock.parse(message.headers()));
     } catch (MalformedException | KaikuException e) {
-      client.refuse(message.subject(), e.getMessage());
+      client.refuse(message.subject(), Causes.describe(e));
     }
   }
 
@@ -181,7 +182,7 @@ final class Publications {
             .publishInTurn(message.payload(), liveMetaOf(client, mapping, route))
             .toCompletableFuture();
     if (result.isCompletedExceptionally()) {
-      client.refuse(message.subject(), ApiFutures.cause(result.exceptionNow()).getMessage());
+      client.refuse(message.subject(), Causes.describe(ApiFutures.cause(result.exceptionNow())));
       return;
     }
     addToBurst(client, route.topic, result, Client.weightOf(message));
@@ -270,7 +271,7 @@ final class Publications {
           ended.weight,
           (result, failure) -> {
             if (failure != null) {
-              ended.client.refuse(ended.topic.live.name(), failure.getMessage());
+              ended.client.refuse(ended.topic.live.name(), Causes.describe(failure));
             }
           });
     }
@@ -294,7 +295,7 @@ final class Publications {
           } else if (failure != null && !message.reply().isEmpty()) {
             reply(client, message, ApiError.of(failure).toJson());
           } else if (failure != null) {
-            client.refuse(message.subject(), failure.getMessage());
+            client.refuse(message.subject(), Causes.describe(failure));
           }
         });
   }

@@ -4,6 +4,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
@@ -217,7 +218,7 @@ final class Requests {
       replyError(
           client, request, code.isEmpty() ? httpStatusOf(error.code()) : code, error.description());
     } else if (failure != null) {
-      replyError(client, request, 500, String.valueOf(failure.getMessage()));
+      replyError(client, request, 500, Causes.describe(failure));
     } else if (response.size() > ProtocolParser.MAX_PAYLOAD_BYTES) {
       replyError(client, request, 500, "the response exceeds max_payload");
     } else {

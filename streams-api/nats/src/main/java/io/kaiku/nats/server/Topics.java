@@ -3,6 +3,7 @@ package io.kaiku.nats.server;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
@@ -10,7 +11,6 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -139,7 +139,7 @@ final class Topics {
                     () ->
                         "cannot list the ordered topics, so a plain publish to one that this"
                             + " gateway has not seen is only live: "
-                            + ApiFutures.cause(failure).getMessage());
+                            + Causes.describe(failure));
               }
             })
         .copy();

@@ -1,5 +1,6 @@
 package io.kaiku.nats.transport;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.metrics.LogThrottle;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
@@ -76,7 +77,7 @@ public final class Sockets {
             .bind(endpoint.address)
             .awaitUninterruptibly();
     if (!bound.isSuccess()) {
-      throw new IOException(bound.cause().getMessage(), bound.cause());
+      throw new IOException(Causes.describe(bound.cause()), bound.cause());
     }
     listening.add(bound.channel());
     var local = (InetSocketAddress) bound.channel().localAddress();

@@ -1,5 +1,6 @@
 package io.kaiku.records.actor;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.SubstreamResetException;
@@ -42,7 +43,7 @@ record RecordCarrier(Carrier<RecordMessage> requests) implements Carrier<RecordM
           default -> ErrorCode.NO_ERROR;
         };
     return code.equals(ErrorCode.PROTOCOL_NEGOTIATION_FAILED)
-        ? new IOException(cause.getMessage(), cause)
+        ? new IOException(Causes.describe(cause), cause)
         : cause;
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.records.actor;
 
 import com.typesafe.config.Config;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.carrier.UnaryProtocol;
 import io.kaiku.node.metrics.MetricNames;
@@ -223,7 +224,7 @@ public final class RecordModule
   private static String describe(Throwable failure) {
     Throwable translated = ApiFutures.cause(failure);
     Throwable cause = Objects.requireNonNullElse(translated.getCause(), translated);
-    return String.valueOf(cause.getMessage()).split(";", 2)[0];
+    return Causes.describe(cause).split(";", 2)[0];
   }
 
   private void complete(RecordEvent.Result result) {

@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.jdbc;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
@@ -156,7 +157,7 @@ public final class TopicRelay {
         stored.add(event.row.id());
       } else if (cause instanceof KaikuException.PublishRefused
           || cause instanceof KaikuException.Misconfigured) {
-        refuse(connection, event.row, String.valueOf(cause.getMessage()), nowMs);
+        refuse(connection, event.row, Causes.describe(cause), nowMs);
       } else {
         failure = cause;
       }

@@ -1,7 +1,7 @@
 package io.kaiku.streams.internal.json;
 
+import io.kaiku.kernel.error.Causes;
 import java.io.UncheckedIOException;
-import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -21,7 +21,7 @@ public final class JsonErrors {
     if (failure instanceof UncheckedIOException && failure.getCause() != null) {
       return describe(failure.getCause());
     }
-    String message = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+    String message = Causes.describe(failure);
     var path = new StringBuilder();
     int chain = message.lastIndexOf(CHAIN);
     if (chain >= 0) {

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.NettyVersionCheck;
 import io.kaiku.node.config.ApplicationClassLoader;
 import io.kaiku.node.config.DeprecatedSettings;
@@ -75,7 +76,7 @@ final class ClassPathChecks {
               "compare the output of `mvn dependency:tree` with the versions in io.kaiku:kaiku-bom",
               failure));
     }
-    if (String.valueOf(failure.getMessage()).contains(MIXED_PEKKO)) {
+    if (Causes.describe(failure).contains(MIXED_PEKKO)) {
       return Optional.of(
           new KaikuException.Misconfigured(
               "pekko.version",

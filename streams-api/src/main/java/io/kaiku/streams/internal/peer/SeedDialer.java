@@ -2,6 +2,7 @@ package io.kaiku.streams.internal.peer;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Backoff;
@@ -279,10 +280,7 @@ public final class SeedDialer {
         failures = attempts + 1;
         Throwable failure = cause == null ? new IllegalStateException("no connection") : cause;
         if (attempts == 0 && !removed && !isSelf(failure)) {
-          LOG.warn(
-              "cannot connect to seed {}, retrying: {}",
-              address,
-              ApiFutures.cause(failure).getMessage());
+          LOG.warn("cannot connect to seed {}, retrying: {}", address, Causes.describe(failure));
         }
         onSeedFailed(failure);
         scheduleDial(backoffMs(attempts));

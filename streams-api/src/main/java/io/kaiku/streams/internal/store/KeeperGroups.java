@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.Peer;
@@ -262,11 +263,15 @@ public final class KeeperGroups {
     }
     try {
       return join(catalogue.status(keeper.id()));
+    } catch (DurableException.Refused refusal) {
+      throw refusal;
     } catch (DurableException e) {
-      throw new DurableException(
-          "the keeper " + keeper.id() + " does not respond",
-          "start it with kaiku node --keeper in this network, or give its address in place of its"
-              + " PeerId");
+      throw Causes.attach(
+          new DurableException(
+              "the keeper " + keeper.id() + " does not respond (" + e.reason() + ")",
+              "start it with kaiku node --keeper in this network, or give its address in place of its"
+                  + " PeerId"),
+          e);
     }
   }
 

@@ -7,8 +7,8 @@ import io.kaiku.durable.admin.StoreAdmin;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,7 +123,7 @@ public final class StoppedKeepers {
       }
       return store;
     } catch (IOException e) {
-      throw new StoreException.Failed(store + " cannot be read: " + TextReader.describe(e), e);
+      throw new StoreException.Failed(store + " cannot be read: " + Causes.reason(e), e);
     }
   }
 

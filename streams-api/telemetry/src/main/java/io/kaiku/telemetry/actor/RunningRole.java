@@ -4,7 +4,7 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileDisk;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.storage.DataDirectoryFormat;
@@ -131,7 +131,7 @@ public final class RunningRole implements AutoCloseable {
         "the state of telemetry in "
             + directory
             + " cannot be used: "
-            + (cause instanceof Exception e ? TextReader.describe(e) : cause),
+            + (cause instanceof Exception e ? Causes.reason(e) : cause),
         "make the directory writable",
         cause);
   }

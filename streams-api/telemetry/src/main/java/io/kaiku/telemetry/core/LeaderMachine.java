@@ -3,10 +3,10 @@ package io.kaiku.telemetry.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.disk.Disk;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.telemetry.core.TelemetryCommand.Resume;
 import io.kaiku.telemetry.core.TelemetryCommand.Start;
 import io.kaiku.telemetry.core.TelemetryCommand.Tick;
@@ -176,7 +176,7 @@ public final class LeaderMachine extends TelemetryMachine {
       try {
         store.append(period, upload.report());
       } catch (IOException e) {
-        out.emit(new Problem(config, "cannot store a report: " + TextReader.describe(e)));
+        out.emit(new Problem(config, "cannot store a report: " + Causes.reason(e)));
         return new Refused(RefusalCode.UNAVAILABLE);
       }
       earlier.nonces().add(nonce);

@@ -3,6 +3,7 @@ package io.kaiku.telemetry.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.HpkeKeyPair;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.telemetry.core.prio3.Prio3Histogram;
 import java.io.IOException;
@@ -66,7 +67,7 @@ public final class TaskFile {
       }
       return file.toTask();
     } catch (IOException | IllegalArgumentException e) {
-      throw new MalformedException(TextReader.describe(e), e);
+      throw new MalformedException(Causes.reason(e), e);
     }
   }
 

@@ -5,6 +5,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nat.portmap.core.Pcp;
 import io.kaiku.nat.portmap.core.PortMapper;
 import io.kaiku.nat.portmap.core.PortMapper.Lease;
@@ -122,9 +123,9 @@ final class GatewayClient {
           leases.put(port, lease);
           externalPorts.put(port, Port.numberOf(lease.external()));
         } catch (MalformedException | IllegalArgumentException refused) {
-          failures.add(protocol + ": " + refused.getMessage());
+          failures.add(protocol + ": " + Causes.describe(refused));
         } catch (IOException unreachable) {
-          failures.add(protocol + ": " + unreachable.getMessage());
+          failures.add(protocol + ": " + Causes.describe(unreachable));
           break;
         }
       }
@@ -172,7 +173,7 @@ final class GatewayClient {
         }
       }
     } catch (IOException e) {
-      LOG.warn("stale port mappings could not be removed from the gateway: {}", e.getMessage());
+      LOG.warn("stale port mappings could not be removed from the gateway: {}", Causes.describe(e));
     }
   }
 

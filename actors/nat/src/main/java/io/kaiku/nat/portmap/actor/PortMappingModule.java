@@ -1,6 +1,7 @@
 package io.kaiku.nat.portmap.actor;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nat.portmap.core.PortMapper;
 import io.kaiku.nat.portmap.core.PortMapper.Command;
 import io.kaiku.node.protocol.Carrier;
@@ -104,7 +105,8 @@ public final class PortMappingModule
           try {
             gateway.unmap();
           } catch (IOException | MalformedException e) {
-            LOG.warn("the port mappings could not be removed from the gateway: {}", e.getMessage());
+            LOG.warn(
+                "the port mappings could not be removed from the gateway: {}", Causes.describe(e));
           } finally {
             flushed.run();
           }

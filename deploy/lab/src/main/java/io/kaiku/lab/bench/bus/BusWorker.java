@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.kernel.crypto.NativeCrypto;
+import io.kaiku.kernel.error.Causes;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -58,7 +59,7 @@ public final class BusWorker {
           connect(BusSystem.valueOf(arguments[0]), arguments[1], arguments[9], credentials, topics);
       new BusWorker(client, progress, shape).serve();
     } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
-      String message = e instanceof CommandException ? e.getMessage() : e.toString();
+      String message = e instanceof CommandException ? Causes.describe(e) : e.toString();
       respond(JsonFields.event("error").put("message", message));
       exitCode = ExitCode.FAILED;
     }

@@ -2,6 +2,7 @@ package io.kaiku.lab.bench.bus;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -32,7 +33,7 @@ public final class ExternalTool {
         process.destroyForcibly();
       }
     } catch (IOException e) {
-      throw new CommandException(ExitCode.FAILED, failed + e.getMessage() + "; " + remedy, e);
+      throw new CommandException(ExitCode.FAILED, failed + Causes.describe(e) + "; " + remedy, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CommandException(ExitCode.FAILED, failed + "interrupted", e);

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
@@ -57,7 +58,7 @@ public final class DurableWorker {
         respond(worker.execute(List.of(line.split(" "))));
       }
     } catch (Exception e) {
-      String message = e instanceof CommandException ? e.getMessage() : e.toString();
+      String message = e instanceof CommandException ? Causes.describe(e) : e.toString();
       respond(JsonFields.event("error").put("message", message));
       exitCode = ExitCode.FAILED;
     }

@@ -11,8 +11,8 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.lab.stats.Extrapolation;
 import io.kaiku.lab.stats.LinearFit;
 import java.io.IOException;
@@ -110,9 +110,9 @@ public final class ScenarioOptions {
     try {
       return run(scenario);
     } catch (ConfigException | IllegalArgumentException e) {
-      throw new CommandException(ExitCode.USAGE, String.valueOf(e.getMessage()));
+      throw new CommandException(ExitCode.USAGE, Causes.describe(e), e);
     } catch (IllegalStateException e) {
-      throw new CommandException(ExitCode.FAILED, String.valueOf(e.getMessage()));
+      throw new CommandException(ExitCode.FAILED, String.valueOf(e.getMessage()), e);
     }
   }
 
@@ -216,7 +216,7 @@ public final class ScenarioOptions {
     try {
       return ConfigFile.parse(file);
     } catch (IOException e) {
-      throw new IllegalArgumentException("cannot load " + file + ": " + TextReader.describe(e), e);
+      throw new IllegalArgumentException("cannot load " + file + ": " + Causes.reason(e), e);
     }
   }
 

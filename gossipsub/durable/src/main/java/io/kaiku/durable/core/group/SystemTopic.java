@@ -11,6 +11,7 @@ import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -135,6 +136,7 @@ final class SystemTopic {
 
   private static StoreException undecodable(Exception cause) {
     return new StoreException.Failed(
-        "the catalogue in the store is intact but cannot be decoded: " + cause.getMessage(), cause);
+        "the catalogue in the store is intact but cannot be decoded: " + Causes.describe(cause),
+        cause);
   }
 }

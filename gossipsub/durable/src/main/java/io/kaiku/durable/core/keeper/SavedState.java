@@ -16,6 +16,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.nio.ByteBuffer;
@@ -75,7 +76,8 @@ final class SavedState {
       }
     } catch (MalformedException | InvalidProtocolBufferException e) {
       throw new StoreException.Failed(
-          "the state of topic " + topic + " is intact but cannot be decoded: " + e.getMessage(), e);
+          "the state of topic " + topic + " is intact but cannot be decoded: " + Causes.describe(e),
+          e);
     }
   }
 

@@ -38,6 +38,7 @@ import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.io.IOException;
@@ -359,7 +360,7 @@ public record Envelope(String topic, DurableMessage message) {
         }
       }
     } catch (IOException e) {
-      throw new MalformedException("not a message of type Envelope: " + e.getMessage(), e);
+      throw new MalformedException("not a message of type Envelope: " + Causes.describe(e), e);
     }
     return batches;
   }
