@@ -19,6 +19,7 @@ x-environment: &environment
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
   KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
+  KAIKU_BUS_SETTINGS_TRUST_REFUSEEXPIREDSIGNERS: "true"
 
 x-billing: &billing
   <<: *service
@@ -114,7 +115,7 @@ services:
     profiles: [nats]
     image: kaiku:${KAIKU_VERSION}
     environment:
-      KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
+      KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1 -Dkaiku.trust.refuse-expired-signers=true
       KAIKU_NETWORK: shop
       KAIKU_DATA_CENTRE: eu
       KAIKU_SEED: orders:4001
