@@ -83,6 +83,12 @@ final class NameScope {
     return names;
   }
 
+  /** Returns the forms of names that have a constraint, as tags of {@link GeneralName}. */
+  Stream<Integer> forms() {
+    return Stream.concat(permitted.stream(), excluded.stream())
+        .map(one -> one.getBase().getTagNo());
+  }
+
   /** Returns whether the CA may certify a name. It may not if a constraint cannot be evaluated. */
   boolean allows(GeneralName name) {
     List<GeneralSubtree> inside = permitted.stream().filter(one -> applies(one, name)).toList();

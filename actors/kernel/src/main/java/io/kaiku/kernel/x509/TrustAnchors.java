@@ -6,6 +6,7 @@ import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
+import org.bouncycastle.asn1.x509.GeneralName;
 
 /**
  * The content of a file of trusted CAs. Each is a trust anchor, even if it is not a root.
@@ -59,6 +60,31 @@ public record TrustAnchors(List<X509Certificate> trusted, List<X509Certificate> 
       }
     }
     return lineage;
+  }
+
+  /**
+   * Describes the service names that an anchor can issue freely despite its name constraints,
+   * because each constraint applies to only one form of names. It is empty without constraints.
+   */
+  public List<String> gapsInConstraints(X509Certificate anchor) throws MalformedException {
+    List<Integer> forms;
+    try {
+      forms = lineageOf(anchor).stream().flatMap(one -> new NameScope(one).forms()).toList();
+    } catch (RuntimeException e) { // BouncyCastle throws many types.
+      throw new MalformedException(
+          "the name constraints for "
+              + Chains.describe(anchor.getSubjectX500Principal())
+              + " are malformed",
+          e);
+    }
+    List<String> gaps = new ArrayList<>();
+    if (!forms.contains(GeneralName.dNSName)) {
+      gaps.add("any DNS name");
+    }
+    if (!forms.contains(GeneralName.uniformResourceIdentifier)) {
+      gaps.add("any SPIFFE ID");
+    }
+    return forms.isEmpty() ? List.of() : gaps;
   }
 
   static boolean isSignedBy(X509Certificate certificate, X509Certificate issuer) {

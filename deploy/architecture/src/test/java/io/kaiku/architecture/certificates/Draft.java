@@ -134,7 +134,11 @@ final class Draft {
   }
 
   Draft with(ASN1ObjectIdentifier type, boolean isCritical, ASN1Encodable value) {
-    extensions.put(type, unchecked(() -> Extension.create(type, isCritical, value)));
+    return with(unchecked(() -> Extension.create(type, isCritical, value)));
+  }
+
+  Draft with(Extension extension) {
+    extensions.put(extension.getExtnId(), extension);
     return this;
   }
 

@@ -88,6 +88,17 @@ public record Authorities(TrustAnchors anchors) {
                 + " has no SPIFFE ID, unlike others in the CA file, so only name constraints can"
                 + " keep it from issuing the IDs of their trust domains");
       }
+      for (X509Certificate anchor : anchors.trusted()) {
+        List<String> gaps = anchors.gapsInConstraints(anchor);
+        if (!gaps.isEmpty() && Spiffe.domainsOf(anchor, anchors).isEmpty()) {
+          warnings.add(
+              "the CA "
+                  + Chains.describe(anchor.getSubjectX500Principal())
+                  + " has name constraints, but can still issue "
+                  + String.join(" and ", gaps)
+                  + "; constrain both DNS names and URIs, because either can name a service");
+        }
+      }
     } catch (MalformedException e) {
       warnings.add("a CA in the CA file is unusable: " + e.getMessage());
     }

@@ -41,7 +41,7 @@ public final class Spiffe {
   }
 
   /** Returns the trust domains of an anchor, or else of the nearest trusted CA above it. */
-  private static List<String> domainsOf(X509Certificate anchor, TrustAnchors anchors)
+  static List<String> domainsOf(X509Certificate anchor, TrustAnchors anchors)
       throws MalformedException {
     for (X509Certificate authority : anchors.lineageOf(anchor)) {
       List<String> domains = domainsOf(authority);
