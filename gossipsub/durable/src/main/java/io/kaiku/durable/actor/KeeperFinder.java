@@ -256,7 +256,7 @@ final class KeeperFinder {
       if (!unlisted.isEmpty()) {
         return objectionTo(unlisted);
       }
-      List<PeerId> undecided = undecided();
+      List<PeerId> undecided = unverified();
       if (undecided.isEmpty()) {
         return settings.of(topic).keepers().keySet().stream()
             .map(this::denialOf)
@@ -269,9 +269,15 @@ final class KeeperFinder {
           : "no valid certificate is known of the announced keepers " + undecided;
     }
 
+    /** With keepers in the settings, no announcement would become a seed. */
     @Override
     public List<PeerId> undecided() {
+      return settings.of(topic).keepers().isEmpty() ? unverified() : List.of();
+    }
+
+    private List<PeerId> unverified() {
       return possibleKeepers()
+          .filter(peer -> isListed(topic, peer))
           .filter(peer -> !lists.authorizer().allows(peer, keeping(topic)))
           .limit(MAX_ANNOUNCED)
           .toList();
