@@ -1,6 +1,7 @@
 package io.kaiku.durable.core;
 
 import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.group.CataloguePolicy;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.group.StoppedKeeper;
@@ -8,6 +9,7 @@ import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -22,6 +24,9 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -63,6 +68,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** Whether it acts as the leader until it hears of another leader. */
   boolean clingsToLead;
 
+  /** The keepers to which its policy does not grant the topic. */
+  List<PeerId> denied = List.of();
+
   private KeeperPeer keeper;
   private EventStore store;
 
@@ -71,6 +79,25 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     PUBLISHER,
     TOPIC,
     UNLISTED
+  }
+
+  private final class Policy implements CataloguePolicy {
+    @Override
+    public boolean mayManage(PeerId peer, CatalogueRequest request) {
+      return peer.equals(world.operator().id);
+    }
+
+    @Override
+    public @Nullable Denial denialOf(PeerId member) {
+      return member.equals(id) || !denied.contains(id) ? denialOf(member, topic) : null;
+    }
+
+    @Override
+    public @Nullable Denial denialOf(PeerId member, String name) {
+      return denied.contains(member) && name.equals(topic)
+          ? new Denial(Denial.Kind.NOT_GRANTED, member.toString(), new Permission(Right.KEEP, name))
+          : null;
+    }
   }
 
   SimKeeper(DurableWorld world, String dataCentre) {
@@ -123,7 +150,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
         manifest.keepers().keySet().stream().filter(other -> !other.equals(id)).toList(),
         configured,
         List.of(),
-        (peer, request) -> peer.equals(world.operator().id),
+        new Policy(),
         this::configOf,
         this::clockMs,
         (group, founds, appliedIndex) -> log = new SimGroupLog(this, group, founds, appliedIndex),

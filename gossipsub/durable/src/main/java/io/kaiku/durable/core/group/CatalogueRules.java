@@ -68,7 +68,7 @@ final class CatalogueRules {
       case DECLARE ->
           entry == null ? declare(name, specOf(request), sequencer) : Decision.done(List.of(entry));
       case CHANGE -> entry == null ? absent(name) : change(entry, request, sequencer);
-      case DELETE -> delete(entry, request);
+      case DELETE -> delete(entry, request, sequencer.roster());
       case CONVERT -> convert(entry, request, sequencer);
       case PLAN -> plan(Objects.requireNonNull(request.plan()), request.version(), sequencer);
       case STATUS, FOUND, UNKNOWN ->
@@ -178,11 +178,15 @@ final class CatalogueRules {
     return put(0, new TopicEntry(name, 0, 0, spec, TopicEntry.Origin.CREATED), sequencer);
   }
 
+  /** Returns why a present or planned member may not keep a topic, or null. */
+  private @Nullable String denialOf(String name, Roster roster) {
+    Set<PeerId> keepers = new TreeSet<>(roster.members().keySet());
+    keepers.addAll(roster.plan().keepers().keySet());
+    return context.objectionTo(keepers, List.of(name));
+  }
+
   Decision put(long expectedVersion, TopicEntry entry, Sequencer sequencer) {
-    Set<PeerId> keepers = new TreeSet<>(sequencer.roster().members().keySet());
-    keepers.addAll(sequencer.roster().plan().keepers().keySet());
-    String denial =
-        expectedVersion == 0 ? context.objectionTo(keepers, List.of(entry.name())) : null;
+    String denial = expectedVersion == 0 ? denialOf(entry.name(), sequencer.roster()) : null;
     if (denial != null) {
       return Decision.refused(denial);
     }
@@ -226,9 +230,16 @@ final class CatalogueRules {
         : put(entry.version(), new TopicEntry(entry.name(), 0, 0, spec, entry.origin()), sequencer);
   }
 
-  private Decision delete(@Nullable TopicEntry entry, CatalogueRequest request) {
+  private Decision delete(@Nullable TopicEntry entry, CatalogueRequest request, Roster roster) {
     if (entry == null) {
       return isUnordered(request.name()) ? absent(request.name()) : Decision.done(List.of());
+    }
+    String denial = denialOf(entry.name(), roster);
+    if (denial != null && context.config.policy().denialOf(context.self, entry.name()) == null) {
+      return Decision.refused(
+          denial
+              + "; grant the right or remove that keeper from the group first, because after the"
+              + " deletion it would receive the topic's events from the group's log");
     }
     return Objects.requireNonNullElse(
         objectionToChange(entry, request),

@@ -273,6 +273,21 @@ final class GroupContext implements GroupView {
 
   /** Returns why this keeper cannot do its work, or an empty string. */
   String problem() {
+    String fault = fault();
+    Denial denial = fault.isEmpty() ? config.policy().denialOf(self) : null;
+    return denial == null ? fault : denial.text();
+  }
+
+  /** Returns whether the only problem of a member is a right that this keeper lacks too. */
+  boolean lacksOnlySameRight(GroupStatus.Member member) {
+    Denial own = config.policy().denialOf(self);
+    Denial same =
+        own == null ? null : config.policy().denialOf(member.peer(), own.permission().target());
+    return same != null && same.text().equals(member.problem());
+  }
+
+  /** Returns a {@link #problem} other than a missing right, or an empty string. */
+  String fault() {
     if (stop != null) {
       return stop;
     }
@@ -289,10 +304,6 @@ final class GroupContext implements GroupView {
     }
     if (topics.unwrittenBytes() > 0) {
       return Refusal.DISK_FULL.text();
-    }
-    Denial denial = config.policy().denialOf(self);
-    if (denial != null) {
-      return denial.text();
     }
     if (log == null) {
       return config.logs() == null && !isLone() ? config.whyNoLogs() : "";
@@ -444,8 +455,14 @@ final class GroupContext implements GroupView {
     log = logs.open(membership.group, membership.isFounding, membership.mark.index());
   }
 
+  /**
+   * Sends a message, unless it would pass a client's data to an excluded member. Such a member can
+   * count as the leader until the next election, after which the client's retry succeeds.
+   */
   void send(PeerId to, String topic, DurableMessage message) {
-    out.send(to, new Envelope(topic, message));
+    if (!(message instanceof Forwarded) || config.policy().denialOf(to) == null) {
+      out.send(to, new Envelope(topic, message));
+    }
   }
 
   /**

@@ -265,13 +265,19 @@ final class Reconfiguration {
             voter ->
                 voter.equals(voterOf(voter.peer()))
                     && roster.plan().keepers().containsKey(voter.peer())
-                    && statusOf(voter).problem().isEmpty())
+                    && canTakeOver(statusOf(voter)))
         .max(
             Comparator.<GroupLog.Voter, Boolean>comparing(
                     voter -> lagOf(voter.peer(), roster) == null)
                 .thenComparing(voter -> isPreferred(voter.peer(), roster))
                 .thenComparingLong(voter -> statusOf(voter).mark().index()))
         .orElse(null);
+  }
+
+  /** A topic that no member may keep must not tie the other topics to a failing leader. */
+  private boolean canTakeOver(GroupStatus.Member member) {
+    return member.problem().isEmpty()
+        || ((hasResigned || !context.fault().isEmpty()) && context.lacksOnlySameRight(member));
   }
 
   private GroupStatus.Member statusOf(GroupLog.Voter present) {
