@@ -334,15 +334,18 @@ final class ServiceHandle {
 
   static CallException toException(String operation, @Nullable PeerId server, CallFailure failure) {
     Status status = failure.status();
-    return failure.isNoResponders()
-        ? new CallException.NoResponders(operation, status.description())
-        : new CallException(
-            operation,
-            CallException.Code.of(status.code()),
-            status.description(),
-            status.details(),
-            server == null ? "" : server.toString(),
-            !status.notTaken());
+    CallException translated =
+        failure.isNoResponders()
+            ? new CallException.NoResponders(operation, status.description())
+            : new CallException(
+                operation,
+                CallException.Code.of(status.code()),
+                status.description(),
+                status.details(),
+                server == null ? "" : server.toString(),
+                !status.notTaken());
+    Throwable cause = failure.getCause();
+    return cause == null ? translated : Causes.attach(translated, cause);
   }
 
   /** Encodes a value of the local peer. */
@@ -353,7 +356,8 @@ final class ServiceHandle {
       throw new CallFailure(
           Status.refusal(
               CallException.Code.INVALID_ARGUMENT.number(),
-              "the request cannot be encoded: " + Causes.describe(e)));
+              "the request cannot be encoded: " + Causes.describe(e)),
+          e);
     }
   }
 
@@ -388,9 +392,14 @@ final class ServiceHandle {
         return decode(codec, message, call.caller());
       }
     } catch (RuntimeException e) {
-      throw new CallException(
-          CallException.Code.INVALID_ARGUMENT,
-          "the request cannot be decoded as " + codec.contentType() + ": " + Causes.describe(e));
+      throw Causes.attach(
+          new CallException(
+              CallException.Code.INVALID_ARGUMENT,
+              "the request cannot be decoded as "
+                  + codec.contentType()
+                  + ": "
+                  + Causes.describe(e)),
+          e);
     }
     throw new CallException(
         CallException.Code.INVALID_ARGUMENT, "the request has too few messages or arguments");
@@ -407,7 +416,8 @@ final class ServiceHandle {
               "the response cannot be decoded as "
                   + codec.contentType()
                   + ": "
-                  + Causes.describe(e)));
+                  + Causes.describe(e)),
+          e);
     }
   }
 }

@@ -158,10 +158,7 @@ final class WebSocketCertificates {
   private static UnusableFileException unusable(
       String setting, Path file, String remedy, Exception cause) {
     return new UnusableFileException(
-        setting,
-        "the file " + file + " cannot be used: " + TextReader.describe(cause),
-        remedy,
-        cause);
+        setting, "the file " + file + " cannot be used: " + Causes.reason(cause), remedy, cause);
   }
 
   private static String version(Path file) {

@@ -1,5 +1,6 @@
 package io.kaiku.netty.websocket;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
@@ -137,7 +138,7 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
         return new WireException(
             Fault.UNTRUSTED_CERTIFICATE,
             "the server's certificate is not trusted ("
-                + cause.getMessage()
+                + Causes.describe(cause)
                 + "); it must match the name in the address, and its CA must be trusted by the JVM"
                 + " or listed in kaiku.netty.websocket.trust-file");
       }

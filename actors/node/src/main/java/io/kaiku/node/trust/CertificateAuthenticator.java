@@ -167,8 +167,7 @@ public final class CertificateAuthenticator implements Authenticator {
   private TrustMessage responseTo(PeerId peer, @Nullable Bytes encoded, Throwable failure) {
     try {
       if (encoded == null) {
-        throw new MalformedException(
-            "its request is unreadable: " + SwarmException.causeOf(failure).getMessage());
+        throw new MalformedException("its request is unreadable: " + Causes.describe(failure));
       }
       TrustMessage request = TrustMessage.decode(encoded);
       return trust.update(

@@ -1,6 +1,7 @@
 package io.kaiku.node.trust;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.node.storage.FileParser;
 import java.io.IOException;
@@ -85,7 +86,7 @@ public final class ReloadingTls {
       return created;
     } catch (GeneralSecurityException | IOException e) {
       throw new MalformedException(
-          certificateFile + " cannot be used for TLS: " + e.getMessage(), e);
+          certificateFile + " cannot be used for TLS: " + Causes.describe(e), e);
     }
   }
 }

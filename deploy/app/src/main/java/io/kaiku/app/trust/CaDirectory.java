@@ -9,7 +9,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.Chains;
 import io.kaiku.kernel.x509.TrustAnchors;
@@ -162,7 +162,7 @@ public record CaDirectory(Path path) {
           .toList();
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.USAGE, "cannot read " + path + ": " + TextReader.describe(e), e);
+          ExitCode.USAGE, "cannot read " + path + ": " + Causes.reason(e), e);
     }
   }
 
@@ -216,7 +216,7 @@ public record CaDirectory(Path path) {
       }
     } catch (IOException e) {
       throw new CommandException(
-          ExitCode.FAILED, "cannot write " + file + ": " + TextReader.describe(e), e);
+          ExitCode.FAILED, "cannot write " + file + ": " + Causes.reason(e), e);
     }
   }
 }
