@@ -14,6 +14,7 @@ import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.SteppedAlarm;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.storage.DataDirectory;
 import io.kaiku.node.storage.DataDirectoryFormat;
@@ -87,7 +88,7 @@ public final class PeerHandle {
             clock,
             new SecureRandom(),
             countersOf("swarm"),
-            (delayMs, task) -> schedule(system, delayMs, task),
+            SteppedAlarm.on((delayMs, task) -> schedule(system, delayMs, task)),
             new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), clock),
             datastoreOf("swarm"));
     this.trust = startTrust(given);

@@ -7,6 +7,7 @@ import io.kaiku.gossipsub.actor.TopicState;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -253,7 +255,10 @@ public final class Topic {
     CompletableFuture<TopicPeers> ready = new CompletableFuture<>();
     whileInUse(
         false,
-        () -> checked(() -> pubSub.ready(name, peers, Math.max(1, timeout.toMillis()))),
+        () ->
+            checked(
+                () ->
+                    pubSub.ready(name, peers, Math.max(1, TimeUnit.MILLISECONDS.convert(timeout)))),
         (state, failure) -> {
           if (failure == null) {
             ready.complete(toTopicPeers(state));
@@ -279,10 +284,10 @@ public final class Topic {
   }
 
   private KaikuException notReady(Duration timeout, TimeoutException expired) {
+    long waitedMs = TimeUnit.MILLISECONDS.convert(timeout);
     return pubSub.outlet().isPresent()
-        ? new KaikuException.NotReady(
-            name, timeout.toMillis(), expired, "check the relays, or wait longer")
-        : new KaikuException.NotReady(name, timeout.toMillis(), expired);
+        ? new KaikuException.NotReady(name, waitedMs, expired, "check the relays, or wait longer")
+        : new KaikuException.NotReady(name, waitedMs, expired);
   }
 
   TopicManager manager() {
@@ -327,10 +332,12 @@ public final class Topic {
     } catch (IllegalArgumentException | IllegalStateException | ConfigException e) {
       String message = String.valueOf(e.getMessage());
       int colon = message.lastIndexOf(": ");
-      throw new KaikuException.TopicRefused(
-          name,
-          colon < 0 ? message : message.substring(0, colon),
-          colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2));
+      throw Causes.attach(
+          new KaikuException.TopicRefused(
+              name,
+              colon < 0 ? message : message.substring(0, colon),
+              colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2)),
+          e);
     }
   }
 

@@ -348,8 +348,12 @@ class EventBusTest {
         .cause()
         .isInstanceOf(KaikuException.NotReady.class)
         .hasMessageContaining("0 connected peers subscribe to ready, of 1 wanted");
+    var withinAYear = local.ready(1, Duration.ofDays(365));
+    var ever = local.ready(1, Duration.ofSeconds(Long.MAX_VALUE));
     local.subscribe(event -> {});
     remote.subscribe(event -> {});
+    assertThat(Poll.done(withinAYear)).isNotNull();
+    assertThat(Poll.done(ever)).isNotNull();
     assertThat(Poll.done(local.ready()).mesh()).containsExactly(us.peer().id());
   }
 

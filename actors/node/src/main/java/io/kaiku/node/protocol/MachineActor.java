@@ -308,6 +308,8 @@ public final class MachineActor<X, C, M, T, E>
   private void schedule(long delayMs, Runnable task) {
     if (delayMs <= 0) {
       step(task);
+    } else if (delayMs > SteppedAlarm.MAX_STEP_MS) {
+      schedule(SteppedAlarm.MAX_STEP_MS, () -> schedule(delayMs - SteppedAlarm.MAX_STEP_MS, task));
     } else {
       timers.startSingleTimer(new Object(), new Step<>(this, task), Duration.ofMillis(delayMs));
     }

@@ -44,6 +44,9 @@ public final class DiscoverCommand implements Callable<Integer> {
   private static final long TIMEOUT_S = 10;
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
 
+  /** The longest delay of Pekko's scheduler. */
+  private static final Duration MAX_WAIT = Duration.ofDays(248);
+
   @Parameters(
       arity = "0..1",
       paramLabel = "TARGET",
@@ -65,6 +68,9 @@ public final class DiscoverCommand implements Callable<Integer> {
   public Integer call() {
     if (wait.toMillis() < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
+    } else if (wait.compareTo(MAX_WAIT) > 0) {
+      throw new CommandException(
+          ExitCode.USAGE, "--wait must be at most " + MAX_WAIT.toDays() + "d");
     }
     var output = outputOptions.output();
     var builder = options.builder(CommandPeer.LOOPBACK);
