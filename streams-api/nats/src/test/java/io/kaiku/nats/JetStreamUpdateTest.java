@@ -2,6 +2,10 @@ package io.kaiku.nats;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -15,8 +19,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** Tests that an update of a stream or a consumer changes what it names, and nothing else. */
 class JetStreamUpdateTest extends GatewayFixture {
@@ -111,6 +117,47 @@ class JetStreamUpdateTest extends GatewayFixture {
       assertThat(configOf("CONSUMER.INFO.t.c")).isEqualTo(config);
       assertThat(updated.path("num_pending").asLong(-1)).isZero();
     }
+  }
+
+  @Test
+  void ignoredOptionsCauseOneWarningHoweverOftenTheyAreSent() throws IOException {
+    Wait.until(
+        "SLF4J is initialised", () -> LoggerFactory.getLogger("io.kaiku.nats") instanceof Logger);
+    var logger = (Logger) LoggerFactory.getLogger("io.kaiku.nats");
+    List<String> lines = new CopyOnWriteArrayList<>();
+    var appender =
+        new AppenderBase<ILoggingEvent>() {
+          @Override
+          protected void append(ILoggingEvent event) {
+            lines.add(event.getFormattedMessage());
+          }
+        };
+    appender.start();
+    logger.addAppender(appender);
+    logger.setAdditive(false);
+    logger.setLevel(Level.WARN);
+    try {
+      call(
+          "STREAM.CREATE.warned",
+          json(
+              "{'max_bytes': 5000000, 'discard': 'new', 'storage': 'file', 'compression': 'none', 'allow_direct': false}"));
+      for (int i = 0; i < 2; i++) {
+        call("STREAM.UPDATE.warned", json("{'compression': 's2', 'discard': 'old'}"));
+        call(
+            "CONSUMER.CREATE.t.warned",
+            json(
+                "{'config': {'durable_name': 'warned', 'ack_policy': 'explicit', 'opt_start_seq': 5}}"));
+      }
+    } finally {
+      logger.setLevel(null);
+      logger.setAdditive(true);
+      logger.detachAppender(appender);
+    }
+    assertThat(lines)
+        .filteredOn(line -> line.contains("warned"))
+        .containsExactly(
+            "the gateway ignores the options [compression, discard] of the stream warned",
+            "the gateway ignores the options [opt_start_seq] of the consumer warned; set the matching deliver_policy");
   }
 
   private TopicDefinition current() {

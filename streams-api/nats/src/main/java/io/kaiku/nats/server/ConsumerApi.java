@@ -23,7 +23,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * Serves JetStream's requests about consumers. A durable one is a named subscription, and an
@@ -85,13 +84,18 @@ final class ConsumerApi {
                 .describe());
   }
 
-  private static void warnOfUnusedStarts(ConsumerConfig config) {
-    for (String field : config.unusedStarts()) {
-      LoggerFactory.getLogger(ConsumerApi.class)
-          .warn(
-              "the {} of the consumer {} has no effect without the matching deliver_policy",
-              field,
-              config.name());
+  private void warnOfUnusedStarts(ConsumerConfig config) {
+    List<String> fields = config.unusedStarts();
+    if (!fields.isEmpty()) {
+      gateway.report(
+          "start.ignored",
+          1,
+          () ->
+              "the gateway ignores the options "
+                  + fields
+                  + " of the consumer "
+                  + config.name()
+                  + "; set the matching deliver_policy");
     }
   }
 

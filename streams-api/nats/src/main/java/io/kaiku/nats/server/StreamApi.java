@@ -23,7 +23,6 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /** Serves JetStream's requests about streams, which are ordered topics. Its methods block. */
 final class StreamApi {
@@ -320,8 +319,18 @@ final class StreamApi {
     if (seesState(client, topic.name())) {
       requireReplicas(config, response);
     }
+    warnOfIgnored(stream, config, actual);
+    if (!config.path("subjects").isEmpty()) {
+      actual.set("subjects", config.get("subjects"));
+    }
+    return response;
+  }
+
+  private void warnOfIgnored(String stream, ObjectNode config, ObjectNode actual) {
+    // The discard policy matters only with a size limit.
+    Stream<String> policy = Json.isSet(actual, "max_bytes") ? Stream.of("discard") : Stream.empty();
     List<String> ignored =
-        ADVISORY.stream()
+        Stream.concat(ADVISORY.stream(), policy)
             .filter(
                 field ->
                     Json.isSet(config, field)
@@ -329,13 +338,11 @@ final class StreamApi {
                         && !config.get(field).equals(actual.get(field)))
             .toList();
     if (!ignored.isEmpty()) {
-      LoggerFactory.getLogger(StreamApi.class)
-          .warn("the gateway ignores the options {} of the stream {}", ignored, stream);
+      gateway.report(
+          "option.ignored",
+          1,
+          () -> "the gateway ignores the options " + ignored + " of the stream " + stream);
     }
-    if (!config.path("subjects").isEmpty()) {
-      actual.set("subjects", config.get("subjects"));
-    }
-    return response;
   }
 
   /** Describes a stream. A client that may only publish sees none of its state. */
