@@ -83,7 +83,12 @@ final class Management {
     var unused =
         Blocking.join(catalogue.declare(before.isEmpty() ? wanted : TopicDefinition.of(name)));
     TopicDefinition topic = before.orElseGet(() -> find(name));
-    if (before.isPresent() && !TopicFormat.apply(given, topic).equals(topic)) {
+    // Another creation may have come first. Kafka adjusts the values, so they do not show that.
+    boolean matches =
+        before.isPresent()
+            ? TopicFormat.apply(given, topic).equals(topic)
+            : groups.isOnKafka(name) || TopicFormat.resultsFrom(given, topic, bus.peer().id());
+    if (!matches) {
       throw new HttpCall.Rejected(
           409,
           "the topic "

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** The external form of the settings of a topic. Parameters and fields have the same names. */
@@ -74,6 +75,24 @@ final class TopicFormat {
       }
     }
     return result;
+  }
+
+  /**
+   * Returns whether a topic is what keepers make of some parameters. They give a postbox without a
+   * quota its default, and show a peer that is no manager only itself in each list.
+   */
+  static boolean resultsFrom(HttpParameters given, TopicDefinition topic, PeerId self) {
+    TopicDefinition wanted = apply(given, topic);
+    if (wanted.maxEventsPerPublisher() == 0) {
+      wanted = wanted.withMaxEventsPerPublisher(topic.maxEventsPerPublisher());
+    }
+    UnaryOperator<Set<PeerId>> redact = list -> list.contains(self) ? Set.of(self) : Set.of();
+    return topic.equals(wanted)
+        || topic.equals(
+            wanted
+                .withPublishers(wanted.publishers().map(redact).orElse(null))
+                .withReaders(wanted.readers().map(redact).orElse(null))
+                .withManagers(wanted.managers().map(redact).orElse(null)));
   }
 
   private static TopicDefinition apply(HttpParameters given, String name, TopicDefinition topic) {

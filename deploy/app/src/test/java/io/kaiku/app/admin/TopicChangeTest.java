@@ -141,6 +141,27 @@ class TopicChangeTest {
   }
 
   @Test
+  void onlyOneOfSeveralCreationsWithDifferentSettingsSucceeds() {
+    List<CompletableFuture<Integer>> running = new ArrayList<>();
+    for (String age : List.of("1d", "2d", "3d", "4d")) {
+      running.add(
+          CompletableFuture.supplyAsync(
+              () -> node.send("PUT", "/api/catalogue/raced", "maxAgeMs=" + age).statusCode(),
+              Thread::startVirtualThread));
+    }
+    assertThat(running.stream().map(Wait::value)).containsExactlyInAnyOrder(200, 409, 409, 409);
+  }
+
+  @Test
+  void aCreationDoesNotConflictWithItself() {
+    String form =
+        String.join(
+            "&", CHANGES.stream().map(change -> change.parameter + "=" + change.value).toList());
+    assertThat(node.call("PUT", "/api/catalogue/new", form).path("result").asText())
+        .isEqualTo("created");
+  }
+
+  @Test
   void aDeclarationChangesNoProperty() {
     for (Change change : CHANGES) {
       Wait.value(node.bus.catalogue().declare(change.inJava.apply(TopicDefinition.of("t"))));

@@ -51,6 +51,11 @@ public final class KeeperGroups {
     return hasKafkaTopics;
   }
 
+  /** Returns whether this peer's settings put a topic on Kafka. */
+  public boolean isOnKafka(String topic) {
+    return PeerAccess.durableOf(peer).module().kafka().has(topic);
+  }
+
   /** Returns whether a keeper of a catalogue is known, without waiting for one. */
   public boolean isAnyKnown() {
     return catalogue.knowsCatalogue();
