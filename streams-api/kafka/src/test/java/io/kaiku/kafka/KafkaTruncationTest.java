@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.harness.Wait;
+import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;
@@ -157,6 +158,48 @@ class KafkaTruncationTest extends OneBrokerFixture {
         .containsExactly(DeadLetter.State.RETRYING);
     calls.takeAcknowledgeable().acknowledge();
     network.awaitSubscription(topic, "billing", status -> status.pendingRetries() == 0);
+  }
+
+  @Test
+  void aRepublishedDeadLetterIsNotTakenForTheLostEventAtItsOffset() throws Exception {
+    var postgres = new PostgresServer(directory);
+    try {
+      var positions = JdbcPositions.in(postgres.dataSource("public"));
+      Queue<String> applied = new ConcurrentLinkedQueue<>();
+      DurableTopic<String> topic = declare("shop");
+      checkpoint(name);
+      Wait.value(topic.createSubscription("billing", Start.beginning()));
+      Wait.value(topic.publish("lost"));
+      DurableConsumer first =
+          topic.consumer("billing").start(positions, (it, connection) -> applied.add(it.value()));
+      network.awaitCaughtUp(topic, "billing");
+      first.close();
+
+      DurableTopic<String> later = truncate();
+      later
+          .consumer("billing")
+          .start(
+              positions,
+              (it, connection) -> {
+                if (it.sequence() < 3) {
+                  throw new PermanentException("the event and its first copy are unwanted");
+                }
+                applied.add(it.value());
+              });
+      Await.until("it has moved back", () -> commitOf("billing").offset() == 0);
+      Wait.value(later.publish("new"));
+      for (int copy = 1; copy <= 3; copy++) {
+        network.awaitCaughtUp(later, "billing");
+        DeadLetter letter = replay(later.deadLetters(), Start.beginning()).getLast().value();
+        Wait.value(later.publish("copy " + copy, letter.meta()));
+      }
+      network.awaitCaughtUp(later, "billing");
+
+      assertThat(applied).containsExactly("lost", "copy 2");
+    } finally {
+      network.close();
+      postgres.stop();
+    }
   }
 
   @Test

@@ -132,14 +132,19 @@ public final class DeadLetter {
   public Meta meta() {
     Meta meta =
         Meta.of(EventAttributes.decode(event.attributes())).without(Authorizer.ACTING_FOR_HEADER);
+    String mark = meta.headers().getOrDefault(TopicSpec.REPUBLISHED_HEADER, "true");
     if (meta.eventId().isEmpty()) {
+      if (letter.stream().author().equals(KafkaPartition.AUTHOR)) {
+        // After a truncation, only the time tells which event at this offset the copy stands for.
+        mark = Long.toString(letter.timeMs());
+      }
       meta =
           addIfRoom(
               meta,
               TopicSpec.ID_HEADER,
               EventIdentity.positionOf(letter.stream(), letter.number()));
     }
-    meta = addIfRoom(meta, TopicSpec.REPUBLISHED_HEADER, "true");
+    meta = addIfRoom(meta, TopicSpec.REPUBLISHED_HEADER, mark);
     return offset() == 0 || meta.deduplicationId().isEmpty() ? meta : meta.eventId("");
   }
 

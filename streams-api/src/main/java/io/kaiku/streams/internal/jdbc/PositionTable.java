@@ -123,7 +123,7 @@ final class PositionTable {
               SELECT FROM kaiku_positions WHERE (event = ? AND published_ms < ?) OR event = ?)\
             """,
             hash(event.id()),
-            event.publishedMs(),
+            event.originalMs(),
             hash(event.idAfterReuse()));
   }
 
