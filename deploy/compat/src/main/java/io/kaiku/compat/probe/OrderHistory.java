@@ -40,7 +40,8 @@ record OrderHistory(EventBus bus) {
   private static final int KEYS = 10;
   private static final String BILLING = "billing";
   private static final Set<Integer> INVALID = Set.of(0, 1, 2);
-  private static final Set<Integer> BLOCKED = Set.of(23, 34);
+  private static final int SKIPPED = 23;
+  private static final Set<Integer> BLOCKED = Set.of(SKIPPED, 34);
 
   DurableTopic<String> orders() {
     return bus.topic(TOPIC, Codec.utf8()).durable();
@@ -149,7 +150,15 @@ record OrderHistory(EventBus bus) {
         };
     var handled = new ConcurrentLinkedQueue<String>();
     try (DurableConsumer consumer =
-        builder.start(message -> handled.add(message.value() + "#" + message.attempt()))) {
+        builder.start(
+            message -> {
+              // An attempt that is due can precede the stored skip, which alone must end this
+              // event.
+              if (name.equals(BILLING) && Integer.parseInt(message.value()) == SKIPPED) {
+                throw new IllegalStateException("the bank is still closed");
+              }
+              handled.add(message.value() + "#" + message.attempt());
+            })) {
       await(consumer.ready());
       awaitHandled(orders(), name);
       awaitUntil(() -> statusOf(name).pendingRetries() == 0);
