@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -198,7 +199,9 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
 
   /** Returns the partitions that have room for further events. They share the memory equally. */
   public Set<Integer> withRoom() {
-    return partitions.keySet().stream().filter(this::hasRoom).collect(Collectors.toSet());
+    return partitions.keySet().stream()
+        .filter(this::hasRoom)
+        .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
   /** Returns whether an assigned partition has room for further events. */
