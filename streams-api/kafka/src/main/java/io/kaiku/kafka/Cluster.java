@@ -2,8 +2,8 @@ package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.KafkaSettings;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.PropertiesFile;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -100,7 +99,7 @@ final class Cluster {
       return PropertiesFile.read(Files.newInputStream(file));
     } catch (IOException | IllegalArgumentException e) {
       throw new KaikuException.Misconfigured(
-          setting, "cannot read " + file + ": " + TextReader.describe(e), "correct the file", e);
+          setting, "cannot read " + file + ": " + Causes.reason(e), "correct the file", e);
     }
   }
 
@@ -185,11 +184,15 @@ final class Cluster {
     } else if (isClosed() && kind == DurableFailure.Kind.UNAVAILABLE) {
       return DurableFailure.stopped();
     }
+    return classify(failure, kind).causedBy(failure);
+  }
+
+  private DurableFailure classify(RuntimeException failure, DurableFailure.Kind kind) {
     Throwable cause = failure;
     while (!(cause instanceof ApiException) && cause.getCause() != null) {
       cause = cause.getCause();
     }
-    String text = Objects.requireNonNullElse(cause.getMessage(), cause.toString());
+    String text = Causes.describe(cause);
     if (cause instanceof AuthenticationException || cause instanceof AuthorizationException) {
       return new DurableFailure(kind, "Kafka denies access: " + text, true);
     } else if (cause instanceof TimeoutException) {

@@ -276,7 +276,8 @@ final class TopicAdmin {
     } catch (InvalidReplicationFactorException e) {
       // Brokers that are missing may still be starting, so this is an outage and not a refusal.
       throw new DurableFailure(
-          DurableFailure.Kind.UNAVAILABLE, "Kafka has too few brokers: " + e.getMessage());
+              DurableFailure.Kind.UNAVAILABLE, "Kafka has too few brokers: " + e.getMessage())
+          .causedBy(e);
     } catch (TopicExistsException e) {
       awaitLeaders(List.of(new TopicPartition(kafkaTopic, 0)));
     } catch (AuthorizationException e) {

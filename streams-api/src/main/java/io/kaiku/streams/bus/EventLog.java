@@ -173,6 +173,12 @@ public class EventLog<T> {
 
   /** Translates a failure of the module into an exception of the API. */
   KaikuException failureOf(String operation, Throwable cause) {
+    Throwable origin = cause instanceof DurableFailure ? cause.getCause() : cause;
+    KaikuException translated = exceptionFor(operation, cause);
+    return origin == null ? translated : Causes.attach(translated, origin);
+  }
+
+  private KaikuException exceptionFor(String operation, Throwable cause) {
     String reason = Causes.describe(cause);
     boolean isDenied = cause instanceof DurableFailure known && known.isDenied();
     return switch (cause instanceof DurableFailure failure

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Map;
@@ -130,7 +131,7 @@ final class Interventions {
     try {
       return EventRef.parse(topic, event);
     } catch (MalformedException | IllegalArgumentException e) {
-      throw invalidId(String.valueOf(e.getMessage()));
+      throw Causes.attach(invalidId(Causes.describe(e)), e);
     }
   }
 

@@ -174,7 +174,7 @@ public final class Topic {
                   + " latest failure: {}",
               count,
               name,
-              cause.getMessage());
+              Causes.describe(cause));
     }
   }
 
@@ -330,13 +330,15 @@ public final class Topic {
     try {
       return action.get();
     } catch (IllegalArgumentException | IllegalStateException | ConfigException e) {
-      String message = String.valueOf(e.getMessage());
+      String message = Causes.describe(e);
       int colon = message.lastIndexOf(": ");
       throw Causes.attach(
-          new KaikuException.TopicRefused(
-              name,
-              colon < 0 ? message : message.substring(0, colon),
-              colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2)),
+          Causes.attach(
+              new KaikuException.TopicRefused(
+                  name,
+                  colon < 0 ? message : message.substring(0, colon),
+                  colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2)),
+              e),
           e);
     }
   }
@@ -390,7 +392,7 @@ public final class Topic {
 
   /** Translates the failure of a publish to the topic {@code name} into an API exception. */
   static KaikuException publishFailure(String name, Throwable cause) {
-    String reason = String.valueOf(cause.getMessage());
+    String reason = Causes.describe(cause);
     return switch (cause) {
       case KaikuException known -> known;
       case PublishException.QueueFull full -> new KaikuException.BacklogFull(name, reason);

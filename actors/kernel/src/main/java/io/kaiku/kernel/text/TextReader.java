@@ -14,9 +14,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.Charset;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.FileSystemException;
-import java.nio.file.NoSuchFileException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -108,16 +105,6 @@ public final class TextReader implements Closeable {
     }
   }
 
-  /** Returns why a file could not be read. The JDK's messages often hold only the path. */
-  public static String describe(Exception failure) {
-    return switch (failure) {
-      case NoSuchFileException e -> "no such file";
-      case AccessDeniedException e -> "permission denied";
-      case FileSystemException e when e.getReason() != null -> e.getReason();
-      default -> Causes.describe(failure);
-    };
-  }
-
   /** Returns the encoding of the input. */
   public Charset charset() {
     return charset;
@@ -178,7 +165,7 @@ public final class TextReader implements Closeable {
     try (TextReader reader = of(Bytes.utf8(text))) {
       return reader.onlyEntry();
     } catch (IOException e) {
-      throw new MalformedException(describe(e), e);
+      throw new MalformedException(Causes.reason(e), e);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.node.protocol;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -298,7 +299,7 @@ public final class MachineActor<X, C, M, T, E>
             .dial(peer)
             .exceptionally(
                 cause -> {
-                  var reason = new Reason(ErrorCode.NO_ERROR, String.valueOf(cause.getMessage()));
+                  var reason = new Reason(ErrorCode.NO_ERROR, Causes.describe(cause));
                   step(() -> run(new In.Unreachable<>(peer, reason)));
                   return null;
                 });
@@ -336,7 +337,7 @@ public final class MachineActor<X, C, M, T, E>
           case MalformedException malformed -> ErrorCode.PROTOCOL_VIOLATION;
           case null, default -> ErrorCode.NO_ERROR;
         };
-    return new Reason(code, String.valueOf(cause == null ? null : cause.getMessage()));
+    return new Reason(code, cause == null ? "the cause is unknown" : Causes.describe(cause));
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.kaiku.node.swarm;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
@@ -385,7 +386,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
             .<DialCommand>thenApply(addresses -> new DialCommand.Resolved(resolution, addresses))
             .exceptionally(
                 cause -> {
-                  String detail = String.valueOf(SwarmException.causeOf(cause).getMessage());
+                  String detail = Causes.describe(cause);
                   return new DialCommand.ResolveFailed(resolution, detail);
                 })
             .thenAccept(this::submit);
@@ -485,7 +486,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     String detail =
         cause instanceof SwarmException.NotAllowed notAllowed
             ? notAllowed.reason().detail()
-            : String.valueOf(cause.getMessage());
+            : Causes.describe(cause);
     Optional<PeerId> actual =
         cause instanceof TransportException.PeerIdMismatch mismatch
             ? Optional.of(mismatch.actual())

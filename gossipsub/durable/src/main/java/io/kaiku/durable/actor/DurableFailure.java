@@ -1,6 +1,8 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.kernel.error.Causes;
+import org.jspecify.annotations.Nullable;
 
 /** An operation on a durable topic has failed. */
 public final class DurableFailure extends RuntimeException {
@@ -29,11 +31,12 @@ public final class DurableFailure extends RuntimeException {
   }
 
   public DurableFailure(Kind kind, String cause, boolean isDenied) {
-    this(kind, cause, isDenied, false);
+    this(kind, cause, isDenied, false, null);
   }
 
-  private DurableFailure(Kind kind, String cause, boolean isDenied, boolean isRefused) {
-    super(cause, null, false, false);
+  private DurableFailure(
+      Kind kind, String cause, boolean isDenied, boolean isRefused, @Nullable Throwable origin) {
+    super(cause, origin, false, false);
     this.isRefused = isRefused;
     this.kind = kind;
     this.isDenied = isDenied;
@@ -44,12 +47,18 @@ public final class DurableFailure extends RuntimeException {
         outcome == CatalogueReply.Outcome.NOT_FOUND ? Kind.NOT_FOUND : Kind.UNAVAILABLE,
         cause,
         outcome == CatalogueReply.Outcome.DENIED,
-        outcome == CatalogueReply.Outcome.REFUSED || outcome == CatalogueReply.Outcome.UNORDERED);
+        outcome == CatalogueReply.Outcome.REFUSED || outcome == CatalogueReply.Outcome.UNORDERED,
+        null);
   }
 
   /** Returns a failure that {@linkplain #isRefused a repetition would have too}. */
   public static DurableFailure refused(Kind kind, String cause) {
-    return new DurableFailure(kind, cause, false, true);
+    return new DurableFailure(kind, cause, false, true, null);
+  }
+
+  /** Returns a copy that has the exception of a backend as its cause. */
+  public DurableFailure causedBy(Throwable origin) {
+    return new DurableFailure(kind, Causes.describe(this), isDenied, isRefused, origin);
   }
 
   static DurableFailure interrupted() {
