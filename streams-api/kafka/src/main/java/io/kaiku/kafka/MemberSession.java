@@ -101,6 +101,9 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     if (reader.awaitsTakeover() && !host.isStopping() && member.nowMs() >= takeoverMs) {
       takeoverMs = attempt(this::takeOver) ? 0 : member.nowMs() + BACKOFF_MS;
     }
+    if (!host.isStopping()) {
+      reader.checkEpochs();
+    }
     boolean isAwaited = member.update(dispatcher -> dispatcher.step(expiredMs, member.nowMs()));
     committer.step(isAwaited, false);
     boolean isFlowing = reader.resumeWithRoom() && !isAwaited && !host.isStopping();

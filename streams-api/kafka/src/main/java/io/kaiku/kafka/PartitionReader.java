@@ -34,6 +34,7 @@ final class PartitionReader {
   private final KafkaMember member;
   private final Subscription subscription;
   private final Consumer<byte[], byte[]> consumer;
+  private final EpochChecker checker;
   private final Map<Integer, KafkaPartition> partitions = new HashMap<>();
   private final Map<Integer, EpochTracker> epochs = new HashMap<>();
 
@@ -50,9 +51,13 @@ final class PartitionReader {
     this.member = member;
     this.subscription = subscription;
     this.consumer = consumer;
+    this.checker =
+        new EpochChecker(
+            request -> member.admin.cluster.admin().listOffsets(request), member::onOutage);
   }
 
   void onAssigned(Collection<TopicPartition> assigned) {
+    checker.cancel(assigned);
     pending.addAll(assigned);
     consumer.pause(assigned);
     // The consumer demands a position even for a paused partition.
@@ -60,6 +65,7 @@ final class PartitionReader {
   }
 
   void onRevoked(Collection<TopicPartition> revoked) {
+    checker.cancel(revoked);
     pending.removeAll(revoked);
   }
 
@@ -67,11 +73,13 @@ final class PartitionReader {
     return !pending.isEmpty();
   }
 
-  /** Resumes the new partitions where the subscription stands. It blocks. */
+  /**
+   * Resumes the new partitions where the subscription stands, now or in {@link #checkEpochs}. It
+   * blocks.
+   */
   void takeOver() {
     // If the consumer read the commits itself, it would adopt their epochs unchecked.
     Map<TopicPartition, OffsetAndMetadata> commits = subscription.commits();
-    Map<TopicPartition, Integer> leaderEpochs = member.admin.leaderEpochs(pending);
     for (TopicPartition partition : pending) {
       int index = partition.partition();
       OffsetAndMetadata commit = commits.get(partition);
@@ -81,15 +89,17 @@ final class PartitionReader {
             "resumes at a copy of its position, because Kafka has let the offsets of its group"
                 + " expire; after a crash, that can repeat the events of five minutes");
       }
-      resume(
-          partition,
-          subscription.positionIn(index, commit),
-          leaderEpochs.getOrDefault(partition, Integer.MAX_VALUE));
+      resume(partition, subscription.positionIn(index, commit));
     }
     pending.clear();
   }
 
-  private void resume(TopicPartition partition, CommitMetadata saved, int leaderEpoch) {
+  /** Starts the partitions whose leaders have reported their epochs. */
+  void checkEpochs() {
+    checker.step(member.nowMs());
+  }
+
+  private void resume(TopicPartition partition, CommitMetadata saved) {
     if (saved.generation() > subscription.require().generation()) {
       member.host.warn(
           lostChangeLog,
@@ -97,8 +107,10 @@ final class PartitionReader {
               + member.admin.control.topic()
               + " has lost its latest definition; repeat recent resets, skips and retries");
     }
-    // Kafka's consumer would silently wait until the partition reaches such an epoch.
-    boolean isForeign = saved.epoch().orElse(-1) > leaderEpoch;
+    checker.check(partition, saved.epoch(), isForeign -> onChecked(partition, saved, isForeign));
+  }
+
+  private void onChecked(TopicPartition partition, CommitMetadata saved, boolean isForeign) {
     if (isForeign) {
       member.host.warn(
           foreignEpochLog,

@@ -8,7 +8,6 @@ import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.error.Causes;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,11 +35,9 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidReplicationFactorException;
-import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,7 +54,6 @@ final class TopicAdmin {
 
   private static final long READY_MS = 10_000;
   private static final long PAUSE_MS = 50;
-  private static final int EPOCH_TIMEOUT_MS = 1_000;
 
   private static final int DEFAULT_REPLICAS = 3;
 
@@ -392,36 +388,16 @@ final class TopicAdmin {
 
   /** Returns the {@link #offsets} with their leader epochs. */
   List<Position> positions(List<TopicPartition> partitions, OffsetSpec spec) {
-    ListOffsetsResult result = listOffsets(partitions, spec, null);
+    ListOffsetsResult result =
+        cluster
+            .admin()
+            .listOffsets(
+                partitions.stream().collect(Collectors.toMap(each -> each, each -> spec)),
+                new ListOffsetsOptions(cluster.clients.isolationLevel()));
     return partitions.stream()
         .map(partition -> Cluster.await(result.partitionResult(partition)))
         .map(found -> new Position(found.offset(), found.leaderEpoch()))
         .toList();
-  }
-
-  /** Returns the current leader epoch of each partition whose leader responds promptly. */
-  Map<TopicPartition, Integer> leaderEpochs(Collection<TopicPartition> partitions) {
-    ListOffsetsResult result = listOffsets(partitions, OffsetSpec.latest(), EPOCH_TIMEOUT_MS);
-    Map<TopicPartition, Integer> epochs = new HashMap<>();
-    for (TopicPartition partition : partitions) {
-      try {
-        Cluster.await(result.partitionResult(partition))
-            .leaderEpoch()
-            .ifPresent(epoch -> epochs.put(partition, epoch));
-      } catch (RetriableException e) {
-        // A partition without a leader must not hold up the others.
-      }
-    }
-    return epochs;
-  }
-
-  private ListOffsetsResult listOffsets(
-      Collection<TopicPartition> partitions, OffsetSpec spec, @Nullable Integer timeoutMs) {
-    return cluster
-        .admin()
-        .listOffsets(
-            partitions.stream().collect(Collectors.toMap(each -> each, each -> spec)),
-            new ListOffsetsOptions(cluster.clients.isolationLevel()).timeoutMs(timeoutMs));
   }
 
   /** Returns the position in each partition at which a subscription or a replay begins. */

@@ -61,8 +61,9 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   private final Admin admin;
   private final KafkaClients clients;
   private final Uuid topicId;
+  private final EpochChecker checker;
   private final Consumer<byte[], byte[]> consumer;
-  private final java.util.function.Consumer<KafkaException> onCommitFailed;
+  private final java.util.function.Consumer<KafkaException> onFailure;
   private final Map<TopicPartition, OffsetAndMetadata> uncommitted = new HashMap<>();
 
   /** The records of the current read, and the positions after them. A rebalance can remove some. */
@@ -76,13 +77,14 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
       Route route,
       Admin admin,
       KafkaClients clients,
-      java.util.function.Consumer<KafkaException> onCommitFailed)
+      java.util.function.Consumer<KafkaException> onFailure)
       throws InterruptedException {
     this.route = route;
     this.mapping = route.newMapping();
     this.admin = admin;
     this.clients = clients;
-    this.onCommitFailed = onCommitFailed;
+    this.onFailure = onFailure;
+    this.checker = new EpochChecker(admin::listOffsets, onFailure);
     this.topicId = readTopicId(admin, route.kafkaTopic());
     this.consumer = clients.consumer();
     consumer.subscribe(List.of(route.kafkaTopic()), this);
@@ -98,6 +100,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     if (hasPassed(TICK, committedNanos)) {
       commit();
     }
+    checker.step(Cluster.nowMs());
     fetched.clear();
     fetchedUpTo.clear();
     try {
@@ -214,7 +217,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     } catch (RebalanceInProgressException e) {
       // The next poll completes the rebalance.
     } catch (KafkaException e) {
-      onCommitFailed.accept(e);
+      onFailure.accept(e);
     }
     committedNanos = System.nanoTime();
   }
@@ -286,7 +289,11 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
         consumer.seekToBeginning(Set.of(partition));
       } else if (offset.metadata().isEmpty() || offset.metadata().equals(topicId.toString())) {
         // An offset that an operator has set has no metadata.
-        Position.of(offset).seek(consumer, partition);
+        consumer.pause(Set.of(partition));
+        // The consumer demands a position even for a paused partition.
+        Position.ZERO.seek(consumer, partition);
+        Position saved = Position.of(offset);
+        checker.check(partition, saved.epoch(), isForeign -> resume(partition, saved, isForeign));
       } else {
         LOG.warn(
             "the bridge {} copies {} from the beginning, because its offset is from another topic",
@@ -297,6 +304,21 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     }
   }
 
+  private void resume(TopicPartition partition, Position saved, boolean isForeign) {
+    if (isForeign) {
+      LOG.warn(
+          "the bridge {} continues {} at the offset {}, which is from a leader epoch that the"
+              + " partition has not reached; if the topic was restored or replaced, reset the"
+              + " offsets of the bridge's group",
+          route.name(),
+          describe(partition),
+          saved.offset());
+    }
+    Position start = isForeign ? new Position(saved.offset(), Optional.empty()) : saved;
+    start.seek(consumer, partition);
+    consumer.resume(Set.of(partition));
+  }
+
   @Override
   public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
     commit();
@@ -305,6 +327,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
 
   @Override
   public void onPartitionsLost(Collection<TopicPartition> partitions) {
+    checker.cancel(partitions);
     partitions.forEach(uncommitted::remove);
     partitions.forEach(fetchedUpTo::remove);
     fetched.removeIf(record -> partitions.contains(partitionOf(record)));

@@ -225,11 +225,7 @@ class KafkaTruncationTest extends OneBrokerFixture {
   void aCommitFromAnotherLogStallsNeitherAConsumerNorABridge() {
     DurableTopic<String> topic = declare("shop");
     publishNumbers(topic, 1, 2);
-    var foreign =
-        Map.of(new TopicPartition(name, 0), new OffsetAndMetadata(1, Optional.of(99), "other"));
-    for (String group : List.of(name + ":billing", "bridge")) {
-      Await.result(kafka.admin.alterConsumerGroupOffsets(group, foreign).all());
-    }
+    commitForeignEpoch(name + ":billing", "other");
     var inbox = new Inbox<String>();
 
     topic.consumer("billing").start(inbox);
@@ -237,13 +233,34 @@ class KafkaTruncationTest extends OneBrokerFixture {
     assertWarned("restored or replaced");
 
     EventBus keeper = network.start("keeper", builder -> builder.keep("copies"));
-    KafkaBridge bridge =
-        KafkaBridge.builder(keeper, "bridge", "copies")
-            .kafkaTopic(name)
-            .bootstrapServers(kafka.address)
-            .startFromKafka();
-    Wait.until("the bridge has copied both", () -> kafka.committed("bridge") == 2);
-    bridge.close();
+    var description = Await.result(kafka.admin.describeTopics(List.of(name)).allTopicNames());
+    Map.of(
+            "mirrored",
+            "other",
+            "manual",
+            "",
+            "restored",
+            description.get(name).topicId().toString())
+        .forEach(
+            (group, metadata) -> {
+              commitForeignEpoch(group, metadata);
+              KafkaBridge bridge =
+                  KafkaBridge.builder(keeper, group, "copies")
+                      .kafkaTopic(name)
+                      .bootstrapServers(kafka.address)
+                      .startFromKafka();
+              Wait.until(group + " has reached the end", () -> kafka.committed(group) == 2);
+              bridge.close();
+            });
+    assertWarned("bridge mirrored", "from the beginning");
+    assertWarned("bridge manual", "at the offset 1", "restored or replaced");
+    assertWarned("bridge restored", "at the offset 1", "restored or replaced");
+  }
+
+  private void commitForeignEpoch(String group, String metadata) {
+    var commit =
+        Map.of(new TopicPartition(name, 0), new OffsetAndMetadata(1, Optional.of(99), metadata));
+    Await.result(kafka.admin.alterConsumerGroupOffsets(group, commit).all());
   }
 
   private void checkpoint(String topic) throws IOException {
