@@ -98,6 +98,8 @@ public final class EffectLog {
           ConnectionGuard.lend(connection, effects);
           requireIntact(connection, id);
           unfinished = null;
+        } else if (state == PositionTable.State.APPLIED && table.isAmbiguous(connection, event)) {
+          reusedIds.onAmbiguous(event);
         }
         connection.commit();
       }

@@ -127,6 +127,21 @@ final class PositionTable {
             hash(event.idAfterReuse()));
   }
 
+  /**
+   * Returns whether the row for the Kafka offset of an event has a later time than the event. It is
+   * then either that of a lost event, or a copy of this one has raised its time.
+   */
+  boolean isAmbiguous(Connection connection, EventIdentity event) throws SQLException {
+    return event.isReusable()
+        && event.publishedMs() == event.originalMs()
+        && Sql.test(
+            connection,
+            "SELECT EXISTS (SELECT FROM kaiku_positions WHERE event = ? AND published_ms > ?)",
+            hash(event.id()),
+            event.originalMs())
+        && !reusesId(connection, event);
+  }
+
   /** Deletes the oldest rows of events that were published before a time. */
   void prune(Connection connection, long beforeMs) throws SQLException {
     Sql.execute(connection, PRUNE, topic, subscription, beforeMs, PRUNED_ROWS);

@@ -7,7 +7,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Warns if an event that was skipped as a duplicate is in fact a new event that has inherited the
- * ID of a recent one. That happens when a handler passes its headers on. Thread-safe.
+ * ID of a recent one. That happens when a handler passes its headers on, or when Kafka reuses an
+ * offset. Thread-safe.
  */
 final class ReusedIds {
   private static final int MAX_RECENT = 256;
@@ -15,6 +16,7 @@ final class ReusedIds {
   private final String subscription;
   private final SequencedMap<String, Integer> payloadHashes = new LinkedHashMap<>();
   private final LogThrottle log = new LogThrottle();
+  private final LogThrottle ambiguityLog = new LogThrottle();
 
   ReusedIds(String subscription) {
     this.subscription = subscription;
@@ -24,6 +26,19 @@ final class ReusedIds {
     payloadHashes.put(event.id(), event.payloadHash());
     if (payloadHashes.size() > MAX_RECENT) {
       payloadHashes.pollFirstEntry();
+    }
+  }
+
+  synchronized void onAmbiguous(EventIdentity event) {
+    if (ambiguityLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+      LoggerFactory.getLogger(ReusedIds.class)
+          .warn(
+              "the subscription {} has skipped the event {}, because it has applied one with that"
+                  + " Kafka offset and a later time; that is correct for a republished dead letter,"
+                  + " but if Kafka has truncated the partition, check the events from there on and"
+                  + " publish the missing ones again",
+              subscription,
+              event.position());
     }
   }
 

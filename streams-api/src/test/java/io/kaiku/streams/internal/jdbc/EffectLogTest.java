@@ -13,6 +13,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.consumer.OutageException;
 import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.nio.file.Files;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -113,6 +115,29 @@ class EffectLogTest {
 
     second.get();
     assertThat(database.ledger()).containsExactly(commits ? -1 : 1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  @ResourceLock(CapturedLog.LOCK)
+  void skippingAnEventThatMayHaveReplacedALostOneIsReported(boolean isRepublished)
+      throws Exception {
+    var lost = new EventIdentity("kafka/1", "kafka/1", 20, 0, 20);
+    var applied = isRepublished ? new EventIdentity("kafka/1", "kafka/2", 40, 0, 20) : lost;
+    long newMs = isRepublished ? 30 : 10;
+    try (var log = new CapturedLog()) {
+      member.apply(applied, 0, connection -> book(connection, 1));
+      member.apply(applied, 0, connection -> book(connection, 1));
+      assertThat(log.lines()).noneMatch(line -> line.contains("kafka/"));
+
+      member.apply(
+          new EventIdentity("kafka/1", "kafka/1", newMs, 0, newMs),
+          0,
+          connection -> book(connection, 2));
+
+      log.awaitLine("has skipped the event kafka/1", "truncated");
+    }
+    assertThat(database.ledger()).containsExactly(1);
   }
 
   @Test
