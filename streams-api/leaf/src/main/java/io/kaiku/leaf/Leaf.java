@@ -313,8 +313,8 @@ public final class Leaf implements AutoCloseable {
       return NetworkKey.parse(
           TextReader.readBytes(Files.newInputStream(networkKeyFile), MAX_NETWORK_KEY_BYTES));
     } catch (IOException | MalformedException e) {
-      String problem = Causes.describe(e);
-      throw new IOException("the network key " + networkKeyFile + " is unusable: " + problem, e);
+      throw new IOException(
+          "the network key " + networkKeyFile + " is unusable: " + Causes.reason(e), e);
     }
   }
 

@@ -78,7 +78,7 @@ class LeafBuilderTest {
     assertThatIOException().isThrownBy(builder()::open).withMessageContaining("chmod 600");
     assertThatIOException()
         .isThrownBy(builder().networkKeyFile(directory.resolve("missing"))::open)
-        .withMessageContaining("NoSuchFileException");
+        .withMessageContaining("missing is unusable: no such file");
   }
 
   @Test

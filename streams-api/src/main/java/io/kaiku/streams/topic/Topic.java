@@ -333,12 +333,10 @@ public final class Topic {
       String message = Causes.describe(e);
       int colon = message.lastIndexOf(": ");
       throw Causes.attach(
-          Causes.attach(
-              new KaikuException.TopicRefused(
-                  name,
-                  colon < 0 ? message : message.substring(0, colon),
-                  colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2)),
-              e),
+          new KaikuException.TopicRefused(
+              name,
+              colon < 0 ? message : message.substring(0, colon),
+              colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2)),
           e);
     }
   }

@@ -50,9 +50,17 @@ public final class Causes {
     };
   }
 
-  /** Sets the cause of an exception whose constructor has set none, and returns the exception. */
+  /**
+   * Sets the cause of an exception, and returns the exception. If its constructor has set a cause,
+   * even null, this one is added as suppressed, which an exception without a stack trace may
+   * ignore.
+   */
   public static <T extends Throwable> T attach(T exception, Throwable cause) {
-    exception.initCause(cause);
+    try {
+      exception.initCause(cause);
+    } catch (IllegalStateException alreadySet) {
+      exception.addSuppressed(cause);
+    }
     return exception;
   }
 

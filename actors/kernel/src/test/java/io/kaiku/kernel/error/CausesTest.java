@@ -45,6 +45,15 @@ class CausesTest {
   }
 
   @Test
+  void aSecondCauseDoesNotReplaceTheFailure() {
+    var first = new IOException("first");
+    var second = new IOException("second");
+    assertThat(Causes.attach(Causes.attach(new IOException(), first), second))
+        .hasCause(first)
+        .hasSuppressedException(second);
+  }
+
+  @Test
   void aCycleOfCausesIsDescribed() {
     var first = new IOException();
     assertThat(Causes.describe(Causes.attach(first, new IOException(null, first))))
