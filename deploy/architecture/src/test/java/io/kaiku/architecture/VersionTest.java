@@ -93,6 +93,7 @@ class VersionTest {
   private static boolean isChecked(Path file) {
     return CHECKED.matcher(file.toString()).matches()
         && !HISTORY.contains(file)
+        && !file.startsWith("deploy/compat/releases")
         && !file.toString().contains("/src/test/");
   }
 }

@@ -67,7 +67,7 @@ class ApplicationMapperTest {
     }
   }
 
-  record Shipment(String orderId, String carrier) {}
+  record Shipment(String orderId, String carrier, int parcels) {}
 
   record TextInvoice(String total) {}
 
