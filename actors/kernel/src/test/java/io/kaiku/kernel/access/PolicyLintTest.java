@@ -132,7 +132,6 @@ class PolicyLintTest {
           a may publish "orders, refunds"                   | is one name
           a may publish "orders "                           | has a space
           a may publish orders#eu                           | starts a comment
-          a may publish b # c\u2028revoke service a         | the comment continues
           a may publish ALL                                 | write *
           a may publish $TOPIC                              | variable
           a may publish subscribe                           | not a keyword
@@ -158,6 +157,7 @@ class PolicyLintTest {
           b.prod, b.test may consume x                      | default subscription b
           spiffe://s/ns/*/sa/b may consume x                | default subscription b
           """)
+  @CsvSource("a may publish b # c\u2028revoke service a, the comment continues")
   void aPlausibleWordIsReportedButCanBeSigned(String text, String cause) throws MalformedException {
     Policy policy = parse(text.replace('&', '\n'));
 

@@ -36,7 +36,7 @@ final class ExpiryWarnings {
   /**
    * Warns if the signer of the policy in effect has expired.
    *
-   * @param expiresMs as {@link TrustState#signerExpiresMs} returns it
+   * @param expiresMs as {@link io.kaiku.node.trust.core.TrustState#signerExpiresMs} returns it
    * @param hasReplaced whether the policy has just replaced another, which is always reported
    */
   void checkSigner(SignedPolicy policy, long expiresMs, boolean hasReplaced, long nowMs) {

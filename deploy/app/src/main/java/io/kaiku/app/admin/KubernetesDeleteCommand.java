@@ -64,8 +64,12 @@ public final class KubernetesDeleteCommand implements Callable<Integer> {
         String reason = body == null ? "" : new String(body.readNBytes(MAX_REASON_BYTES), UTF_8);
         throw new CommandException(
             ExitCode.FAILED,
-            "the API server has refused to delete %s, with status %s: %s"
-                .formatted(resource, status, Output.escapeLine(reason.strip())));
+            "the API server has refused to delete "
+                + resource
+                + ", with status "
+                + status
+                + ": "
+                + Output.escapeLine(reason.strip()));
       }
     }
   }
