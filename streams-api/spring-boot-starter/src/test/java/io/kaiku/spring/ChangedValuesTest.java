@@ -57,6 +57,7 @@ class ChangedValuesTest {
     }
   }
 
+  @SuppressWarnings("ArrayRecordComponent") // Jackson reads arrays of numbers by separate code.
   record Numbers(int count, Long cents, short small, int[] counts, double rate, Object untyped) {}
 
   /** Returns the ways to get a codec in which Jackson 2 reads first. */

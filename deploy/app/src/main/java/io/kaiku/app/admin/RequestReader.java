@@ -102,7 +102,7 @@ final class RequestReader {
       return CompletableFuture.completedStage(call);
     }
     Set<String> ignored = new LinkedHashSet<>();
-    call.request().getHeaders().forEach(header -> checkHeader(route, call, header, ignored));
+    call.request().getHeaders().forEach(header -> checkHeader(route, header, ignored));
     var query = HttpParameters.ofQuery(call.request().getHttpURI().getQuery());
     BodyEncoding.check(
         hasBody(call) ? route.body() : HttpRoute.Body.IGNORED,
@@ -203,7 +203,7 @@ final class RequestReader {
   }
 
   /** Checks the headers with a known meaning. Clients and proxies add any number of others. */
-  private void checkHeader(HttpRoute route, HttpCall call, HttpField header, Set<String> ignored) {
+  private void checkHeader(HttpRoute route, HttpField header, Set<String> ignored) {
     String name = header.getLowerCaseName();
     String value = header.getValue().toLowerCase(Locale.ROOT);
     if (value.isEmpty()) {
