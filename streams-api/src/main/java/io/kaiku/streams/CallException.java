@@ -189,7 +189,8 @@ public sealed class CallException extends KaikuException.Unanswered {
       case FAILED_PRECONDITION ->
           mayHaveRun
               ? "handle this code in the caller"
-              : "start a server that declares the caller's types, and give unrelated services different names";
+              : "start a server that declares the caller's types, and give unrelated services"
+                    + " different names";
       default -> "handle this code in the caller";
     };
   }

@@ -102,7 +102,8 @@ class KafkaHeapTest {
   /** Runs one reader against a broker. */
   public static void main(String[] arguments) throws IOException {
     String settings =
-        "kaiku.durable { topics { large.kafka {}, small.kafka {} }, topic.kafka.bootstrap-servers = \""
+        "kaiku.durable { topics { large.kafka {}, small.kafka {} }, topic.kafka.bootstrap-servers ="
+            + " \""
             + arguments[1]
             + "\" }";
     try (var network = new TestNetwork()) {

@@ -140,13 +140,15 @@ class JetStreamUpdateTest extends GatewayFixture {
       call(
           "STREAM.CREATE.warned",
           json(
-              "{'max_bytes': 5000000, 'discard': 'new', 'storage': 'file', 'compression': 'none', 'allow_direct': false}"));
+              "{'max_bytes': 5000000, 'discard': 'new', 'storage': 'file', 'compression': 'none',"
+                  + " 'allow_direct': false}"));
       for (int i = 0; i < 2; i++) {
         call("STREAM.UPDATE.warned", json("{'compression': 's2', 'discard': 'old'}"));
         call(
             "CONSUMER.CREATE.t.warned",
             json(
-                "{'config': {'durable_name': 'warned', 'ack_policy': 'explicit', 'opt_start_seq': 5}}"));
+                "{'config': {'durable_name': 'warned', 'ack_policy': 'explicit', 'opt_start_seq':"
+                    + " 5}}"));
       }
     } finally {
       logger.setLevel(null);
@@ -157,7 +159,8 @@ class JetStreamUpdateTest extends GatewayFixture {
         .filteredOn(line -> line.contains("warned"))
         .containsExactly(
             "the gateway ignores the options [compression, discard] of the stream warned",
-            "the gateway ignores the options [opt_start_seq] of the consumer warned; set the matching deliver_policy");
+            "the gateway ignores the options [opt_start_seq] of the consumer warned; set the"
+                + " matching deliver_policy");
   }
 
   private TopicDefinition current() {

@@ -33,7 +33,8 @@ record BytesOrTextCodec<T>(
   private static Bytes encodeUtf8(String text) {
     if (hasLoneSurrogate(text) && SURROGATE_LOG.record(1, System.nanoTime() / 1_000_000) > 0) {
       LOG.warn(
-          "a text has half of a surrogate pair, which UTF-8 replaces with a question mark; cut strings only between code points");
+          "a text has half of a surrogate pair, which UTF-8 replaces with a question mark; cut"
+              + " strings only between code points");
     }
     return Bytes.utf8(text);
   }

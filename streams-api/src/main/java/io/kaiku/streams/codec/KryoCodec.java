@@ -152,7 +152,8 @@ public final class KryoCodec<T> implements Codec<T> {
           && !type.isEnum()
           && !warnedOfSubclass.getAndSet(true)) {
         LOG.warn(
-            "Kryo writes a {} without its class, so a codec for {} may read wrong values; put it into a field of the event class",
+            "Kryo writes a {} without its class, so a codec for {} may read wrong values; put it"
+                + " into a field of the event class",
             event.getClass().getName(),
             type.getName());
       }

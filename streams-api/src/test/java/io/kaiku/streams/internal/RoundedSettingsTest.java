@@ -93,7 +93,8 @@ class RoundedSettingsTest {
     assertThat(
             reportOf(
                 "kaiku { durable.topic { max-bytes = 1.1GiB, copies = 2.0, max-age = 1.5w },"
-                    + " streams.topics.a.score.weight = 0.5, gossipsub.gossip.factor = 0.5, dht.k = 2e1 }"))
+                    + " streams.topics.a.score.weight = 0.5, gossipsub.gossip.factor = 0.5, dht.k ="
+                    + " 2e1 }"))
         .isEmpty();
   }
 

@@ -108,7 +108,8 @@ public final class Policy {
       problem = "the comment continues after a character that only looks like the end of a line";
     } else if (hash >= 0 && line.isEntry() && HASH_IN_WORD.matcher(whole).lookingAt()) {
       problem =
-          "# starts a comment even within a word, and is no wildcard; put a space before a comment, or the name in double quotes";
+          "# starts a comment even within a word, and is no wildcard; put a space before a comment,"
+              + " or the name in double quotes";
     }
     if (problem != null) {
       commentFindings.add(new Term.Finding(line.number(), problem, false));

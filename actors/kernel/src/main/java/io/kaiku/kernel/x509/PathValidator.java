@@ -198,7 +198,8 @@ public record PathValidator(
           && issued.getPublicKey().getAlgorithm().equals(issuer.getPublicKey().getAlgorithm())) {
         throw new MalformedException(
             describe(path, i - 1)
-                + " has the subject of its CA, so it counts as self-signed; give it another subject");
+                + " has the subject of its CA, so it counts as self-signed; give it another"
+                + " subject");
       }
       intermediates += Chains.isSelfIssued(issuer) ? 0 : 1;
     }

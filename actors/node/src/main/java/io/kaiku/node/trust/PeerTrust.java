@@ -301,8 +301,8 @@ public final class PeerTrust {
         && ServiceNames.isShared(service)
         && sharedNameLog.record(1, tools.clock().nowMs()) > 0) {
       LOG.warn(
-          "{} has the service name {}, and shares its rights with every certificate that begins with"
-              + " that DNS name; issue one that begins with the service's own name",
+          "{} has the service name {}, and shares its rights with every certificate that begins"
+              + " with that DNS name; issue one that begins with the service's own name",
           holder,
           service);
     }

@@ -209,7 +209,8 @@ public final class ServiceClient {
             () ->
                 "calls prefer other replicas to this one, because "
                     + refusal.description()
-                    + "; give unrelated services different names, and incompatible versions different major versions");
+                    + "; give unrelated services different names, and incompatible versions"
+                    + " different major versions");
     lookUp(request.deadline());
   }
 

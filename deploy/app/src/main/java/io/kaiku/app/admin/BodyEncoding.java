@@ -41,7 +41,8 @@ final class BodyEncoding {
                 + coding
                 + " is not supported; send the body uncompressed"
                 + (body == Body.PAYLOAD
-                    ? ", or if the receivers of an event or a request decode it, add the parameter header=content-encoding="
+                    ? ", or if the receivers of an event or a request decode it, add the parameter"
+                          + " header=content-encoding="
                         + coding
                     : ""));
       }

@@ -74,7 +74,8 @@ final class HttpParameters {
           "the body is a JSON array instead of an object; send one object, without the brackets");
     } else if (content.startsWith("\"") || content.startsWith("'")) {
       throw new IllegalArgumentException(
-          "the body is a quoted string instead of a form or a JSON object; remove the outer quotes");
+          "the body is a quoted string instead of a form or a JSON object; remove the outer"
+              + " quotes");
     } else if (content.startsWith("//") || content.startsWith("/*") || content.startsWith("#")) {
       throw new IllegalArgumentException(
           "the body starts with a comment, which neither a form nor JSON allows; remove it");

@@ -51,7 +51,8 @@ class OpensslPropertyTest {
               "team.example .team.example TEAM.example example admin"),
           new Form(
               "URI:",
-              "spiffe://team.example/a spiffe://a.team.example/a https://team.example:8443/a urn:a:b",
+              "spiffe://team.example/a spiffe://a.team.example/a https://team.example:8443/a"
+                  + " urn:a:b",
               "team.example .team.example other.example"),
           new Form("IP:", "10.1.2.3 192.0.2.1 2001:db8::1", "10.0.0.0/8 0.0.0.0/0 2001:db8::/32"),
           new Form(

@@ -274,8 +274,8 @@ public final class KeeperGroups {
       throw Causes.attach(
           new DurableException(
               "the keeper " + keeper.id() + " does not respond (" + e.reason() + ")",
-              "start it with kaiku node --keeper in this network, or give its address in place of its"
-                  + " PeerId"),
+              "start it with kaiku node --keeper in this network, or give its address in place of"
+                  + " its PeerId"),
           e);
     }
   }
