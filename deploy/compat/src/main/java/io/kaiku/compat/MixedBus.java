@@ -47,12 +47,17 @@ final class MixedBus {
           release,
           "",
           releasedIds ->
-              secure(work.path(), "shop, @members may publish, subscribe orders", releasedIds));
+              secure(
+                  work.path(),
+                  "compat",
+                  "shop, @members may publish, subscribe orders",
+                  releasedIds));
     }
   }
 
   /** Returns the settings of the service {@code shop}, with a policy and a member list. */
-  static String secure(Path directory, String grants, List<String> members) throws Exception {
+  static String secure(Path directory, String network, String grants, List<String> members)
+      throws Exception {
     long nowMs = System.currentTimeMillis();
     long untilMs = nowMs + Duration.ofDays(1).toMillis();
     var authority = CertificateAuthority.create(nowMs, untilMs);
@@ -65,7 +70,7 @@ final class MixedBus {
         SignedPolicy.sign(
             Policy.parse(Bytes.utf8(grants)),
             authority.issue("admin", List.of(), nowMs, untilMs),
-            "compat",
+            network,
             nowMs);
     Path policy = Files.writeString(directory.resolve("policy"), SignedPolicy.open(signed).toPem());
     Path list = Files.write(directory.resolve("members"), members);

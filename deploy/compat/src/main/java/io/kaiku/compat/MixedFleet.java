@@ -42,6 +42,7 @@ final class MixedFleet {
           hasPolicy
               ? MixedBus.secure(
                   work.path(),
+                  /* network= */ "",
                   "shop, @members may publish, consume, keep, call, serve * as *",
                   List.of(replicas.idOf("a"), replicas.idOf("b"), replicas.idOf("c")))
               : "";
