@@ -190,7 +190,7 @@ public sealed class CallException extends KaikuException.Unanswered {
           mayHaveRun
               ? "handle this code in the caller"
               : "start a server that declares the caller's types, and give unrelated services"
-                    + " different names";
+                  + " different names";
       default -> "handle this code in the caller";
     };
   }

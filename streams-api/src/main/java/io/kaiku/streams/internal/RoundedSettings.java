@@ -61,7 +61,7 @@ final class RoundedSettings {
     } else if (example.toString().matches("\\d+ ?(ms|[smhd])")) {
       return isBelowAMillisecond(value)
           ? "the duration is less than 1ms, and may be read as 0; a number without a unit is in"
-                + " milliseconds"
+              + " milliseconds"
           : null;
     } else if (example instanceof Number || example.equals("auto")) {
       return problemOfNumber(value, FRACTIONAL.matcher(model).matches());

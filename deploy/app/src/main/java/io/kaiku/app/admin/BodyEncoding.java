@@ -42,7 +42,7 @@ final class BodyEncoding {
                 + " is not supported; send the body uncompressed"
                 + (body == Body.PAYLOAD
                     ? ", or if the receivers of an event or a request decode it, add the parameter"
-                          + " header=content-encoding="
+                        + " header=content-encoding="
                         + coding
                     : ""));
       }
