@@ -95,8 +95,8 @@ final class MixedBus {
       }
       List<String> atOld = expectedAt(RELEASED);
       List<String> atNow = expectedAt(CURRENT);
-      old.await("event", events -> events.size() >= atOld.size(), Duration.ofSeconds(30));
-      now.await("event", events -> events.size() >= atNow.size(), Duration.ofSeconds(30));
+      old.await("event", events -> events.size() >= atOld.size(), ProbeProcess.TIMEOUT);
+      now.await("event", events -> events.size() >= atNow.size(), ProbeProcess.TIMEOUT);
       // A duplicate that gossip causes arrives after a heartbeat or two.
       now.await("event", events -> events.size() > atNow.size(), Duration.ofSeconds(3));
       now.finish();

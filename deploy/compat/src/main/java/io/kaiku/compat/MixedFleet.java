@@ -17,7 +17,6 @@ import java.util.stream.IntStream;
  */
 final class MixedFleet {
   private static final List<String> CONSUMERS = List.of("durable", "group");
-  private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
   private final SortedMap<String, ProbeProcess> replicas;
   private final List<String> published = new ArrayList<>();
@@ -59,11 +58,14 @@ final class MixedFleet {
   }
 
   private void check(String phase) throws Exception {
-    for (ProbeProcess replica : replicas.values()) {
-      replica.await("ready");
+    // A replica that fails to start is reported, instead of those that wait for it.
+    for (String state : List.of("address", "ready")) {
+      for (ProbeProcess replica : replicas.values()) {
+        replica.await(state);
+      }
     }
     // Buckets move to a new replica within a few rounds.
-    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
     while (!isShared(publishRound())) {
       if (System.nanoTime() - deadline > 0) {
         throw new IllegalStateException(phase + ": a replica gets no share of the events");
@@ -97,7 +99,7 @@ final class MixedFleet {
       IntStream.range(0, FleetMember.EVENTS).forEach(i -> events.add(prefix + "-" + i));
     }
     published.addAll(events);
-    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
     for (String consumer : CONSUMERS) {
       while (!handled(consumer, events).containsAll(events)) {
         if (System.nanoTime() - deadline > 0) {

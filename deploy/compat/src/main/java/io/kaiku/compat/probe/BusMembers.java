@@ -8,7 +8,6 @@ import io.kaiku.streams.codec.Codec;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -57,7 +56,7 @@ public final class BusMembers {
     System.out.println("address " + seeds.getLast());
     int others = Integer.parseInt(args[1]) - 1;
     for (EventTopic<String> topic : topics.values()) {
-      topic.ready(others, Duration.ofMinutes(1)).toCompletableFuture().join();
+      topic.ready(others, Probes.UNTIL_KILLED).toCompletableFuture().join();
     }
     System.out.println("ready");
     try (var in = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {

@@ -9,7 +9,6 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.RequestTopic;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 
@@ -27,7 +26,6 @@ import java.util.concurrent.CompletionException;
  * </ul>
  */
 public final class CertifiedPeer {
-  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   private CertifiedPeer() {}
 
@@ -47,11 +45,11 @@ public final class CertifiedPeer {
         requests(bus, name).respond(request -> request.service());
       }
       case "greet" -> {
-        await(greetings.ready(1, TIMEOUT));
+        await(greetings.ready(1, Probes.UNTIL_KILLED));
         await(greetings.publish("hello"));
         RequestTopic<String, String> other = requests(bus, words.get(1));
-        await(other.ready(1, TIMEOUT));
-        print("known-as", await(other.request("hello", TIMEOUT)));
+        await(other.ready(1, Probes.UNTIL_KILLED));
+        print("known-as", await(other.request("hello", Probes.UNTIL_KILLED)));
       }
       default -> throw new IllegalArgumentException("unknown command: " + words);
     }

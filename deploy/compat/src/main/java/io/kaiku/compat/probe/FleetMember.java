@@ -17,7 +17,6 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -56,7 +55,7 @@ public final class FleetMember {
       names.respond(request -> new Text(request.value().text() + " " + args[0]));
       EventTopic<Text> jobs = bus.topic("jobs", codec);
       jobs.consumer().group("workers").start(message -> print("group", message.value().text()));
-      await(jobs.ready(REPLICAS - 1, Duration.ofMinutes(1)));
+      await(jobs.ready(REPLICAS - 1, Probes.UNTIL_KILLED));
       DurableTopic<Text> orders = bus.topic("orders", codec).durable();
       await(
           orders
@@ -69,8 +68,8 @@ public final class FleetMember {
         switch (command[0]) {
           case "publish" -> publish(orders, jobs, command[1]);
           case "call" -> {
-            await(names.ready(REPLICAS, Duration.ofMinutes(1)));
-            await(names.requestAll(new Text(command[1]), Duration.ofMinutes(1)))
+            await(names.ready(REPLICAS, Probes.UNTIL_KILLED));
+            await(names.requestAll(new Text(command[1]), Probes.UNTIL_KILLED))
                 .values()
                 .values()
                 .forEach(response -> print("response", response.text()));

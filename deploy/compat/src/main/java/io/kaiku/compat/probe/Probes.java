@@ -8,6 +8,7 @@ import io.kaiku.streams.bus.Start;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -19,9 +20,12 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What the probes share. Their waits have no timeout, because the parent process has one. */
+/** What the probes share. Their waits do not expire, because the parent limits each step. */
 final class Probes {
   static final String LOOPBACK = "/ip4/127.0.0.1/tcp/0";
+
+  /** For methods that require a timeout. One wait can span the starts of several other probes. */
+  static final Duration UNTIL_KILLED = Duration.ofMinutes(30);
 
   /** Executes the words of a line. */
   interface Command {
