@@ -68,7 +68,7 @@ final class Format {
         formatted.add(sha256(before));
         return true;
       }
-      String after = new Formatter().formatSourceAndFixImports(before);
+      String after = format(before);
       if (!after.equals(before)) {
         if (!apply) {
           return false;
@@ -83,6 +83,13 @@ final class Format {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Formats a changed file twice, because wrapping a long string can change its surroundings. */
+  private static String format(String source) throws FormatterException {
+    var formatter = new Formatter();
+    String once = formatter.formatSourceAndFixImports(source);
+    return once.equals(source) ? once : formatter.formatSourceAndFixImports(once);
   }
 
   private List<Path> sources() throws IOException {
