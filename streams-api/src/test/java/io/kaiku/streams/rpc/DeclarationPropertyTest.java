@@ -2,7 +2,11 @@ package io.kaiku.streams.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.annotation.JacksonInject;
 import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonIncludeProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.annotation.JsonValue;
@@ -150,6 +154,20 @@ class DeclarationPropertyTest {
                 compare(ACCOUNT, Codec.json(Moved.Account.class)),
                 compare(Codec.json(Moved.Account.class), ACCOUNT)))
         .containsOnly("differ");
+  }
+
+  @Test
+  void aNumberThatTheReaderIgnoresIsNotInvented() {
+    record Ignored(String id, @JsonIgnore int rank) {}
+    @JsonIgnoreProperties("rank")
+    record Listed(String id, int rank) {}
+    @JsonIncludeProperties("id")
+    record Included(String id, int rank) {}
+    record ReadOnly(String id, @JsonProperty(access = JsonProperty.Access.READ_ONLY) int rank) {}
+    record Injected(String id, @JacksonInject int rank) {}
+
+    assertThat(List.of(Ignored.class, Listed.class, Included.class, ReadOnly.class, Injected.class))
+        .allSatisfy(type -> assertThat(compare(ACCOUNT, Codec.json(type))).isEqualTo("agree"));
   }
 
   @Test

@@ -19,12 +19,14 @@ import com.fasterxml.jackson.databind.deser.BeanDeserializer;
 import com.fasterxml.jackson.databind.deser.BeanDeserializerBase;
 import com.fasterxml.jackson.databind.deser.BuilderBasedDeserializer;
 import com.fasterxml.jackson.databind.deser.DefaultDeserializationContext;
+import com.fasterxml.jackson.databind.deser.SettableBeanProperty;
 import com.fasterxml.jackson.databind.deser.ValueInstantiator;
 import com.fasterxml.jackson.databind.ser.BeanSerializer;
 import com.fasterxml.jackson.databind.util.ClassUtil;
 import java.io.IOException;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Type;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
@@ -243,7 +245,16 @@ public final class ShapeIntrospector {
             || creator.canCreateFromBigDecimal()
             || creator.canCreateFromBigInteger()
             || creator.canCreateFromBoolean();
-    return readsOtherForms ? null : bean.properties();
+    return readsOtherForms ? null : readProperties(bean);
+  }
+
+  /** Omits the parameters of a constructor whose values the JSON need not supply. */
+  private static Iterator<SettableBeanProperty> readProperties(BeanDeserializerBase bean) {
+    List<SettableBeanProperty> properties = new ArrayList<>();
+    bean.properties().forEachRemaining(properties::add);
+    properties.removeIf(
+        property -> property.isIgnorable() || property.getInjectableValueId() != null);
+    return properties.iterator();
   }
 
   private static List<String> withoutCase(Set<String> names) {
