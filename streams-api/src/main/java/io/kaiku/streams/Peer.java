@@ -705,7 +705,8 @@ public final class Peer implements AutoCloseable {
    */
   public CompletionStage<Done> stopped() {
     return ApiFutures.translated(
-        handle.stopped(), cause -> new KaikuException.Stopped(Causes.describe(cause)));
+        handle.stopped(),
+        cause -> Causes.attach(new KaikuException.Stopped(Causes.describe(cause)), cause));
   }
 
   /**

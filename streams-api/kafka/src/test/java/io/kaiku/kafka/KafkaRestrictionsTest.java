@@ -23,6 +23,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.common.resource.ResourceType;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,7 +37,8 @@ class KafkaRestrictionsTest extends OneBrokerFixture {
     TopicDefinition brief = TopicDefinition.of(name).withMaxAge(Duration.ofHours(1));
     assertThat(Wait.failure(bus.catalogue().declare(brief)))
         .isInstanceOf(DurableException.Refused.class)
-        .hasMessageContaining("retention.ms must be at least");
+        .hasMessageContaining("retention.ms must be at least")
+        .hasRootCauseInstanceOf(PolicyViolationException.class);
 
     assertDelivers(declare(bus));
     assertWarned("refuses min.insync.replicas=1", "a property cannot be set");

@@ -5,6 +5,7 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.KafkaTopics;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
@@ -254,6 +255,12 @@ public final class TopicCatalogue {
     if (!(cause instanceof DurableFailure failure)) {
       return new KaikuException.Misconfigured("topic", cause);
     }
+    Throwable origin = failure.getCause();
+    KaikuException translated = exceptionFor(operation, name, failure);
+    return origin == null ? translated : Causes.attach(translated, origin);
+  }
+
+  private KaikuException exceptionFor(String operation, String name, DurableFailure failure) {
     String problem = operation + " failed: " + failure.getMessage();
     if (failure.kind() == DurableFailure.Kind.STOPPED) {
       return new KaikuException.Stopped(operation);

@@ -404,7 +404,8 @@ public final class Topic {
               "kaiku.uplink.timeout", "publishing to " + name, unconfirmed);
       case PublishException.Stopping stopping ->
           new KaikuException.Stopped("publishing to " + name);
-      default -> new KaikuException.PublishRefused(name, reason);
+      case PublishException refused -> new KaikuException.PublishRefused(name, reason);
+      default -> Causes.attach(new KaikuException.PublishRefused(name, reason), cause);
     };
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.streams.KaikuException;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -15,5 +16,12 @@ class PublishFailureTest {
     assertThat(Topic.publishFailure("orders", new PublishException.Lost(expired)))
         .isInstanceOf(KaikuException.BacklogFull.class)
         .hasMessageContainingAll("an event of topic orders was lost", cause);
+  }
+
+  @Test
+  void anUnexpectedFailureStaysTheCause() {
+    var cause = new IllegalStateException("on purpose");
+
+    assertThat(Topic.publishFailure("orders", cause)).cause().isSameAs(cause);
   }
 }
