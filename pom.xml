@@ -56,6 +56,7 @@
     <!-- Ends the JDK's warnings about Pekko and protobuf. Netty stays without Unsafe, as in an application that sets no option. -->
     <test.unsafe>-Dsun.misc.unsafe.memory.access=allow -Dio.netty.noUnsafe=true</test.unsafe>
     <test.timeout>180 s</test.timeout>
+    <test.quiet>true</test.quiet>
     <!--
       A module whose test classes mostly wait, or that other modules wait for, runs several of them at once.
       A class that measures or changes the whole process is then @Isolated.
@@ -232,7 +233,7 @@
             </properties>
             <forkedProcessTimeoutInSeconds>1200</forkedProcessTimeoutInSeconds>
             <!-- Many tests provoke errors. Their logs and the time of each class are in target/surefire-reports. -->
-            <redirectTestOutputToFile>true</redirectTestOutputToFile>
+            <redirectTestOutputToFile>${test.quiet}</redirectTestOutputToFile>
             <statelessTestsetInfoReporter>
               <disable>true</disable>
             </statelessTestsetInfoReporter>
@@ -622,11 +623,12 @@
       <properties>
         <test.tags>long</test.tags>
         <test.jvm />
+        <test.unsafe />
         <test.timeout>15 m</test.timeout>
       </properties>
     </profile>
 
-    <!-- A test that -Dtest names runs whatever its tag is. -->
+    <!-- A test that -Dtest names runs whatever its tag is, and prints its output, such as a benchmark's figures. -->
     <profile>
       <id>named-tests</id>
       <activation>
@@ -636,6 +638,7 @@
       </activation>
       <properties>
         <test.tags>any() | none()</test.tags>
+        <test.quiet>false</test.quiet>
       </properties>
     </profile>
 
