@@ -94,9 +94,22 @@ class StoredSamplesTest {
       String sample, String constant, String replacement, String symptom, @TempDir Path overlay)
       throws IOException {
     Build changed = WorkingTree.renamed(overlay, constant, replacement);
+    // This class calls a method of Kafka's client that has the name of a stored field.
+    Files.deleteIfExists(overlay.resolve("io/kaiku/kafka/TopicInfo.class"));
 
     assertThatThrownBy(() -> check(newest(), List.of(sample), changed, () -> {}))
         .hasMessageContaining(symptom);
+  }
+
+  /** An application can have a version of Kafka's client that lacks a method. */
+  @Tag("long")
+  @Test
+  void aReplayFailsWithAnErrorOfItsThreadInsteadOfWaiting(@TempDir Path overlay)
+      throws IOException {
+    Build changed = WorkingTree.renamed(overlay, "topicId", "topicIX");
+
+    assertThatThrownBy(() -> check(newest(), List.of("kafka"), changed, () -> {}))
+        .hasMessageFindingMatch("has failed: \\S*NoSuchMethodError");
   }
 
   private static StoredSamples newest() throws IOException {

@@ -178,7 +178,7 @@ final class Cluster {
   /**
    * Converts a Kafka exception to a {@link DurableFailure}, and returns an existing one as it is.
    */
-  DurableFailure translate(RuntimeException failure, DurableFailure.Kind kind) {
+  DurableFailure translate(Throwable failure, DurableFailure.Kind kind) {
     if (failure instanceof DurableFailure known) {
       return known;
     } else if (isClosed() && kind == DurableFailure.Kind.UNAVAILABLE) {
@@ -187,7 +187,7 @@ final class Cluster {
     return classify(failure, kind).causedBy(failure);
   }
 
-  private DurableFailure classify(RuntimeException failure, DurableFailure.Kind kind) {
+  private DurableFailure classify(Throwable failure, DurableFailure.Kind kind) {
     Throwable cause = failure;
     while (!(cause instanceof ApiException) && cause.getCause() != null) {
       cause = cause.getCause();

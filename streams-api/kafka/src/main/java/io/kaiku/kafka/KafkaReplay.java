@@ -72,7 +72,7 @@ final class KafkaReplay implements TopicBackend.Reader {
       events.add(new Replay.Completed());
     } catch (InterruptedException e) {
       events.add(new Replay.Failed("the peer has stopped", false));
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       DurableFailure failure = admin.cluster.translate(e, DurableFailure.Kind.UNAVAILABLE);
       events.add(new Replay.Failed(String.valueOf(failure.getMessage()), failure.isDenied()));
     } finally {

@@ -88,7 +88,7 @@ final class RecordSender {
           send(event);
         } catch (InvalidRecordException e) {
           event.onFailed(e, false);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
           event.refuse(admin.cluster.translate(e, DurableFailure.Kind.NOT_STORED));
         }
       }

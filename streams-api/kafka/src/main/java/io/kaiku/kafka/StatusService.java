@@ -71,7 +71,7 @@ final class StatusService {
             topic = report == null ? topic : admin.require(name);
           }
         }
-      } catch (RuntimeException e) {
+      } catch (RuntimeException | Error e) {
         if (report != null) {
           report.completeExceptionally(admin.cluster.translate(e, DurableFailure.Kind.UNAVAILABLE));
           report = take();
