@@ -82,7 +82,13 @@ final class RecordSender {
 
   private void run() {
     for (List<Pending> events = take(); !events.isEmpty(); events = take()) {
-      update(admin.recent(topic).orElse(null));
+      try {
+        update(admin.recent(topic).orElse(null));
+      } catch (RuntimeException | Error e) {
+        DurableFailure failure = admin.cluster.translate(e, DurableFailure.Kind.NOT_STORED);
+        events.forEach(event -> event.refuse(failure));
+        continue;
+      }
       for (Pending event : events) {
         try {
           send(event);
