@@ -10,6 +10,7 @@ import io.kaiku.nat.address.actor.StunClient;
 import io.kaiku.nat.autonat.actor.AutonatClientModule;
 import io.kaiku.nat.autonat.actor.AutonatServerModule;
 import io.kaiku.nat.autonat.actor.AutonatSettings;
+import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.nat.dcutr.actor.DcutrModule;
 import io.kaiku.nat.portmap.actor.PortMappingModule;
 import io.kaiku.nat.relay.actor.RelayClientModule;
@@ -129,6 +130,11 @@ public final class NatTraversal {
   /** Returns the number of reservations and circuits of the relay service. */
   public RelayService.Load relayLoad() {
     return relayService.load();
+  }
+
+  /** Returns what this peer knows about border nodes. */
+  public BorderStatus borderStatus() {
+    return BorderStatus.NONE;
   }
 
   /** Returns the latest result of port mapping, or empty if there is none yet. */
