@@ -97,7 +97,7 @@ public final class ResumableStreams {
     return connected
         .thenCompose(
             done ->
-                CarrierSelector.best(network.connections(owner))
+                ConnectionSelector.best(network.connections(owner))
                     .map(network::open)
                     .orElseGet(
                         () ->

@@ -60,7 +60,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
   private final DrainLoop loop = new DrainLoop(this::drain);
   private final ResumeSession<CarrierStream> session;
-  private final CarrierSelector selector;
+  private final ConnectionSelector selector;
   private final InboundPublisher inbound;
   private final OutboundSubscriber outbound;
   private final CompletableFuture<Substream> opened = new CompletableFuture<>();
@@ -84,7 +84,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     this.account = account;
     this.session = new ResumeSession<>(id, direction, environment.timeoutMs, new Effects());
     this.selector =
-        new CarrierSelector(
+        new ConnectionSelector(
             environment.network, owner, direction, this::execute, this::onCarrierOpened);
     var application = new Application();
     this.inbound = new InboundPublisher(application, application);
@@ -252,7 +252,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     if (session.needsCarrier()
         || (session.isRunning()
             && direction == Direction.OUTBOUND
-            && CarrierSelector.isBetter(substream.connection(), connection))) {
+            && ConnectionSelector.isBetter(substream.connection(), connection))) {
       var carrier = new CarrierStream(substream, this);
       session.resumeOn(carrier, nowMs());
       carrier.start();

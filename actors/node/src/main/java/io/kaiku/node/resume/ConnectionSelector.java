@@ -19,12 +19,12 @@ import org.jspecify.annotations.Nullable;
  * Chooses the connection for the next carrier of one substream, and opens it. Confined to that
  * substream's executor.
  */
-final class CarrierSelector {
+final class ConnectionSelector {
   /**
    * The best connection is the greatest. Among equals, the newest is the least likely to be dead.
    */
   private static final Comparator<Connection> PREFERENCE =
-      Comparator.comparingInt(CarrierSelector::rank).thenComparingLong(Connection::id);
+      Comparator.comparingInt(ConnectionSelector::rank).thenComparingLong(Connection::id);
 
   private final CarrierNetwork network;
   private final PeerId owner;
@@ -38,7 +38,7 @@ final class CarrierSelector {
 
   private String failure = "";
 
-  CarrierSelector(
+  ConnectionSelector(
       CarrierNetwork network,
       PeerId owner,
       Direction direction,
