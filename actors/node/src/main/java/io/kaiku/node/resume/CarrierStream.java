@@ -3,7 +3,6 @@ package io.kaiku.node.resume;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.limit.Saturating;
-import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
@@ -64,8 +63,8 @@ final class CarrierStream implements Flow.Subscriber<Bytes> {
     substream.inbound().subscribe(this);
   }
 
-  Connection connection() {
-    return substream.connection();
+  Substream substream() {
+    return substream;
   }
 
   void setListener(Listener replacement) {

@@ -10,16 +10,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Executor;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Chooses the connection for the next carrier of one substream, and opens it. Confined to that
- * substream's executor.
- */
-final class ConnectionSelector {
+/** Opens the carriers of one substream on the best connection to its owner. */
+final class ConnectionSelector implements CarrierSelector {
   /**
    * The best connection is the greatest. Among equals, the newest is the least likely to be dead.
    */
@@ -29,8 +24,7 @@ final class ConnectionSelector {
   private final CarrierNetwork network;
   private final PeerId owner;
   private final Direction direction;
-  private final Executor executor;
-  private final Consumer<Substream> onOpened;
+  private final Client client;
   private final Set<Long> opening = new HashSet<>();
 
   /** The connection on which a carrier has last failed before it was confirmed, or null. */
@@ -38,25 +32,26 @@ final class ConnectionSelector {
 
   private String failure = "";
 
-  ConnectionSelector(
-      CarrierNetwork network,
-      PeerId owner,
-      Direction direction,
-      Executor executor,
-      Consumer<Substream> onOpened) {
+  ConnectionSelector(CarrierNetwork network, PeerId owner, Direction direction, Client client) {
     this.network = network;
     this.owner = owner;
     this.direction = direction;
-    this.executor = executor;
-    this.onOpened = onOpened;
+    this.client = client;
   }
 
   static Optional<Connection> best(List<Connection> connections) {
     return connections.stream().max(PREFERENCE);
   }
 
-  static boolean isBetter(Connection candidate, Connection current) {
-    return rank(candidate) > rank(current);
+  @Override
+  public boolean isBetter(Substream candidate, Substream current) {
+    return rank(candidate.connection()) > rank(current.connection());
+  }
+
+  /** Closing a dead connection can take until its flush has timed out. */
+  @Override
+  public boolean isDead(Substream carrier) {
+    return !network.connections(owner).contains(carrier.connection());
   }
 
   private static int rank(Connection connection) {
@@ -64,17 +59,18 @@ final class ConnectionSelector {
   }
 
   /** Prefers other connections from now on, because a carrier on this one was refused. */
-  void avoid(Connection connection) {
-    avoided = connection;
+  @Override
+  public void onRefused(Substream carrier) {
+    avoided = carrier.connection();
   }
 
-  /** Returns why the last attempt has failed, or an empty string. */
-  String failure() {
+  @Override
+  public String failure() {
     return failure;
   }
 
-  /** Opens a carrier in place of one that was lost on a connection, and connects if necessary. */
-  void replace(Connection lost) {
+  @Override
+  public void replace(Substream lost) {
     Optional<Connection> unlimited =
         network.connections(owner).stream()
             .filter(Predicate.not(Connection::limited))
@@ -87,14 +83,15 @@ final class ConnectionSelector {
       var unused =
           network
               .connect(owner, direction)
-              .whenComplete((done, cause) -> executor.execute(() -> onConnected(lost, cause)));
+              .whenComplete(
+                  (done, cause) -> client.execute(() -> onConnected(lost.connection(), cause)));
     }
   }
 
-  /** Opens a carrier on a connection that is better than the current one, if there is one. */
-  void improve(Connection current) {
+  @Override
+  public void improve(Substream current) {
     best(network.connections(owner))
-        .filter(best -> isBetter(best, current) && !best.equals(avoided))
+        .filter(best -> rank(best) > rank(current.connection()) && !best.equals(avoided))
         .ifPresent(this::open);
   }
 
@@ -118,14 +115,14 @@ final class ConnectionSelector {
               .open(connection)
               .whenComplete(
                   (carrier, cause) ->
-                      executor.execute(
+                      client.execute(
                           () -> {
                             opening.remove(connection.id());
                             failure = cause == null ? "" : messageOf(cause);
                             if (cause == null) {
-                              onOpened.accept(carrier);
+                              client.onOpened(carrier);
                             } else {
-                              avoid(connection);
+                              avoided = connection;
                             }
                           }));
     }

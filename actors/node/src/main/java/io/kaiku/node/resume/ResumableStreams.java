@@ -37,7 +37,12 @@ public final class ResumableStreams {
 
   private static final long TICK_MS = 250;
 
-  private final CarrierNetwork network;
+  /** Null if the caller opens the first carrier of each substream. */
+  private final @Nullable CarrierNetwork network;
+
+  /** The memory that is reserved for each substream from its start. */
+  private final int baseBytes;
+
   private final Tools tools;
   private final ResumableSubstream.Environment environment;
   private final FairMemoryBudget budget;
@@ -68,11 +73,40 @@ public final class ResumableStreams {
       Tools tools,
       Counters counters,
       Consumer<List<Connection>> onTick) {
+    this(
+        settings,
+        network,
+        (owner, direction, client) -> new ConnectionSelector(network, owner, direction, client),
+        tools,
+        counters,
+        onTick);
+  }
+
+  /**
+   * Creates a table whose substreams each carry a connection. A connection reads all that arrives
+   * at once, and is limited by the swarm. Its substream therefore reserves only what it has sent
+   * beyond the initial buffer, and only until that is acknowledged. All its signals are delivered
+   * on one event loop.
+   */
+  public static ResumableStreams forConnections(
+      ResumeSettings settings, CarrierSelector.Factory selectors, Tools tools, Counters counters) {
+    return new ResumableStreams(settings, null, selectors, tools, counters, connections -> {});
+  }
+
+  private ResumableStreams(
+      ResumeSettings settings,
+      @Nullable CarrierNetwork network,
+      CarrierSelector.Factory selectors,
+      Tools tools,
+      Counters counters,
+      Consumer<List<Connection>> onTick) {
+    boolean carriesConnections = network == null;
     this.network = network;
+    this.baseBytes = carriesConnections ? 0 : ResumeSession.BASE_BYTES;
     this.tools = tools;
     this.environment =
         new ResumableSubstream.Environment(
-            network, settings.timeoutMs(), tools.clock()::nowMs, counters);
+            selectors, carriesConnections, settings.timeoutMs(), tools.clock()::nowMs, counters);
     this.budget = new FairMemoryBudget(settings.maxBufferedBytes());
     this.onTick = onTick;
   }
@@ -90,6 +124,7 @@ public final class ResumableStreams {
               + " bytes, but has "
               + size);
     }
+    CarrierNetwork network = Objects.requireNonNull(this.network);
     CompletionStage<?> connected =
         network.connections(owner).stream().allMatch(Connection::limited)
             ? network.connect(owner, Direction.OUTBOUND)
@@ -105,14 +140,15 @@ public final class ResumableStreams {
         .thenCompose(carrier -> open(owner, protocol, carrier));
   }
 
-  private synchronized CompletionStage<Substream> open(
+  /** Opens a substream on a carrier that the caller has opened. */
+  public synchronized CompletionStage<Substream> open(
       PeerId owner, String protocol, Substream carrier) {
     ResumableSubstream substream =
         add(
             owner,
             new ResumeFrame.Open(tools.random().nextLong(), protocol),
             Direction.OUTBOUND,
-            carrier.connection());
+            carrier);
     if (substream != null) {
       return substream.open(carrier);
     }
@@ -172,6 +208,11 @@ public final class ResumableStreams {
   /** Resets the substreams of an owner, which is notified of the code. */
   public void reset(PeerId owner, ErrorCode code, String detail) {
     substreamsOf(owner).forEach(substream -> substream.reset(code, detail));
+  }
+
+  /** Returns the last confirmed carrier of a substream of this class, or else its first one. */
+  public static Substream carrierOf(Substream resumable) {
+    return ((ResumableSubstream) resumable).lastCarrier();
   }
 
   /** Returns the owners that have substreams. */
@@ -235,7 +276,7 @@ public final class ResumableStreams {
       if (find(owner, open.id()) != null) {
         return ErrorCode.PROTOCOL_VIOLATION;
       }
-      substream = add(owner, open, Direction.INBOUND, carrier.connection());
+      substream = add(owner, open, Direction.INBOUND, carrier.substream());
       if (substream == null) {
         return draining ? ErrorCode.SHUTDOWN : ErrorCode.RESOURCE_LIMIT_EXCEEDED;
       }
@@ -262,20 +303,15 @@ public final class ResumableStreams {
 
   /** Creates a substream, or returns null if there is no memory for it or the table has stopped. */
   private @Nullable ResumableSubstream add(
-      PeerId peer, ResumeFrame.Open open, Direction direction, Connection connection) {
+      PeerId peer, ResumeFrame.Open open, Direction direction, Substream first) {
     Owner owner = Objects.requireNonNullElseGet(owners.get(peer), Owner::new);
-    if (draining || !budget.reserve(ResumeSession.BASE_BYTES, owner.reservedBytes)) {
+    if (draining || (baseBytes > 0 && !budget.reserve(baseBytes, owner.reservedBytes))) {
       return null;
     }
-    owner.reservedBytes += ResumeSession.BASE_BYTES;
+    owner.reservedBytes += baseBytes;
     var substream =
         new ResumableSubstream(
-            environment,
-            peer,
-            open,
-            direction,
-            connection,
-            new Reservation(peer, owner, open.id()));
+            environment, peer, open, direction, first, new Reservation(peer, owner, open.id()));
     owner.substreams.put(open.id(), substream);
     owners.put(peer, owner);
     if (!ticking) {
@@ -325,14 +361,20 @@ public final class ResumableStreams {
     }
 
     @Override
+    public void release(int bytes) {
+      grownBytes -= bytes;
+      free(bytes);
+    }
+
+    @Override
     public void onEnded() {
-      release(grownBytes);
+      free(grownBytes);
     }
 
     @Override
     public void onReleased() {
       synchronized (ResumableStreams.this) {
-        release(ResumeSession.BASE_BYTES);
+        free(baseBytes);
         owner.substreams.remove(id);
         if (owner.substreams.isEmpty()) {
           owners.remove(peer);
@@ -340,7 +382,7 @@ public final class ResumableStreams {
       }
     }
 
-    private void release(long bytes) {
+    private void free(long bytes) {
       synchronized (ResumableStreams.this) {
         owner.reservedBytes -= bytes;
         budget.release(bytes);

@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs a {@link ResumeSession} between the application and the carriers. All work is queued, and is
- * done on the event loop of the latest carrier.
+ * done on the event loop of {@link #connection}.
  */
 final class ResumableSubstream implements Substream, CarrierStream.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(ResumableSubstream.class);
@@ -41,15 +41,25 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   interface Account {
     boolean reserve(int bytes);
 
+    void release(int bytes);
+
     /** Frees all that was reserved. */
     void onEnded();
 
     void onReleased();
   }
 
-  /** What the substreams of one table share. */
+  /**
+   * What the substreams of one table share.
+   *
+   * @param carriesConnections see {@link ResumableStreams#forConnections}
+   */
   record Environment(
-      CarrierNetwork network, long timeoutMs, LongSupplier clock, Counters counters) {}
+      CarrierSelector.Factory selectors,
+      boolean carriesConnections,
+      long timeoutMs,
+      LongSupplier clock,
+      Counters counters) {}
 
   private final Environment environment;
   private final PeerId owner;
@@ -60,12 +70,16 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
   private final DrainLoop loop = new DrainLoop(this::drain);
   private final ResumeSession<CarrierStream> session;
-  private final ConnectionSelector selector;
+  private final CarrierSelector selector;
   private final InboundPublisher inbound;
   private final OutboundSubscriber outbound;
   private final CompletableFuture<Substream> opened = new CompletableFuture<>();
   private final CompletableFuture<End> closed = new CompletableFuture<>();
   private volatile Connection connection;
+
+  /** The last confirmed carrier, or the first one. */
+  private volatile Substream lastCarrier;
+
   private volatile boolean needsTicks = true;
 
   ResumableSubstream(
@@ -73,19 +87,20 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
       PeerId owner,
       ResumeFrame.Open open,
       Direction direction,
-      Connection connection,
+      Substream first,
       Account account) {
     this.environment = environment;
     this.owner = owner;
     this.id = open.id();
     this.protocol = open.protocol();
     this.direction = direction;
-    this.connection = connection;
+    this.connection = first.connection();
+    this.lastCarrier = first;
     this.account = account;
-    this.session = new ResumeSession<>(id, direction, environment.timeoutMs, new Effects());
-    this.selector =
-        new ConnectionSelector(
-            environment.network, owner, direction, this::execute, this::onCarrierOpened);
+    this.session =
+        new ResumeSession<>(
+            id, direction, environment.timeoutMs, environment.carriesConnections, new Effects());
+    this.selector = environment.selectors.create(owner, direction, new SelectorClient());
     var application = new Application();
     this.inbound = new InboundPublisher(application, application);
     this.outbound = new OutboundSubscriber(application, application);
@@ -130,8 +145,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
           CarrierStream carrier = session.carrier();
           if (carrier == null) {
             session.retry(nowMs());
-          } else if (!environment.network.connections(owner).contains(carrier.connection())) {
-            // Closing a dead connection can take until its flush has timed out.
+          } else if (selector.isDead(carrier.substream())) {
             session.onCarrierEnded(
                 carrier, new End(End.By.NETWORK, ErrorCode.NO_ERROR, ""), nowMs());
           } else {
@@ -155,7 +169,14 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     return protocol;
   }
 
-  /** Returns the connection of the last confirmed carrier. */
+  Substream lastCarrier() {
+    return lastCarrier;
+  }
+
+  /**
+   * Returns the connection of the last confirmed carrier, or that of the first one if the substream
+   * carries a connection, which cannot change its event loop.
+   */
   @Override
   public Connection connection() {
     return connection;
@@ -220,7 +241,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     execute(
         () -> {
           if (carrier.equals(session.carrier()) && !session.isRunning()) {
-            selector.avoid(carrier.connection());
+            selector.onRefused(carrier.substream());
           }
           session.onCarrierEnded(carrier, end, nowMs());
           carrier.finish();
@@ -244,7 +265,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   /** Only the opener moves a working carrier, so that the two sides cannot disagree. */
   private void improve() {
     if (direction == Direction.OUTBOUND && session.isRunning()) {
-      selector.improve(connection);
+      selector.improve(lastCarrier);
     }
   }
 
@@ -252,7 +273,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     if (session.needsCarrier()
         || (session.isRunning()
             && direction == Direction.OUTBOUND
-            && ConnectionSelector.isBetter(substream.connection(), connection))) {
+            && selector.isBetter(substream, lastCarrier))) {
       var carrier = new CarrierStream(substream, this);
       session.resumeOn(carrier, nowMs());
       carrier.start();
@@ -311,10 +332,29 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     return wrote;
   }
 
+  private final class SelectorClient implements CarrierSelector.Client {
+    @Override
+    public void execute(Runnable task) {
+      ResumableSubstream.this.execute(task);
+    }
+
+    @Override
+    public void onOpened(Substream carrier) {
+      onCarrierOpened(carrier);
+    }
+
+    @Override
+    public void abandon(End reason) {
+      if (session.needsCarrier()) {
+        session.abandon(reason, nowMs());
+      }
+    }
+  }
+
   private final class Effects implements ResumeSession.Host<CarrierStream> {
     @Override
     public void connect() {
-      selector.replace(connection);
+      selector.replace(lastCarrier);
     }
 
     @Override
@@ -328,8 +368,16 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     }
 
     @Override
+    public void release(int bytes) {
+      account.release(bytes);
+    }
+
+    @Override
     public void onConfirmed() {
-      connection = Objects.requireNonNull(session.carrier()).connection();
+      lastCarrier = Objects.requireNonNull(session.carrier()).substream();
+      if (!environment.carriesConnections) {
+        connection = lastCarrier.connection();
+      }
       environment.counters.count(opened.isDone() ? "resumed" : "opened");
       opened.complete(ResumableSubstream.this);
       execute(ResumableSubstream.this::improve);

@@ -14,7 +14,8 @@ final class ReceiveWindow {
   static final int MAX_BYTES = 16 << 20;
 
   private final IntPredicate reserve;
-  private int size = INITIAL_BYTES;
+  private final boolean isReadAtOnce;
+  private int size;
   private long received;
   private long consumed;
   private long limit = INITIAL_BYTES;
@@ -25,7 +26,9 @@ final class ReceiveWindow {
   private boolean finished;
   private boolean ackRequested;
 
-  ReceiveWindow(IntPredicate reserve) {
+  ReceiveWindow(IntPredicate reserve, boolean isReadAtOnce) {
+    this.isReadAtOnce = isReadAtOnce;
+    this.size = isReadAtOnce ? MAX_BYTES : INITIAL_BYTES;
     this.reserve = reserve;
   }
 
@@ -66,7 +69,9 @@ final class ReceiveWindow {
   }
 
   boolean isAckDue() {
-    return ackRequested || (!finished && consumed + size - limit >= size / 4);
+    // The sender retains what is not acknowledged, so an unused window must not delay that.
+    int step = (isReadAtOnce ? INITIAL_BYTES : size) / 4;
+    return ackRequested || (!finished && consumed + size - limit >= step);
   }
 
   /** Grants the available credit, and returns the acknowledgement to send. */

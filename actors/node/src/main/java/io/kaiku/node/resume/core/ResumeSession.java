@@ -43,8 +43,11 @@ public final class ResumeSession<C> {
     /** Resets a carrier that is no longer used. */
     void drop(C carrier);
 
-    /** Reserves memory for a larger buffer, until the session has ended. */
+    /** Reserves memory for a larger buffer, until it is released or the session has ended. */
     boolean reserve(int bytes);
+
+    /** Releases a part of the reserved memory. */
+    void release(int bytes);
 
     /** Reports that both sides have agreed on a carrier. */
     void onConfirmed();
@@ -62,6 +65,7 @@ public final class ResumeSession<C> {
   private final long id;
   private final Direction direction;
   private final long timeoutMs;
+  private final boolean isReadAtOnce;
   private final Host<C> host;
   private final SendBuffer outbound;
   private final ReceiveWindow inbound;
@@ -87,14 +91,18 @@ public final class ResumeSession<C> {
    * Creates a session, for which {@link #open} or {@link #accept} must be called next.
    *
    * @param timeoutMs how long it lasts without a carrier, and after its end
+   * @param isReadAtOnce whether the applications on both sides consume all data as it arrives. The
+   *     window then has its largest size without any memory, and the send buffer shrinks again
    */
-  public ResumeSession(long id, Direction direction, long timeoutMs, Host<C> host) {
+  public ResumeSession(
+      long id, Direction direction, long timeoutMs, boolean isReadAtOnce, Host<C> host) {
     this.id = id;
     this.direction = direction;
     this.timeoutMs = timeoutMs;
     this.host = host;
+    this.isReadAtOnce = isReadAtOnce;
     this.outbound = new SendBuffer(host::reserve);
-    this.inbound = new ReceiveWindow(host::reserve);
+    this.inbound = new ReceiveWindow(host::reserve, isReadAtOnce);
   }
 
   /** Sends OPEN on the first carrier. */
@@ -244,7 +252,12 @@ public final class ResumeSession<C> {
         inbound.onFin();
         host.onFin();
       }
-      case ResumeFrame.Ack ack -> outbound.onAck(ack);
+      case ResumeFrame.Ack ack -> {
+        outbound.onAck(ack);
+        if (isReadAtOnce) {
+          outbound.shrink(host::release);
+        }
+      }
       case ResumeFrame.Blocked(long capacity) -> inbound.onBlocked(capacity);
       default -> throw new MalformedException("a second OPEN or RESUME on one carrier");
     }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.IntConsumer;
 import java.util.function.IntPredicate;
 
 /** The outbound direction. It retains bytes until they are acknowledged. */
@@ -125,7 +126,7 @@ final class SendBuffer {
 
   /** Returns how much may be added to a frame. The buffer grows only when it is full. */
   private int room(int frameBytes) {
-    long retained = sent - acknowledged + (long) CHUNK_OVERHEAD_BYTES * inFlight.size();
+    long retained = retainedBytes();
     if (retained >= capacity
         && capacity < Math.min(limit - acknowledged, ReceiveWindow.MAX_BYTES)
         && reserve.test(capacity)) {
@@ -133,6 +134,18 @@ final class SendBuffer {
     }
     return (int)
         Math.min(MAX_FRAME_BYTES - frameBytes, Math.min(limit - sent, capacity - retained));
+  }
+
+  /** Halves the buffer while less than a quarter of it is used. */
+  void shrink(IntConsumer release) {
+    while (capacity > ReceiveWindow.INITIAL_BYTES && retainedBytes() < capacity / 4) {
+      capacity /= 2;
+      release.accept(capacity);
+    }
+  }
+
+  private long retainedBytes() {
+    return sent - acknowledged + (long) CHUNK_OVERHEAD_BYTES * inFlight.size();
   }
 
   void clear() {

@@ -18,15 +18,25 @@ import org.jspecify.annotations.Nullable;
 final class ResumeWorld {
   static final long TIMEOUT_MS = 60_000;
 
-  final Side opener = new Side(Direction.OUTBOUND);
-  final Side acceptor = new Side(Direction.INBOUND);
-  final List<Side> sides = List.of(opener, acceptor);
+  final Side opener;
+  final Side acceptor;
+  final List<Side> sides;
 
   /** The ends of all carriers that can still do something. */
   final List<CarrierEnd> ends = new ArrayList<>();
 
   long nowMs;
   boolean reachable = true;
+
+  ResumeWorld() {
+    this(false);
+  }
+
+  ResumeWorld(boolean isReadAtOnce) {
+    opener = new Side(Direction.OUTBOUND, isReadAtOnce);
+    acceptor = new Side(Direction.INBOUND, isReadAtOnce);
+    sides = List.of(opener, acceptor);
+  }
 
   /** One end of a carrier. */
   final class CarrierEnd {
@@ -119,8 +129,13 @@ final class ResumeWorld {
     boolean released;
     @Nullable End end;
 
-    Side(Direction direction) {
-      session = new ResumeSession<>(7, direction, TIMEOUT_MS, this);
+    Side(Direction direction, boolean isReadAtOnce) {
+      session = new ResumeSession<>(7, direction, TIMEOUT_MS, isReadAtOnce, this);
+    }
+
+    @Override
+    public void release(int bytes) {
+      reserved -= bytes;
     }
 
     Side other() {
