@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -259,6 +260,18 @@ public final class Authorizer {
 
   /** Returns whether the policy would let a peer pass if it were enforced. It reports nothing. */
   public boolean grants(PeerId peer, Permission wanted) {
+    return grants(peer, wanted, Rights::contains);
+  }
+
+  /**
+   * Returns whether the policy grants a peer a permission by the name of its target. No wildcard,
+   * no service that the peer acts for, and no audit mode is sufficient. It reports nothing.
+   */
+  public boolean grantsByName(PeerId peer, Permission wanted) {
+    return grants(peer, wanted, Rights::names);
+  }
+
+  private boolean grants(PeerId peer, Permission wanted, BiPredicate<Rights, Permission> test) {
     if (observer == null) {
       return true;
     }
@@ -268,11 +281,11 @@ public final class Authorizer {
     String service = services.get(peer);
     Rights rights =
         service != null ? byService.get(service) : members.contains(peer) ? ofMembers : null;
-    if (rights != null && rights.contains(wanted)) {
+    if (rights != null && test.test(rights, wanted)) {
       return true;
     }
     Rights own = byPeer.get(peer);
-    return own != null && own.contains(wanted);
+    return own != null && test.test(own, wanted);
   }
 
   /**

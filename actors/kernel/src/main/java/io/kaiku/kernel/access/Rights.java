@@ -19,7 +19,8 @@ final class Rights {
   private final Map<Right, NameSet> targets = new EnumMap<>(Right.class);
 
   /** One right of a rule, with the subscriptions that it allows for this subject. */
-  private record Grant(Rule rule, Right right, Predicate<String> subscriptions) {
+  private record Grant(
+      Rule rule, Right right, Predicate<String> subscriptions, boolean isBorrowed) {
     boolean covers(Permission wanted) {
       return right.includes(wanted.right())
           && Rights.covers(rule.targets, wanted.target())
@@ -78,7 +79,8 @@ final class Rights {
           new Grant(
               rule,
               right,
-              rule.subscriptions.isEmpty() ? ownSubscription : rule.subscriptions::contains));
+              rule.subscriptions.isEmpty() ? ownSubscription : rule.subscriptions::contains,
+              isBorrowed));
       targets.forEach(
           (included, names) -> {
             if (right.includes(included)) {
@@ -95,6 +97,16 @@ final class Rights {
   boolean contains(Permission wanted) {
     return covers(targetsOf(wanted.right()), wanted.target())
         && (wanted.subscription().isEmpty() || ruleFor(wanted) != null);
+  }
+
+  /** Returns whether a grant of the subject's own lists a target by name, not by a pattern. */
+  boolean names(Permission wanted) {
+    return grants.stream()
+        .anyMatch(
+            grant ->
+                !grant.isBorrowed
+                    && grant.right == wanted.right()
+                    && grant.rule.targets.exact.contains(wanted.target()));
   }
 
   /** Returns the first rule that grants a permission, or null. */
