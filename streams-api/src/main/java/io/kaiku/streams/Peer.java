@@ -2,6 +2,7 @@ package io.kaiku.streams;
 
 import io.kaiku.identify.actor.PingModule;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.error.UnusableFileException;
@@ -136,6 +137,7 @@ public final class Peer implements AutoCloseable {
    */
   public List<Multiaddr> addresses() {
     return handle.self().advertisedAddresses().stream()
+        .filter(address -> !SiteAddress.is(address))
         .map(address -> address.withPeerId(id()))
         .toList();
   }

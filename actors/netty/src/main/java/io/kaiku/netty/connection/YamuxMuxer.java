@@ -1,5 +1,6 @@
 package io.kaiku.netty.connection;
 
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
@@ -86,7 +87,9 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     this.counters = counters;
     this.owner = owner;
     this.keepAliveMs = raw.context().config().timeouts().keepAliveMs();
-    this.intervalMs = raw.remote().scope().isFar() ? 1 + keepAliveMs * 22 / 100 : keepAliveMs;
+    // Border nodes watch their links, and a circuit must outlive the move to another path.
+    boolean isFar = raw.remote().scope().isFar() && !SiteAddress.is(raw.remote());
+    this.intervalMs = isFar ? 1 + keepAliveMs * 22 / 100 : keepAliveMs;
   }
 
   /** Starts the session with the bytes that arrived together with the end of the upgrade. */

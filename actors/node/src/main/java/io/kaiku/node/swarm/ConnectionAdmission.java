@@ -4,6 +4,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
@@ -31,6 +32,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,6 +86,9 @@ public final class ConnectionAdmission implements Inbound {
 
   /** Null if the peer has no certificate. */
   private final @Nullable Authenticator authenticator;
+
+  /** See {@link Sites#greetBy}. */
+  volatile Function<Connection, CompletableFuture<?>> greeter = CompletableFuture::completedFuture;
 
   private AccessPolicy policy;
   private volatile boolean closed;
@@ -313,9 +318,8 @@ public final class ConnectionAdmission implements Inbound {
         checkAllowed(connection.remoteAddress(), Optional.of(peer));
         return authenticate(authenticator, connection, scope);
       }
-      register(connection, scope);
-      connection.accept(substreamHandler(peer, scope));
-      return CompletableFuture.completedFuture(connection);
+      return greetAndRegister(
+          connection, scope, () -> connection.accept(substreamHandler(peer, scope)));
     } catch (RefusedException e) {
       return reject(connection, e);
     }
@@ -331,15 +335,34 @@ public final class ConnectionAdmission implements Inbound {
               if (refusal.isPresent()) {
                 return rejectAfterResponse(connection, gate, untrusted(refusal.get()));
               }
-              try {
-                register(connection, scope);
-              } catch (RefusedException e) {
-                return reject(connection, e);
-              }
-              gate.open();
-              return CompletableFuture.completedFuture(connection);
+              return greetAndRegister(connection, scope, gate::open);
             },
             connection.loop());
+  }
+
+  /** Registers a connection after its greeting, and then lets its inbound substreams pass. */
+  private CompletionStage<Connection> greetAndRegister(
+      Connection connection, Limits.ConnectionScope scope, Runnable acceptSubstreams) {
+    try {
+      checkAdmitted(connection);
+    } catch (RefusedException e) {
+      return reject(connection, e);
+    }
+    CompletableFuture<?> greeted =
+        connection.direction() == Direction.INBOUND && !connection.relayed()
+            ? greeter.apply(connection)
+            : CompletableFuture.completedFuture(connection);
+    return greeted.thenComposeAsync(
+        done -> {
+          try {
+            register(connection, scope);
+          } catch (RefusedException e) {
+            return reject(connection, e);
+          }
+          acceptSubstreams.run();
+          return CompletableFuture.completedFuture(connection);
+        },
+        greeted.isDone() ? Runnable::run : connection.loop());
   }
 
   /** The response tells a peer why it is refused, which a close code cannot. */

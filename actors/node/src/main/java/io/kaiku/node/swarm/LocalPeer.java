@@ -4,6 +4,7 @@ import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -43,6 +44,7 @@ public final class LocalPeer {
   private final List<Runnable> changeListeners = new CopyOnWriteArrayList<>();
   private List<Multiaddr> confirmed = List.of();
   private List<Multiaddr> relayed = List.of();
+  private List<Multiaddr> throughBorders = List.of();
   private List<Multiaddr> mapped = List.of();
   private List<Multiaddr> unconfirmed = List.of();
   private Map<Multiaddr, Boolean> verdicts = Map.of();
@@ -100,7 +102,8 @@ public final class LocalPeer {
    * Returns the addresses that this peer advertises: its {@link #candidates} and its {@linkplain
    * #relayed() relay addresses}. A candidate is omitted if AutoNAT has found it unreachable, or if
    * it is an unconfirmed observation that AutoNAT has not found reachable yet. Addresses for
-   * browsers come last, because some protocols keep only the first few.
+   * browsers come last, because some protocols keep only the first few. For the same reason, a peer
+   * that is reached through border nodes lists the address of its site first.
    */
   public List<Multiaddr> advertisedAddresses() {
     List<Multiaddr> addresses = new ArrayList<>(candidates());
@@ -108,6 +111,8 @@ public final class LocalPeer {
       addresses.removeIf(
           address -> !verdicts.getOrDefault(address, !unconfirmed.contains(address)));
       addresses.addAll(relayed);
+      throughBorders.forEach(
+          address -> addresses.add(SiteAddress.is(address) ? 0 : addresses.size(), address));
     }
     return addresses.stream()
         .distinct()
@@ -306,6 +311,16 @@ public final class LocalPeer {
   public void relayed(List<Multiaddr> addresses) {
     synchronized (this) {
       relayed = addresses;
+    }
+    notifyChanged();
+  }
+
+  void setBorderAddresses(List<Multiaddr> addresses) {
+    synchronized (this) {
+      if (addresses.equals(throughBorders)) {
+        return;
+      }
+      throughBorders = addresses;
     }
     notifyChanged();
   }

@@ -1,5 +1,6 @@
 package io.kaiku.node.swarm;
 
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.node.AnchoredClock;
 import io.kaiku.node.protocol.PeerFeed;
@@ -106,7 +107,10 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
     peers.connected(state.peer(), nowMs);
     for (var connection : state.connections()) {
       peers.key(state.peer(), connection.facts().remoteKey(), nowMs);
-      if (connection.direction() == Direction.OUTBOUND && !connection.limited()) {
+      // A site address is left to the peer's own record, which can withdraw it.
+      if (connection.direction() == Direction.OUTBOUND
+          && !connection.limited()
+          && !SiteAddress.is(connection.remoteAddress())) {
         peers.add(state.peer(), List.of(connection.remoteAddress()), Provenance.CONNECTION, nowMs);
       }
     }

@@ -340,6 +340,10 @@ public final class Swarm {
     }
   }
 
+  SwarmState state() {
+    return state;
+  }
+
   ConnectionAdmission admission() {
     return admission;
   }

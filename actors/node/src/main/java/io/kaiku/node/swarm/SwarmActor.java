@@ -3,6 +3,7 @@ package io.kaiku.node.swarm;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -287,7 +288,12 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
                     new DialCommand.Dial(
                         ticket,
                         new DialTarget.Peer(peer),
-                        policy.resolve(peer, peerstore.addresses(peer, nowMs)).stream()
+                        policy
+                            .resolve(
+                                peer,
+                                SiteAddress.dialable(
+                                    peerstore.addresses(peer, nowMs), swarm.homeSite))
+                            .stream()
                             .filter(at -> !connected || at.scope() != AddressScope.RELAYED)
                             .toList(),
                         peerstore.ownAddresses(peer, nowMs),

@@ -64,6 +64,9 @@ public final class SwarmState {
   /** The function that waits for the end of a hole punch to a peer; see {@link Swarm#upgraded}. */
   volatile Function<PeerId, CompletionStage<?>> awaitHolePunch = CompletableFuture::completedFuture;
 
+  /** The address of the site whose border nodes this peer uses; see {@link Sites#setHome}. */
+  volatile @Nullable Multiaddr homeSite;
+
   private final LocalPeer self;
   private final ConnectionManager connections;
   private final ConnectionAdmission admission;

@@ -16,6 +16,8 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Sites;
+import io.kaiku.swarm.peers.KnownAddress;
 import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.Collection;
@@ -369,6 +371,12 @@ final class KeeperFinder {
                     store.info(keeper, nowMs).map(PeerInfo::addresses).orElse(List.of()))
             .thenAccept(
                 known -> {
+                  if (Sites.isBehindBorder(
+                      context.swarm(), known.stream().map(KnownAddress::address).toList())) {
+                    context.swarm().clearBackoff(keeper);
+                    var unusedDial = context.swarm().dial(keeper);
+                    return;
+                  }
                   Set<Multiaddr> addresses = new LinkedHashSet<>(configured);
                   // A proxy would dial these as the user's own, even into its private network.
                   known.stream()

@@ -3,6 +3,7 @@ package io.kaiku.nat.dcutr.core;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.belief.Beliefs;
 import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.bytes.Bytes;
@@ -338,6 +339,9 @@ public final class HolePuncher
       ConnectionInfo preferred = change.connections.getFirst();
       if (!preferred.relayed()) {
         onDirect(id, preferred.remoteAddress);
+      } else if (SiteAddress.is(preferred.remoteAddress)) {
+        // The addresses of a peer in another site may belong to different hosts here.
+        onDisconnected(id);
       } else {
         onRelayed(change);
         if (!pruner.hasCircuit(id)) {

@@ -2,6 +2,7 @@ package io.kaiku.nat.relay.actor;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
@@ -52,7 +53,7 @@ final class CircuitTransport implements Transport {
 
   @Override
   public boolean dials(Multiaddr address) {
-    return address.has(Protocol.P2P_CIRCUIT);
+    return address.has(Protocol.P2P_CIRCUIT) && !SiteAddress.is(address);
   }
 
   @Override
