@@ -10,6 +10,8 @@ import io.kaiku.nat.address.actor.StunClient;
 import io.kaiku.nat.autonat.actor.AutonatClientModule;
 import io.kaiku.nat.autonat.actor.AutonatServerModule;
 import io.kaiku.nat.autonat.actor.AutonatSettings;
+import io.kaiku.nat.border.actor.BorderModule;
+import io.kaiku.nat.border.actor.BorderSettings;
 import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.nat.dcutr.actor.DcutrModule;
 import io.kaiku.nat.portmap.actor.PortMappingModule;
@@ -43,6 +45,7 @@ public final class NatTraversal {
   private final DcutrModule dcutr;
   private final PortMappingModule portMapping;
   private final RelayServiceModule relayService;
+  private final BorderModule border;
 
   /**
    * Creates the modules from the settings below {@code kaiku}.
@@ -55,6 +58,7 @@ public final class NatTraversal {
   public NatTraversal(
       Config kaiku,
       List<Multiaddr> listen,
+      BorderSettings borderSettings,
       TrafficControl traffic,
       Optional<Duration> standbyDrainTime,
       BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
@@ -85,6 +89,8 @@ public final class NatTraversal {
             ? addIf(true, RelayServiceModule.standby(relay, traffic, standbyDrainTime.get()))
             : addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
 
+    border = addIf(borderSettings.isUsed(), new BorderModule(borderSettings, traffic));
+    relayService.serveWithoutReservation(border::leadsTo);
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));
     addIf(autonat.serverEnabled(), new AutonatServerModule(autonat));
@@ -134,7 +140,7 @@ public final class NatTraversal {
 
   /** Returns what this peer knows about border nodes. */
   public BorderStatus borderStatus() {
-    return BorderStatus.NONE;
+    return border.status();
   }
 
   /** Returns the latest result of port mapping, or empty if there is none yet. */

@@ -30,6 +30,7 @@ record PeerFactory(
         durable { keep = [], catalogue.enabled = off }
         identify.share-addresses = off
         peers { enabled = off, data-centre = "" }
+        border { enabled = off, use = off }
         mdns.enabled = off
         standby.enabled = off
         rendezvous { points = [], serve.enabled = off }

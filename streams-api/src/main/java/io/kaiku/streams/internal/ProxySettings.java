@@ -34,6 +34,8 @@ public final class ProxySettings {
           off("reach.hole-punching.enabled", "hole punching needs direct connections"),
           off("autonat.client.enabled", "AutoNAT needs direct connections"),
           off("autonat.serve.enabled", "AutoNAT needs direct connections"),
+          off("border.enabled", "a border node must be reachable directly"),
+          off("border.use", "border nodes are dialed at the addresses of their site"),
           off("standby.enabled", "a standby must be reachable directly"),
           empty("reach.stun-servers", "STUN servers are contacted directly"),
           empty("netty.dns.servers", "the proxy resolves all names"),

@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.kernel.proxy.ProxyUrl;
+import io.kaiku.nat.border.actor.BorderSettings;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
@@ -161,7 +162,8 @@ public final class ReloadableSettings {
     Config current = DeprecatedSettings.translate(all, sources, LOG::warn);
     RoundedSettings.check(current, reference, LOG::warn);
     return ProxySettings.apply(
-        SettingsProfile.apply(DurationSettings.normalize(current, reference)));
+        BorderSettings.withDefaults(
+            SettingsProfile.apply(DurationSettings.normalize(current, reference))));
   }
 
   /** Restores the first key of a properties file, to which the parser adds a byte order mark. */

@@ -66,6 +66,13 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   private List<String> logLevels = new ArrayList<>();
 
   @Option(
+      names = "--border",
+      description =
+          "Serve as a border node, which connects the services of this data centre with those of"
+              + " the others. Only border nodes must be reachable from other sites.")
+  private boolean border;
+
+  @Option(
       names = "--uplink-service",
       description = "Publish the events of devices that name this peer in --uplink.")
   private boolean uplinkService;
@@ -134,7 +141,11 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   }
 
   private PeerBuilder builder() {
-    return telemetry.configure(keeper.configure(withUplinks(withRecords(peer(options))), options));
+    PeerBuilder builder = withUplinks(withRecords(peer(options)));
+    if (border) {
+      builder.config("kaiku.border.enabled = on");
+    }
+    return telemetry.configure(keeper.configure(builder, options));
   }
 
   private PeerBuilder withRecords(PeerBuilder builder) {

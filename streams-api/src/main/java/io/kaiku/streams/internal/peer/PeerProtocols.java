@@ -25,6 +25,7 @@ import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.NatTraversal;
+import io.kaiku.nat.border.actor.BorderSettings;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.TrafficControl;
@@ -136,6 +137,10 @@ public record PeerProtocols(
         new NatTraversal(
             kaiku,
             node.listen(),
+            BorderSettings.parse(
+                kaiku,
+                Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()),
+                node.swarm().access().isOpen()),
             traffic,
             Optional.of(Duration.ofMillis(standby.drainMs()))
                 .filter(time -> standby.roles().contains(Role.RELAY)),

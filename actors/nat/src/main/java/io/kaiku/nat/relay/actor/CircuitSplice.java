@@ -17,7 +17,7 @@ import java.util.concurrent.Flow;
  * <p>A circuit has no actor: its only state is a byte count and a timer, and it must outlive a
  * restart of the relay service.
  */
-final class CircuitSplice implements Flow.Subscriber<Bytes> {
+public final class CircuitSplice implements Flow.Subscriber<Bytes> {
   private final Substream from;
   private final Substream to;
   private final Tools tools;
@@ -36,7 +36,7 @@ final class CircuitSplice implements Flow.Subscriber<Bytes> {
   }
 
   /** Connects two streams in both directions. The result completes when both have ended. */
-  static CompletionStage<Void> start(
+  public static CompletionStage<Void> start(
       Substream first, Substream second, CircuitLimit limit, Tools tools) {
     propagateReset(first, second);
     propagateReset(second, first);

@@ -1,5 +1,6 @@
 package io.kaiku.nat.relay.actor;
 
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Observer;
 import io.kaiku.nat.relay.core.CircuitRelay;
 import io.kaiku.nat.relay.core.RelayMessage;
@@ -13,6 +14,7 @@ import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.reach.relay.RelayService;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.Behavior;
 
 /** Runs a {@link CircuitRelay}. One instance serves one peer. */
@@ -21,6 +23,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
   private final TrafficControl traffic;
   private final CircuitRelay.Resources resources;
   private final boolean isStandby;
+  private volatile Predicate<PeerId> needsNoReservation = peer -> false;
   private volatile boolean isDraining;
   private volatile boolean isRunning;
   private volatile RelayService.Load load = new RelayService.Load(0, 0);
@@ -63,6 +66,11 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
     self.withhold(RelayMessage.HOP, !running);
   }
 
+  /** Makes the relay connect to the peers that a test selects, also without a reservation. */
+  public void serveWithoutReservation(Predicate<PeerId> peers) {
+    needsNoReservation = peers;
+  }
+
   @Override
   public boolean isWithheldAtFirst() {
     return isStandby;
@@ -96,7 +104,11 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
 
   private final class ActorAdapter extends StateMachineAdapter<Void, RelayMessage, Void, Void> {
     private final CircuitRelay machine =
-        new CircuitRelay(context.localPeer(), resources, () -> isDraining);
+        new CircuitRelay(
+            context.localPeer(),
+            resources,
+            () -> isDraining,
+            peer -> needsNoReservation.test(peer));
 
     ActorAdapter(Incarnation<Void, RelayMessage> incarnation) {
       super(incarnation);

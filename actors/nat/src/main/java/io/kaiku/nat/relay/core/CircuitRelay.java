@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,6 +63,7 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
   private final PeerId self;
   private final Resources resources;
   private final BooleanSupplier isDraining;
+  private final Predicate<PeerId> needsNoReservation;
 
   /** The IP range against which the reservation of each connected peer counts. */
   private final Map<PeerId, IpPrefix> ipRanges = new LinkedHashMap<>();
@@ -81,6 +83,19 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
    *     work
    */
   public CircuitRelay(PeerId self, Resources resources, BooleanSupplier isDraining) {
+    this(self, resources, isDraining, peer -> false);
+  }
+
+  /**
+   * Creates a relay that also connects to some peers without a reservation, as a border node does
+   * for the peers that are connected to it.
+   */
+  public CircuitRelay(
+      PeerId self,
+      Resources resources,
+      BooleanSupplier isDraining,
+      Predicate<PeerId> needsNoReservation) {
+    this.needsNoReservation = needsNoReservation;
     this.isDraining = isDraining;
     this.self = self;
     this.resources = resources;
@@ -175,7 +190,8 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
       return Status.PERMISSION_DENIED;
     }
     Long expiresAtMs = reservations.get(destination);
-    if (expiresAtMs == null || expiresAtMs - nowMs <= 0) {
+    if ((expiresAtMs == null || expiresAtMs - nowMs <= 0)
+        && !needsNoReservation.test(destination)) {
       return Status.NO_RESERVATION;
     }
     return isAtCircuitLimit(source) || isAtCircuitLimit(destination)

@@ -1,0 +1,100 @@
+package io.kaiku.nat.border.actor;
+
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.End;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.nat.border.core.CircuitPath;
+import io.kaiku.nat.border.core.RouteTable;
+import io.kaiku.node.resume.CarrierSelector;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps one circuit on the best path that works. */
+final class PathSelector implements CarrierSelector {
+  private final PathOpener opener;
+  private final Supplier<RouteTable> table;
+  private final PeerId remote;
+  private final Direction direction;
+  private final Client client;
+  private boolean isOpening;
+
+  /** The carrier whose replacement the accepting side has left to the dialing side once. */
+  private @Nullable Substream yielded;
+
+  private String failure = "";
+
+  PathSelector(
+      PathOpener opener,
+      Supplier<RouteTable> table,
+      PeerId remote,
+      Direction direction,
+      Client client) {
+    this.opener = opener;
+    this.table = table;
+    this.remote = remote;
+    this.direction = direction;
+    this.client = client;
+  }
+
+  /** Both sides try, because only a refusal shows that the other one is gone. */
+  @Override
+  public void replace(Substream lost) {
+    if (direction == Direction.INBOUND && !lost.equals(yielded)) {
+      yielded = lost;
+    } else {
+      open(pathsBeside(lost), true);
+    }
+  }
+
+  @Override
+  public void improve(Substream current) {
+    List<CircuitPath> better =
+        pathsBeside(current).stream().filter(path -> isBetter(path, current)).toList();
+    if (!better.isEmpty()) {
+      open(better, false);
+    }
+  }
+
+  @Override
+  public boolean isBetter(Substream candidate, Substream current) {
+    return isBetter(((PathStream) candidate).path(), current);
+  }
+
+  private static boolean isBetter(CircuitPath path, Substream current) {
+    return CircuitPath.PREFERENCE.compare(path, ((PathStream) current).path()) < 0;
+  }
+
+  @Override
+  public String failure() {
+    return failure;
+  }
+
+  private List<CircuitPath> pathsBeside(Substream carrier) {
+    return table.get().pathsTo(remote, ((PathStream) carrier).remoteSite());
+  }
+
+  private void open(List<CircuitPath> paths, boolean areAll) {
+    if (isOpening) {
+      return;
+    }
+    isOpening = true;
+    var unused =
+        opener
+            .open(paths)
+            .whenComplete((stream, cause) -> client.execute(() -> onOpened(stream, cause, areAll)));
+  }
+
+  private void onOpened(@Nullable PathStream stream, @Nullable Throwable cause, boolean triedAll) {
+    isOpening = false;
+    failure = cause == null ? "" : Causes.describe(cause);
+    if (stream != null) {
+      client.onOpened(stream);
+    } else if (triedAll && PathOpener.RefusedException.isGone(cause)) {
+      client.abandon(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "it has no path"));
+    }
+  }
+}

@@ -1,0 +1,455 @@
+package io.kaiku.nat.border.core;
+
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds border nodes, stays connected to them, and learns the routes between sites. Services and
+ * border nodes run the same machine, on their direct connections.
+ *
+ * <p>It is a path-vector protocol, like BGP (RFC 4271). A border node advertises its best route to
+ * each other one, and ignores a route that contains itself. Routes count only if they come from a
+ * neighbour with {@link #RIGHT}, so they need no signature. A service takes the routes of its own
+ * site's border nodes, and passes on only hints. Without any border node, nothing is sent and no
+ * timer runs.
+ */
+public final class BorderRouter
+    implements Machine<BorderRouter.Command, Advert, BorderRouter.Timer, BorderRouter.Event> {
+
+  /** What a policy must grant a border node, by this name. */
+  public static final Permission RIGHT = new Permission(Right.SERVE, "kaiku.border");
+
+  private static final long TICK_MS = 250;
+
+  /** How long after its start a border node expects further peers of its site to connect. */
+  static final long STARTING_MS = 10_000;
+
+  /** The maximum number of ordinary circuit addresses that a service advertises. */
+  private static final int MAX_CIRCUIT_ADDRESSES = 4;
+
+  private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
+
+  /** The only timer, which repeats dials and adverts and ends the timeouts. */
+  public enum Timer {
+    TICK
+  }
+
+  /** An input from the actor. */
+  public sealed interface Command {}
+
+  /** Sets the addresses of the local peer; see {@link Route}. The first one starts the machine. */
+  public record SetAddresses(List<Multiaddr> local, List<Multiaddr> external) implements Command {}
+
+  /** Sets the current policy and service names. Until then, every peer may be a border node. */
+  public record SetAuthorizer(Authorizer authorizer) implements Command {}
+
+  /** The end of a {@link DialBorder}, whatever its result. */
+  public record DialEnded(PeerId peer) implements Command {}
+
+  /** An output to the actor. */
+  public sealed interface Event {}
+
+  /** Requests a direct connection to a border node, at these addresses and those of its seed. */
+  public record DialBorder(PeerId peer, List<Multiaddr> addresses) implements Event {}
+
+  /** A neighbour, or the local peer, wants to be a border node but lacks the right. */
+  public record Denied(PeerId peer) implements Event {}
+
+  /**
+   * The result of the machine, which is emitted whenever it changes.
+   *
+   * @param isConfirmed whether the peer has had a border node in the site of {@code table.self()}
+   * @param addresses what the peer advertises in order to be reached through border nodes
+   * @param greeting the routes that a new neighbour needs before any other protocol starts
+   * @param links see {@link BorderStatus#links}
+   */
+  public record View(
+      RouteTable table,
+      boolean isConfirmed,
+      List<Multiaddr> addresses,
+      List<Route> greeting,
+      List<BorderStatus.Link> links)
+      implements Event {
+
+    /** Returns the view of a peer that knows no border node. */
+    public static View empty(PeerId self) {
+      return new View(RouteTable.empty(self), false, List.of(), List.of(), List.of());
+    }
+  }
+
+  private static final class Neighbour {
+    final PeerId peer;
+    final boolean wasDialed;
+
+    /** Null until its first advert. */
+    @Nullable List<Route> received;
+
+    /** What it is known to have of this peer, or null if that must be sent again. */
+    @Nullable List<Route> sent = List.of();
+
+    boolean needsFirst = true;
+    boolean isDenied;
+    long pendingRequest;
+
+    Neighbour(PeerId peer, boolean wasDialed) {
+      this.peer = peer;
+      this.wasDialed = wasDialed;
+    }
+
+    List<Route> routes() {
+      return received == null ? List.of() : received;
+    }
+
+    boolean claimsToBeBorder() {
+      return !routes().isEmpty() && routes().getFirst().target().peer().equals(peer);
+    }
+
+    /** Returns the site of its first route, which is its own. */
+    String site() {
+      return routes().getFirst().target().site();
+    }
+  }
+
+  private final PeerId self;
+  private final boolean wantsToBeBorder;
+  private final long startMs;
+  private final HomeSite home;
+  private final KnownBorders known = new KnownBorders();
+  private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
+  private Authorizer authorizer = Authorizer.LISTS_ONLY;
+  private @Nullable SetAddresses addresses;
+  private View view;
+  private boolean isDenied;
+  private boolean isTicking;
+  private long lastRequest;
+
+  /**
+   * Creates the machine of a peer without neighbours.
+   *
+   * @param label the peer's data centre, or empty if it uses the site of its seed
+   * @param remembered the site of the last confirmed {@link View} of an earlier run, or empty
+   */
+  public BorderRouter(PeerId self, String label, boolean isBorder, String remembered, long nowMs) {
+    this.self = self;
+    this.wantsToBeBorder = isBorder;
+    this.startMs = nowMs;
+    this.home = new HomeSite(label, remembered, nowMs);
+    this.view = View.empty(self);
+  }
+
+  @Override
+  public void handle(In<Command, Advert, Timer> in, long nowMs, Outbox<Advert, Timer, Event> out) {
+    switch (in) {
+      case In.Do<Command, Advert, Timer>(SetAddresses changed) -> addresses = changed;
+      case In.Do<Command, Advert, Timer>(SetAuthorizer changed) -> authorizer = changed.authorizer;
+      case In.Do<Command, Advert, Timer>(DialEnded(PeerId peer)) -> known.onDialEnded(peer, nowMs);
+      case In.PeerUp<Command, Advert, Timer>(PeerId peer, var link) -> {
+        var neighbour = new Neighbour(peer, link.direction() == Direction.OUTBOUND);
+        if (home.state() != HomeSite.State.DIRECT) {
+          neighbour.sent = null; // it may still hold the routes of an earlier actor
+        }
+        neighbours.put(peer, neighbour);
+        home.onNeighbour(nowMs);
+      }
+      case In.PeerDown<Command, Advert, Timer>(PeerId peer) -> neighbours.remove(peer);
+      case In.Asked<Command, Advert, Timer>(PeerId from, long id, Advert advert) -> {
+        onAdvert(neighbours.get(from), advert, nowMs);
+        // The sender of a greeting relies on the view being in effect when it has the response.
+        update(nowMs, out);
+        out.reply(id, Advert.ACK);
+        return;
+      }
+      case In.Answered<Command, Advert, Timer>(long id, var ack) -> onSent(id, true);
+      case In.Failed<Command, Advert, Timer>(long id, var reason) -> {
+        onSent(id, false);
+        scheduleTick(out);
+        return;
+      }
+      case In.Fired<Command, Advert, Timer> tick -> isTicking = false;
+      default -> throw in.unexpected();
+    }
+    update(nowMs, out);
+  }
+
+  private void onAdvert(@Nullable Neighbour neighbour, Advert advert, long nowMs) {
+    if (neighbour == null
+        || (advert.kind() == Advert.Kind.GREETING && neighbour.received != null)) {
+      return;
+    }
+    neighbour.received = advert.routes();
+    if (!neighbour.claimsToBeBorder()) {
+      neighbour.received = advert.routes().stream().limit(KnownBorders.MAX_HINTS).toList();
+    }
+    if (advert.kind() == Advert.Kind.FIRST && !List.of().equals(neighbour.sent)) {
+      neighbour.sent = null;
+    }
+    if (neighbour.wasDialed && !advert.routes().isEmpty()) {
+      home.adopt(neighbour.site(), nowMs);
+    }
+  }
+
+  private void onSent(long request, boolean isDelivered) {
+    for (Neighbour neighbour : neighbours.values()) {
+      if (neighbour.pendingRequest == request) {
+        neighbour.pendingRequest = 0;
+        neighbour.needsFirst &= !isDelivered;
+        neighbour.sent = isDelivered ? neighbour.sent : null;
+      }
+    }
+  }
+
+  /** Derives everything from the adverts of the neighbours. */
+  private void update(long nowMs, Outbox<Advert, Timer, Event> out) {
+    if (addresses == null) {
+      return;
+    }
+    reportDenials(out);
+    boolean isBorder = wantsToBeBorder && !isDenied;
+    List<Neighbour> borders = neighbours.values().stream().filter(this::isBorder).toList();
+    List<Neighbour> usable =
+        borders.stream().filter(one -> isBorder || one.site().equals(home.name())).toList();
+    boolean hasHint = learn(isBorder, nowMs);
+    home.update(isBorder || !usable.isEmpty(), hasHint, lacksPolicy(), nowMs);
+    for (Route due :
+        known.takeDue(neighbours::containsKey, route -> !addressesOf(route).isEmpty(), nowMs)) {
+      out.emit(new DialBorder(due.target().peer(), addressesOf(due)));
+    }
+    List<Route> routes = usable.stream().flatMap(this::routesOf).toList();
+    List<Route> advertised = isBorder ? bestRoutes(routes) : homeBorders(usable);
+    View latest = viewOf(isBorder, borders, routes, advertised, nowMs);
+    if (!latest.equals(view)) {
+      view = latest;
+      out.emit(latest);
+    }
+    List<Route> forOwnBorders = isBorder ? view.greeting : withForeignHints(view.greeting);
+    neighbours
+        .values()
+        .forEach(one -> advertise(one, usable.contains(one) ? forOwnBorders : view.greeting, out));
+    if (!known.isEmpty()
+        || home.state() == HomeSite.State.JOINING
+        || home.state() == HomeSite.State.ATTACHED) {
+      scheduleTick(out);
+    }
+  }
+
+  private void scheduleTick(Outbox<Advert, Timer, Event> out) {
+    if (!isTicking) {
+      isTicking = true;
+      out.after(TICK_MS, Timer.TICK);
+    }
+  }
+
+  // Rights
+
+  private boolean lacksPolicy() {
+    return authorizer.needsPolicy() && authorizer.policy() == null;
+  }
+
+  /** Returns whether a peer is known to lack the right, and not merely unknown so far. */
+  private boolean isRuledOut(PeerId peer) {
+    return !lacksPolicy() && authorizer.admits(peer) && !authorizer.grantsByName(peer, RIGHT);
+  }
+
+  private boolean isBorder(Neighbour neighbour) {
+    return neighbour.claimsToBeBorder() && authorizer.grantsByName(neighbour.peer, RIGHT);
+  }
+
+  private void reportDenials(Outbox<Advert, Timer, Event> out) {
+    boolean wasDenied = isDenied;
+    isDenied = wantsToBeBorder && isRuledOut(self);
+    if (isDenied && !wasDenied) {
+      out.emit(new Denied(self));
+    }
+    for (Neighbour neighbour : neighbours.values()) {
+      wasDenied = neighbour.isDenied;
+      neighbour.isDenied = neighbour.claimsToBeBorder() && isRuledOut(neighbour.peer);
+      if (neighbour.isDenied && !wasDenied) {
+        out.emit(new Denied(neighbour.peer));
+      }
+    }
+  }
+
+  // Finding border nodes
+
+  /** Updates the known border nodes, and returns whether any advert lists one of this site. */
+  private boolean learn(boolean isBorder, long nowMs) {
+    boolean hasHint = false;
+    for (Neighbour neighbour : neighbours.values()) {
+      boolean isTrusted = isBorder(neighbour);
+      for (Route route : neighbour.isDenied ? List.<Route>of() : neighbour.routes()) {
+        if (isWanted(route.target(), isBorder)) {
+          known.onListed(route, isTrusted, nowMs);
+          hasHint |= route.target().site().equals(home.name());
+        }
+      }
+    }
+    known.expire(nowMs, border -> isWanted(border, isBorder));
+    return hasHint;
+  }
+
+  private boolean isWanted(Hop border, boolean isBorder) {
+    return (isBorder || border.site().equals(home.name()))
+        && !border.peer().equals(self)
+        && !isRuledOut(border.peer());
+  }
+
+  /**
+   * Returns where to dial a border node. The local addresses of another site are dialed only if no
+   * border node has an external one, which shows that the sites share a private network.
+   */
+  private List<Multiaddr> addressesOf(Route route) {
+    if (route.target().site().equals(home.name())) {
+      return Stream.concat(route.local().stream(), route.external().stream()).distinct().toList();
+    }
+    boolean sharesNetwork =
+        Objects.requireNonNull(addresses).external.isEmpty() && !known.anyHasExternalAddress();
+    return sharesNetwork ? route.local() : route.external();
+  }
+
+  // Routes
+
+  /** Returns the routes that a border node offers, except those that lead through this peer. */
+  private Stream<Route> routesOf(Neighbour border) {
+    return border.routes().stream()
+        .filter(route -> route.hops().getFirst().peer().equals(border.peer))
+        .filter(route -> Hop.indexOf(route.hops(), self) < 0);
+  }
+
+  /** Returns what a border node advertises: itself, and its best route to each other one. */
+  private List<Route> bestRoutes(List<Route> routes) {
+    Hop own = new Hop(self, home.name());
+    Map<PeerId, Route> best = new TreeMap<>();
+    routes.stream()
+        .filter(route -> route.hops().size() < Route.MAX_HOPS)
+        .map(route -> route.from(own))
+        .sorted(
+            Comparator.comparing(route -> new CircuitPath(route.hops()), CircuitPath.PREFERENCE))
+        .forEach(route -> best.putIfAbsent(route.target().peer(), route));
+    SetAddresses at = Objects.requireNonNull(addresses);
+    return Stream.concat(
+            Stream.of(new Route(List.of(own), at.local, at.external)), best.values().stream())
+        .limit(Advert.MAX_ROUTES)
+        .toList();
+  }
+
+  /** Returns what a service advertises: the border nodes of its site that are connected to it. */
+  private static List<Route> homeBorders(List<Neighbour> borders) {
+    return borders.stream()
+        .map(border -> border.routes().getFirst())
+        .limit(KnownBorders.MAX_HINTS)
+        .toList();
+  }
+
+  /**
+   * Adds the border nodes of the other sites in which this service has a direct neighbour. Border
+   * nodes that are added to a flat network thus find each other, whatever their seeds are.
+   */
+  private List<Route> withForeignHints(List<Route> own) {
+    if (own.isEmpty()) {
+      return own;
+    }
+    Map<PeerId, Route> foreign = new TreeMap<>();
+    for (Neighbour neighbour : neighbours.values()) {
+      if (!neighbour.routes().isEmpty() && !neighbour.site().equals(home.name())) {
+        Route first = neighbour.routes().getFirst();
+        foreign.putIfAbsent(first.target().peer(), first);
+      }
+    }
+    foreign.remove(self);
+    return Stream.concat(own.stream(), foreign.values().stream())
+        .limit(KnownBorders.MAX_HINTS)
+        .toList();
+  }
+
+  /** Sends a neighbour the routes that it lacks. At most one advert is in flight to it. */
+  private void advertise(Neighbour to, List<Route> routes, Outbox<Advert, Timer, Event> out) {
+    if (to.pendingRequest == 0 && !routes.equals(to.sent)) {
+      to.sent = routes;
+      to.pendingRequest = ++lastRequest;
+      var advert = new Advert(to.needsFirst ? Advert.Kind.FIRST : Advert.Kind.UPDATE, routes);
+      out.ask(to.peer, lastRequest, advert);
+    }
+  }
+
+  // The view
+
+  private View viewOf(
+      boolean isBorder,
+      List<Neighbour> borders,
+      List<Route> routes,
+      List<Route> advertised,
+      long nowMs) {
+    HomeSite.State state = home.state();
+    if (state == HomeSite.State.DIRECT) {
+      return View.empty(self);
+    }
+    Map<String, List<List<Hop>>> bySite = new TreeMap<>();
+    routes.forEach(
+        route ->
+            bySite
+                .computeIfAbsent(route.target().site(), site -> new ArrayList<>())
+                .add(route.hops()));
+    Map<Multiaddr, List<List<Hop>>> byAddress = new LinkedHashMap<>();
+    bySite.forEach((site, paths) -> byAddress.put(SiteAddress.of(site), List.copyOf(paths)));
+    Set<PeerId> linked = new TreeSet<>();
+    borders.forEach(border -> linked.add(border.peer));
+    RouteTable.Role role =
+        !isBorder
+            ? RouteTable.Role.SERVICE
+            : nowMs - startMs < STARTING_MS
+                ? RouteTable.Role.STARTING_BORDER
+                : RouteTable.Role.BORDER;
+    return new View(
+        new RouteTable(
+            new Hop(self, home.name()),
+            role,
+            Collections.unmodifiableSet(linked),
+            Collections.unmodifiableMap(byAddress)),
+        state != HomeSite.State.JOINING,
+        state == HomeSite.State.DETACHED ? List.of() : ownAddresses(isBorder),
+        advertised.equals(view.greeting) ? view.greeting : advertised,
+        known.everLinked().stream()
+            .map(Route::target)
+            .map(to -> new BorderStatus.Link(to.peer(), to.site(), linked.contains(to.peer())))
+            .toList());
+  }
+
+  /**
+   * Returns the address of the site, and ordinary circuit addresses for the peers that do not know
+   * border nodes. They outlast the restart of a border node, so that no record is signed again.
+   */
+  private List<Multiaddr> ownAddresses(boolean isBorder) {
+    Stream<Multiaddr> circuits =
+        known.confirmed().stream()
+            .filter(route -> !isBorder && !route.external().isEmpty())
+            .map(
+                route ->
+                    route
+                        .external()
+                        .getFirst()
+                        .withPeerId(route.target().peer())
+                        .encapsulate(CIRCUIT))
+            .limit(MAX_CIRCUIT_ADDRESSES);
+    return Stream.concat(Stream.of(SiteAddress.of(home.name())), circuits).toList();
+  }
+}

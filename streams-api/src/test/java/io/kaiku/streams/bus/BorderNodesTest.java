@@ -1,0 +1,383 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.nat.border.core.BorderStatus;
+import io.kaiku.nat.border.core.CircuitPath;
+import io.kaiku.nat.border.core.CircuitStatus;
+import io.kaiku.nat.border.core.Hop;
+import io.kaiku.node.carrier.FramedStream;
+import io.kaiku.node.swarm.Swarm;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.swarm.dial.DialPolicy;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests sites that are connected by border nodes, over TCP on the loopback interface. */
+class BorderNodesTest {
+  private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "borders");
+  private static final String BORDER = "kaiku.border { enabled = on, allow-open-network = on }\n";
+  private static final String ECHO = "/echo/1.0.0";
+
+  private final List<EventBus> started = new ArrayList<>();
+  private final Map<PeerId, String> sites = new ConcurrentHashMap<>();
+
+  /** Each dial of a peer by its ID, with the addresses that the dialer was given. */
+  private final Queue<DialRecord> dials = new ConcurrentLinkedQueue<>();
+
+  private record DialRecord(String fromSite, PeerId to, List<Multiaddr> addresses) {}
+
+  @AfterEach
+  void stopBuses() {
+    started.stream().map(EventBus::stop).toList().forEach(Poll::done);
+  }
+
+  @AfterAll
+  static void stopSystem() {
+    SYSTEM.terminate();
+  }
+
+  @Test
+  void servicesOfTwoSitesUseEachOtherAndNeverDialEachOthersAddresses() {
+    EventBus euBorder = start("eu", BORDER);
+    EventBus usBorder = start("us", BORDER, euBorder);
+    EventBus eu = start("eu", "", euBorder);
+    EventBus us = start("us", "", usBorder);
+    // Its seed is no border node, and it has no label.
+    EventBus tool = start("", "", us);
+    Queue<String> events = new ConcurrentLinkedQueue<>();
+    var unusedConsumer =
+        eu.topic("news", Codec.utf8()).subscribe(event -> events.add(event.value()));
+    serve(eu);
+
+    awaitCall(us);
+    awaitCall(tool);
+    Poll.until("us knows the subscriber", () -> !us.peer().topic("news").peers().peers().isEmpty());
+    Poll.done(us.topic("news", Codec.utf8()).publish("hello"));
+    Poll.until("the event has crossed", () -> events.contains("hello"));
+
+    assertThat(swarmOf(us).connections(eu.peer().id()))
+        .extracting(Connection::remoteAddress)
+        .containsOnly(SiteAddress.of("eu"));
+    assertThat(statusOf(tool).site()).isEqualTo("us");
+    assertThat(statusOf(eu).paths()).containsExactly(new BorderStatus.SitePath("us", List.of()));
+    assertThat(eu.peer().addresses()).noneMatch(SiteAddress::is);
+    assertThat(eu.peer().reach().punches()).isEmpty();
+    assertThat(dials)
+        .filteredOn(dial -> sites.get(dial.to).equals("eu") != dial.fromSite.equals("eu"))
+        .isNotEmpty()
+        .allSatisfy(dial -> assertThat(dial.addresses).allMatch(SiteAddress::is));
+  }
+
+  @Test
+  void connectionsCallsAndSubstreamsSurviveTheReplacementOfEveryBorderNode() {
+    EventBus eu1 = start("eu", BORDER);
+    List<EventBus> borders = new ArrayList<>(List.of(eu1, start("eu", BORDER, eu1)));
+    borders.add(start("us", BORDER, eu1));
+    borders.add(start("us", BORDER, eu1));
+    EventBus eu = start("eu", "", eu1);
+    EventBus us = start("us", "", borders.get(2));
+    serve(eu);
+    awaitCall(us);
+    Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
+    var isRunning = new AtomicBoolean(true);
+    var calls = new AtomicInteger();
+    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning);
+    var caller =
+        CompletableFuture.runAsync(
+            () -> {
+              while (isRunning.get()) {
+                assertThat(call(us, "x")).isEqualTo("x!");
+                calls.incrementAndGet();
+              }
+            },
+            Thread::startVirtualThread);
+
+    for (int i = 0; i < borders.size(); i++) {
+      EventBus service = i < 2 ? eu : us;
+      awaitLinks(service, 2);
+      EventBus old = borders.get(i);
+      // Closing its connections first leaves it no time to pass on what it holds.
+      Swarm swarm = swarmOf(old);
+      swarm
+          .peers()
+          .forEach(peer -> swarm.disconnect(peer.peer(), new Reason(ErrorCode.NO_ERROR, "")));
+      Poll.done(old.stop());
+      awaitLinks(service, 1);
+      int before = calls.get();
+      Poll.until("calls continue", () -> calls.get() > before + 10 || caller.isDone());
+      borders.set(i, start(i < 2 ? "eu" : "us", BORDER, borders.get(i ^ 1)));
+    }
+
+    isRunning.set(false);
+    Poll.done(caller);
+    assertThat(Poll.done(echoed)).isPositive();
+    assertThat(connection.isClosed()).isFalse();
+  }
+
+  @Test
+  void circuitsCrossAThirdSiteWhileALinkIsCutAndThenReturn() {
+    EventBus hub = start("ap", BORDER);
+    EventBus euBorder = start("eu", BORDER, hub);
+    EventBus usBorder = start("us", BORDER, hub);
+    EventBus eu = start("eu", "", euBorder);
+    EventBus us = start("us", "", usBorder);
+    serve(eu);
+    awaitPath(us, "eu");
+    awaitCall(us);
+    Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
+
+    swarmOf(usBorder).gate(gater -> gater.deny(euBorder.peer().id()));
+    awaitPath(us, "eu", "ap");
+    assertThat(call(us, "detour")).isEqualTo("detour!");
+    assertThat(statusOf(hub).circuits()).isPositive();
+
+    swarmOf(usBorder).gate(gater -> gater.undeny(euBorder.peer().id()));
+    awaitPath(us, "eu");
+    Poll.until("no circuit crosses the third site", () -> statusOf(hub).circuits() == 0);
+    assertThat(call(us, "back")).isEqualTo("back!");
+    assertThat(connection.isClosed()).isFalse();
+  }
+
+  @Test
+  void aCircuitEndsWhenItsPeerHasLeftAllBorderNodes() {
+    EventBus euBorder = start("eu", BORDER);
+    EventBus usBorder = start("us", BORDER, euBorder);
+    EventBus eu = start("eu", "", euBorder);
+    EventBus us = start("us", "", usBorder);
+    serve(eu);
+    awaitCall(us);
+    Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
+
+    swarmOf(euBorder).gate(gater -> gater.deny(eu.peer().id()));
+
+    Poll.done(connection.closed());
+    assertThatThrownBy(() -> Poll.done(us.peer().connect(eu.peer().id())))
+        .hasMessageContaining("not connected to the border nodes of its site");
+  }
+
+  @Test
+  void borderNodesThatJoinAFlatNetworkFindEachOtherAndInterruptNothing() {
+    EventBus eu = start("eu", "");
+    EventBus us = start("us", "", eu);
+    serve(eu);
+    awaitCall(us);
+    Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
+
+    start("eu", BORDER + "kaiku.peers.enabled = off", eu);
+    start("us", BORDER + "kaiku.peers.enabled = off", us);
+
+    awaitPath(us, "eu");
+    assertThat(swarmOf(us).connections(eu.peer().id())).first().isSameAs(connection);
+    awaitCall(start("us", "", us));
+  }
+
+  @Test
+  void aPeerThatDoesNotKnowBorderNodesUsesOneAsAnOrdinaryRelay() {
+    EventBus border = start("eu", BORDER);
+    EventBus eu = start("eu", "", border);
+    awaitLinks(eu, 1);
+    EventBus other = start("us", "kaiku { border.use = off, peers.enabled = off }");
+    Multiaddr circuit =
+        addressOf(border).encapsulate(Multiaddr.of("/p2p-circuit")).withPeerId(eu.peer().id());
+
+    Poll.until("the border node has eu", () -> swarmOf(border).peer(eu.peer().id()).isPresent());
+
+    assertThat(Poll.done(swarmOf(other).dial(circuit)).limited()).isFalse();
+  }
+
+  @Test
+  void aBorderNodeRefusesWhatItMayNotForward() {
+    EventBus border = start("eu", BORDER + "kaiku.border.max-circuits-per-peer = 1");
+    EventBus one = start("eu", "", border);
+    EventBus two = start("eu", "", border);
+    awaitLinks(one, 1);
+    awaitLinks(two, 1);
+    Poll.until("both are registered", () -> swarmOf(border).peers().size() == 2);
+
+    assertThat(request(one, border, two, border, one)).isEqualTo(CircuitStatus.MALFORMED);
+    assertThat(request(one, two, one, two)).isEqualTo(CircuitStatus.DENIED);
+    assertThat(request(one, border, two, one, border)).isEqualTo(CircuitStatus.DENIED);
+    assertThatThrownBy(() -> request(one, border, one, border, two, border))
+        .hasMessageContaining("PROTOCOL_VIOLATION");
+    assertThat(request(one, border, one, border, two)).isEqualTo(CircuitStatus.OK);
+    assertThat(request(one, border, one, border, two)).isEqualTo(CircuitStatus.LIMIT_EXCEEDED);
+  }
+
+  @Test
+  void onlyTheLiteralRightMakesABorderNode(@TempDir Path directory) throws Exception {
+    try (var buses = new MemoryBuses()) {
+      var network = new ServiceNetwork(buses, directory);
+      EventBus admin = network.start("admin", "");
+      ServiceNetwork.apply(admin, "edge may serve kaiku.border");
+      EventBus edge = network.start("edge", "border.enabled = on", admin);
+      awaitLinks(admin, 1);
+
+      for (String policy :
+          List.of(
+              "edge may serve *",
+              "edge may serve kaiku.*",
+              "edge may call kaiku.border\nmode audit",
+              "other may serve kaiku.border\nedge may act-for other")) {
+        ServiceNetwork.apply(admin, policy, edge);
+        Poll.until(policy, () -> !statusOf(edge).isBorder() && statusOf(admin).links().isEmpty());
+        ServiceNetwork.apply(admin, "edge may serve kaiku.border", edge);
+        awaitLinks(admin, 1);
+      }
+    }
+  }
+
+  @Test
+  void settingsThatCannotWorkAreRefused() {
+    Map.of(
+            "kaiku.border.enabled = on",
+            "kaiku.border.allow-open-network",
+            BORDER + "kaiku.border.use = off",
+            "kaiku.border.use",
+            BORDER + "kaiku.border.max-circuits = 0",
+            "kaiku.border.max-circuits",
+            "kaiku.border.link-timeout = 10ms",
+            "kaiku.border.link-timeout")
+        .forEach(
+            (settings, message) ->
+                assertThatThrownBy(() -> start("eu", settings))
+                    .isInstanceOf(KaikuException.Misconfigured.class)
+                    .hasMessageContaining(message));
+    assertThatThrownBy(() -> start("", BORDER)).hasMessageContaining("label of its site");
+  }
+
+  private EventBus start(String site, String settings, EventBus... seeds) {
+    EventBusBuilder builder =
+        EventBus.builder().dataCentre(site).listen("127.0.0.1:0").config(settings);
+    builder.seeds(
+        List.of(seeds).stream().map(seed -> addressOf(seed).toString()).toArray(String[]::new));
+    builder
+        .peer()
+        .system(SYSTEM)
+        .dialPolicy(
+            new DialPolicy() {
+              @Override
+              public List<Multiaddr> resolve(PeerId peer, List<Multiaddr> known) {
+                dials.add(new DialRecord(site, peer, known));
+                return known;
+              }
+            });
+    EventBus bus = builder.startBlocking();
+    started.add(bus);
+    sites.put(bus.peer().id(), site);
+    if (seeds.length > 0) {
+      Poll.done(bus.peer().seeded());
+    }
+    return bus;
+  }
+
+  private static Multiaddr addressOf(EventBus bus) {
+    return bus.peer().addresses().getFirst();
+  }
+
+  private static Swarm swarmOf(EventBus bus) {
+    return PeerAccess.runtimeOf(bus.peer()).handle().swarm();
+  }
+
+  private static BorderStatus statusOf(EventBus bus) {
+    return PeerAccess.runtimeOf(bus.peer()).protocols().nat().borderStatus();
+  }
+
+  private static void awaitLinks(EventBus bus, int count) {
+    Poll.until(
+        count + " links to border nodes",
+        () -> statusOf(bus).links().stream().filter(BorderStatus.Link::isUp).count() == count);
+  }
+
+  private static void awaitPath(EventBus from, String site, String... via) {
+    var path = new BorderStatus.SitePath(site, List.of(via));
+    Poll.until(path.toString(), () -> statusOf(from).paths().contains(path));
+  }
+
+  private static void serve(EventBus bus) {
+    var unused =
+        bus.requests("shout", Codec.utf8(), Codec.utf8()).respond(request -> request.value() + "!");
+    var unusedEcho =
+        bus.peer().accept(stream -> stream.publisherInPlace().subscribe(stream.subscriber()), ECHO);
+  }
+
+  private static String call(EventBus from, String text) {
+    return Poll.done(from.requests("shout", Codec.utf8(), Codec.utf8()).request(text));
+  }
+
+  /** Repeats a call until the provider has become known. */
+  private static void awaitCall(EventBus from) {
+    var shout = from.requests("shout", Codec.utf8(), Codec.utf8());
+    Poll.until(
+        "a call succeeds",
+        () -> Poll.done(shout.request("a").handle((reply, failure) -> "a!".equals(reply))));
+  }
+
+  /** Echoes a sequence of bytes until a flag is cleared, checks them, and returns their number. */
+  private static CompletionStage<Long> echoWhile(EventBus from, EventBus to, AtomicBoolean flag) {
+    byte[] block = new byte[251 * 64];
+    IntStream.range(0, block.length).forEach(i -> block[i] = (byte) (i % 251));
+    var sent = new AtomicInteger();
+    return Source.repeat(ByteString.fromArray(block))
+        .takeWhile(chunk -> flag.get() && sent.incrementAndGet() > 0)
+        .via(Poll.done(from.peer().open(to.peer().id(), ECHO)).flow())
+        .runWith(
+            Sink.fold(
+                0L,
+                (Long offset, ByteString chunk) -> {
+                  assertThat(chunk.head()).isEqualTo((byte) (offset % 251));
+                  return offset + chunk.size();
+                }),
+            SYSTEM)
+        .thenApply(
+            bytes -> {
+              assertThat(bytes).isEqualTo((long) sent.get() * block.length);
+              return bytes;
+            });
+  }
+
+  /** Sends a request for a circuit along some hops, and returns the response. */
+  private static CircuitStatus request(EventBus from, EventBus to, EventBus... hops) {
+    Poll.done(from.peer().connect(addressOf(to)));
+    var stream =
+        new FramedStream(
+            Poll.done(swarmOf(from).open(to.peer().id(), List.of(CircuitPath.PROTOCOL))),
+            CircuitPath.MAX_BYTES);
+    Bytes request =
+        new CircuitPath(List.of(hops).stream().map(bus -> new Hop(bus.peer().id(), "eu")).toList())
+            .encode();
+    stream.write(request);
+    return Poll.done(stream.read(CircuitStatus::decode));
+  }
+}
