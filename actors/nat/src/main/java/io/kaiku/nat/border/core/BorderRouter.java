@@ -20,6 +20,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It is a path-vector protocol, like BGP (RFC 4271). A border node advertises its best route to
  * each other one, and ignores a route that contains itself. Routes count only if they come from a
  * neighbour with {@link #RIGHT}, so they need no signature. A service takes the routes of its own
- * site's border nodes, and passes on only hints. Without any border node, nothing is sent and no
+ * site's border nodes, and passes on only hints. While nothing changes, nothing is sent and no
  * timer runs.
  */
 public final class BorderRouter
@@ -39,7 +40,8 @@ public final class BorderRouter
   /** What a policy must grant a border node, by this name. */
   public static final Permission RIGHT = new Permission(Right.SERVE, "kaiku.border");
 
-  private static final long TICK_MS = 250;
+  /** The delay before an advert that has failed is sent again. */
+  private static final long RETRY_MS = 500;
 
   /** How long after its start a border node expects further peers of its site to connect. */
   static final long STARTING_MS = 10_000;
@@ -49,10 +51,8 @@ public final class BorderRouter
 
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
 
-  /** The only timer, which repeats dials and adverts and ends the timeouts. */
-  public enum Timer {
-    TICK
-  }
+  /** The only timer, after which the machine repeats dials and adverts and ends timeouts. */
+  public record Timer(long atMs) {}
 
   /** An input from the actor. */
   public sealed interface Command {}
@@ -140,7 +140,7 @@ public final class BorderRouter
   private @Nullable SetAddresses addresses;
   private View view;
   private boolean isDenied;
-  private boolean isTicking;
+  private @Nullable Timer timer;
   private long lastRequest;
 
   /**
@@ -182,10 +182,11 @@ public final class BorderRouter
       case In.Answered<Command, Advert, Timer>(long id, var ack) -> onSent(id, true);
       case In.Failed<Command, Advert, Timer>(long id, var reason) -> {
         onSent(id, false);
-        scheduleTick(out);
+        wakeAfter(RETRY_MS, nowMs, out);
         return;
       }
-      case In.Fired<Command, Advert, Timer> tick -> isTicking = false;
+      case In.Fired<Command, Advert, Timer>(Timer fired) ->
+          timer = fired.equals(timer) ? null : timer;
       default -> throw in.unexpected();
     }
     update(nowMs, out);
@@ -245,17 +246,19 @@ public final class BorderRouter
     neighbours
         .values()
         .forEach(one -> advertise(one, usable.contains(one) ? forOwnBorders : view.greeting, out));
-    if (!known.isEmpty()
-        || home.state() == HomeSite.State.JOINING
-        || home.state() == HomeSite.State.ATTACHED) {
-      scheduleTick(out);
-    }
+    LongStream started = isBorder ? LongStream.of(startMs + STARTING_MS) : LongStream.empty();
+    LongStream.concat(started, LongStream.concat(known.deadlinesMs(), home.deadlinesMs()))
+        .map(deadlineMs -> deadlineMs - nowMs)
+        .filter(delayMs -> delayMs > 0)
+        .min()
+        .ifPresent(delayMs -> wakeAfter(delayMs, nowMs, out));
   }
 
-  private void scheduleTick(Outbox<Advert, Timer, Event> out) {
-    if (!isTicking) {
-      isTicking = true;
-      out.after(TICK_MS, Timer.TICK);
+  /** Sets a timer, unless an earlier one is pending. */
+  private void wakeAfter(long delayMs, long nowMs, Outbox<Advert, Timer, Event> out) {
+    if (timer == null || timer.atMs - nowMs > delayMs) {
+      timer = new Timer(nowMs + delayMs);
+      out.after(delayMs, timer);
     }
   }
 
@@ -293,18 +296,16 @@ public final class BorderRouter
 
   /** Updates the known border nodes, and returns whether any advert lists one of this site. */
   private boolean learn(boolean isBorder, long nowMs) {
-    boolean hasHint = false;
+    List<Route> confirmed = new ArrayList<>();
+    List<Route> hints = new ArrayList<>();
     for (Neighbour neighbour : neighbours.values()) {
-      boolean isTrusted = isBorder(neighbour);
-      for (Route route : neighbour.isDenied ? List.<Route>of() : neighbour.routes()) {
-        if (isWanted(route.target(), isBorder)) {
-          known.onListed(route, isTrusted, nowMs);
-          hasHint |= route.target().site().equals(home.name());
-        }
+      if (!neighbour.isDenied) {
+        (isBorder(neighbour) ? confirmed : hints).addAll(neighbour.routes());
       }
     }
-    known.expire(nowMs, border -> isWanted(border, isBorder));
-    return hasHint;
+    known.update(confirmed, hints, border -> isWanted(border, isBorder), nowMs);
+    return Stream.concat(confirmed.stream(), hints.stream())
+        .anyMatch(route -> isWanted(route.target(), false));
   }
 
   private boolean isWanted(Hop border, boolean isBorder) {

@@ -1,5 +1,7 @@
 package io.kaiku.nat.border.core;
 
+import java.util.stream.LongStream;
+
 /**
  * The site whose border nodes a peer uses, and how far the peer relies on them.
  *
@@ -32,6 +34,9 @@ final class HomeSite {
   private State state = State.DIRECT;
   private boolean hasJoined;
   private long joinedMs;
+  private boolean hasBorder;
+
+  /** When the peer last had a border node. */
   private long attachedMs;
 
   /**
@@ -77,9 +82,12 @@ final class HomeSite {
    * @param lacksPolicy whether no border node can be confirmed yet. Nothing else is allowed either
    */
   void update(boolean isAttached, boolean hasHint, boolean lacksPolicy, long nowMs) {
+    if (hasBorder) {
+      attachedMs = nowMs;
+    }
+    hasBorder = isAttached;
     if (isAttached) {
       state = State.ATTACHED;
-      attachedMs = nowMs;
     } else if (state == State.ATTACHED || state == State.DETACHED) {
       state = nowMs - attachedMs < LINGER_MS ? State.ATTACHED : State.DETACHED;
     } else if (hasHint && (lacksPolicy || isJoining(nowMs))) {
@@ -88,6 +96,15 @@ final class HomeSite {
       state = State.DIRECT;
       name = label;
     }
+  }
+
+  /** Returns the time at which the state changes by itself, if there is one. It may have passed. */
+  LongStream deadlinesMs() {
+    return switch (state) {
+      case JOINING -> LongStream.of(joinedMs + JOIN_MS);
+      case ATTACHED -> hasBorder ? LongStream.empty() : LongStream.of(attachedMs + LINGER_MS);
+      case DIRECT, DETACHED -> LongStream.empty();
+    };
   }
 
   private boolean isJoining(long nowMs) {

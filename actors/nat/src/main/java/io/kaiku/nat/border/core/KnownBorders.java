@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 
 /**
  * The border nodes to which a peer keeps a direct connection, and when each is dialed again. They
@@ -32,56 +33,74 @@ final class KnownBorders {
     /** Whether a peer with the right to be a border node has listed it. Otherwise it is a hint. */
     boolean isConfirmed;
 
+    boolean isListed;
+
+    /** When it is forgotten, unless it is listed. */
+    long expiryMs;
+
     boolean wasLinked;
     boolean isDialing;
-    long listedMs;
     long nextDialMs;
     int failures;
 
-    Entry(Route route) {
+    Entry(Route route, long nowMs) {
       this.route = route;
+      this.nextDialMs = nowMs;
     }
   }
 
   private final Map<PeerId, Entry> entries = new TreeMap<>();
 
-  boolean isEmpty() {
-    return entries.isEmpty();
-  }
-
-  /** Records that a neighbour lists a border node. A hint changes no confirmed entry. */
-  void onListed(Route route, boolean isConfirmed, long nowMs) {
-    PeerId peer = route.target().peer();
-    Entry entry = entries.get(peer);
-    if (entry == null) {
-      long hints = entries.values().stream().filter(other -> !other.isConfirmed).count();
-      if (!isConfirmed && (hints >= MAX_HINTS || entries.size() >= MAX_KNOWN)) {
-        return;
+  /**
+   * Replaces what the neighbours list. A hint changes no confirmed entry, and is forgotten as soon
+   * as it is no longer listed.
+   *
+   * @param isWanted selects the border nodes that the peer connects to
+   */
+  void update(List<Route> confirmed, List<Route> hints, Predicate<Hop> isWanted, long nowMs) {
+    for (Entry entry : entries.values()) {
+      if (entry.isListed) {
+        entry.isListed = false;
+        entry.expiryMs = nowMs + (entry.isConfirmed ? MEMORY_MS : 0);
       }
-      if (entries.size() >= MAX_KNOWN) {
-        entries.values().stream()
-            .reduce((one, other) -> one.listedMs - other.listedMs <= 0 ? one : other)
-            .ifPresent(oldest -> entries.remove(oldest.route.target().peer()));
-      }
-      entry = new Entry(route);
-      entry.nextDialMs = nowMs;
-      entries.put(peer, entry);
     }
-    if (isConfirmed || !entry.isConfirmed) {
-      entry.route = route;
-      entry.isConfirmed = isConfirmed;
-      entry.listedMs = nowMs;
-    }
-  }
-
-  /** Forgets the hints that were not listed just now, and the border nodes that are long gone. */
-  void expire(long nowMs, Predicate<Hop> isWanted) {
+    confirmed.stream()
+        .filter(route -> isWanted.test(route.target()))
+        .forEach(route -> list(route, true, nowMs));
+    hints.stream()
+        .filter(route -> isWanted.test(route.target()))
+        .forEach(route -> list(route, false, nowMs));
     entries
         .values()
         .removeIf(
             entry ->
-                nowMs - entry.listedMs > (entry.isConfirmed ? MEMORY_MS : 0)
+                (!entry.isListed && nowMs - entry.expiryMs >= 0)
                     || !isWanted.test(entry.route.target()));
+  }
+
+  private void list(Route route, boolean isConfirmed, long nowMs) {
+    Entry entry = entries.get(route.target().peer());
+    if (entry == null && makeRoom(isConfirmed)) {
+      entry = new Entry(route, nowMs);
+      entries.put(route.target().peer(), entry);
+    }
+    if (entry != null && (isConfirmed || !entry.isConfirmed)) {
+      entry.route = route;
+      entry.isConfirmed = isConfirmed;
+      entry.isListed = true;
+    }
+  }
+
+  /** Returns whether there is room. A confirmed entry replaces the one that would expire first. */
+  private boolean makeRoom(boolean isConfirmed) {
+    if (isConfirmed && entries.size() >= MAX_KNOWN) {
+      entries.values().stream()
+          .filter(entry -> !entry.isListed)
+          .reduce((one, other) -> one.expiryMs - other.expiryMs <= 0 ? one : other)
+          .ifPresent(oldest -> entries.remove(oldest.route.target().peer()));
+    }
+    return entries.size() < MAX_KNOWN
+        && (isConfirmed || select(entry -> !entry.isConfirmed).size() < MAX_HINTS);
   }
 
   /** Returns the border nodes to dial now, and records those that are linked. */
@@ -100,6 +119,16 @@ final class KnownBorders {
           }
         });
     return due;
+  }
+
+  /** Returns the times at which a back-off ends or an entry expires. Some may have passed. */
+  LongStream deadlinesMs() {
+    return entries.values().stream()
+        .flatMapToLong(
+            entry ->
+                entry.isListed
+                    ? LongStream.of(entry.nextDialMs)
+                    : LongStream.of(entry.nextDialMs, entry.expiryMs));
   }
 
   /** Starts the back-off, which has no effect if the dial has led to a link. */
