@@ -243,8 +243,9 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
           if (carrier.equals(session.carrier()) && !session.isRunning()) {
             selector.onRefused(carrier.substream());
           }
-          session.onCarrierEnded(carrier, end, nowMs());
-          carrier.finish();
+          if (session.onCarrierEnded(carrier, end, nowMs())) {
+            carrier.finish();
+          }
         });
   }
 

@@ -266,17 +266,20 @@ public final class ResumeSession<C> {
   /**
    * Handles the end of a carrier's input.
    *
-   * @param how {@link End#FINISHED} if the remote peer has closed its direction; the caller then
-   *     closes the other one
+   * @param how {@link End#FINISHED} if the remote peer has closed its direction
+   * @return whether the caller must close the other direction. During a move it must not, because
+   *     the remote peer would take that for the end of this side, and forget the session
    */
-  public void onCarrierEnded(C ended, End how, long nowMs) {
+  public boolean onCarrierEnded(C ended, End how, long nowMs) {
     if (!ended.equals(carrier)) {
-      return;
+      return false;
     }
     if (end != null && how.finished()) {
       carrier = null;
       release();
-    } else if (!opened) {
+      return true;
+    }
+    if (!opened) {
       abandon(
           how.finished()
               ? new End(End.By.PEER, ErrorCode.PROTOCOL_VIOLATION, "no response to OPEN")
@@ -287,6 +290,7 @@ public final class ResumeSession<C> {
       clearConfirmed(nowMs);
       tick(nowMs);
     }
+    return false;
   }
 
   /** Tries to get a carrier at once, because a connection or a network has become available. */

@@ -83,8 +83,7 @@ final class ResumeWorld {
           return false;
         }
         ends.remove(this);
-        side.session.onCarrierEnded(this, End.FINISHED, nowMs);
-        finished = true;
+        finished |= side.session.onCarrierEnded(this, End.FINISHED, nowMs);
         return true;
       }
       if (chunk.size() > maxBytes) {
