@@ -88,6 +88,8 @@ final class ArchitectureRules {
       allowed.put(
           "nat." + protocol, List.of("nat.proto", "nat.udp", "reach", "node", "swarm", "kernel"));
     }
+    // A border node is also a relay, and splices its circuits in the same way.
+    allowed.put("nat.border", List.of("nat.relay", "nat.proto", "node", "swarm", "kernel"));
     allowed.put("services", List.of("node", "swarm", "kernel"));
     allowed.put("durable", List.of("gossipsub", "node", "swarm", "kernel"));
     allowed.put("keepergroup", List.of("durable", "node", "kernel"));

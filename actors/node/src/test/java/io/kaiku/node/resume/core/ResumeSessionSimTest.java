@@ -71,7 +71,7 @@ class ResumeSessionSimTest {
         Integer.getInteger("kaiku.sim.seeds", 150),
         seed -> {
           var random = new SplittableRandom(seed);
-          var faulty = new ResumeWorld();
+          var faulty = new ResumeWorld(seed % 3 == 0);
           faulty.sides.forEach(side -> side.budget = random.nextBoolean() ? 0 : 1 << 20);
           for (int i = random.nextInt(3_000); i > 0; i--) {
             randomStep(faulty, random);
@@ -112,6 +112,22 @@ class ResumeSessionSimTest {
         end.deliver(size);
       }
     }
+  }
+
+  @Test
+  void aSubstreamThatIsReadAtOnceReservesMemoryOnlyWhileItsBytesAreInFlight()
+      throws MalformedException {
+    var eager = new ResumeWorld(true);
+    eager.settle();
+
+    eager.opener.write(4 << 20);
+    while (eager.opener.session.queuedBytes() > 0) {
+      assertThat(eager.opener.flush()).as("it needs no acknowledgement").isTrue();
+    }
+    assertThat(eager.opener.reserved).isGreaterThan(3 << 20);
+    eager.settle();
+
+    assertThat(eager.sides).allMatch(side -> side.reserved == 0);
   }
 
   @Test

@@ -28,16 +28,6 @@ final class ResumeWorld {
   long nowMs;
   boolean reachable = true;
 
-  ResumeWorld() {
-    this(false);
-  }
-
-  ResumeWorld(boolean isReadAtOnce) {
-    opener = new Side(Direction.OUTBOUND, isReadAtOnce);
-    acceptor = new Side(Direction.INBOUND, isReadAtOnce);
-    sides = List.of(opener, acceptor);
-  }
-
   /** One end of a carrier. */
   final class CarrierEnd {
     final Side side;
@@ -128,7 +118,10 @@ final class ResumeWorld {
     boolean released;
     @Nullable End end;
 
+    private final boolean isReadAtOnce;
+
     Side(Direction direction, boolean isReadAtOnce) {
+      this.isReadAtOnce = isReadAtOnce;
       session = new ResumeSession<>(7, direction, TIMEOUT_MS, isReadAtOnce, this);
     }
 
@@ -224,6 +217,9 @@ final class ResumeWorld {
         }
       }
       unread += data.size();
+      if (isReadAtOnce) {
+        read(Long.MAX_VALUE);
+      }
       assertThat(unread).isLessThanOrEqualTo(ReceiveWindow.INITIAL_BYTES + reserved);
     }
 
@@ -251,6 +247,13 @@ final class ResumeWorld {
   }
 
   ResumeWorld() throws MalformedException {
+    this(false);
+  }
+
+  ResumeWorld(boolean isReadAtOnce) throws MalformedException {
+    opener = new Side(Direction.OUTBOUND, isReadAtOnce);
+    acceptor = new Side(Direction.INBOUND, isReadAtOnce);
+    sides = List.of(opener, acceptor);
     CarrierEnd first = opener.newCarrier();
     opener.session.open(first, "/test/1", nowMs);
     opener.flush();
