@@ -72,6 +72,7 @@ public final class BorderModule implements ProtocolModule<Command> {
   private volatile @Nullable Parts parts;
   private volatile @Nullable View view;
   private volatile String rememberedHome = "";
+  private volatile boolean isStopping;
 
   /** Creates the module. */
   public BorderModule(BorderSettings settings, TrafficControl traffic) {
@@ -169,6 +170,13 @@ public final class BorderModule implements ProtocolModule<Command> {
         .handle((end, failure) -> true)
         .toCompletableFuture()
         .completeOnTimeout(false, GREETING_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+  }
+
+  /** Flushes nothing, because the circuits of a stopping border node resume on other paths. */
+  @Override
+  public Optional<Command> farewell(Runnable flushed) {
+    isStopping = true;
+    return Optional.empty();
   }
 
   @Override
@@ -273,7 +281,9 @@ public final class BorderModule implements ProtocolModule<Command> {
         rememberedHome = home;
         context.tools().notes().put(HOME_KEY, Bytes.utf8(home));
       }
-      logChanges(BorderStatus.of(before, 0), BorderStatus.of(latest, 0));
+      if (!isStopping) {
+        logChanges(BorderStatus.of(before, 0), BorderStatus.of(latest, 0));
+      }
       protect(latest.table().borders());
       clearBackoffs(before.table(), latest.table());
       reconsiderPaths();

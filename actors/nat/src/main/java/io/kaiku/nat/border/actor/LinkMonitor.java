@@ -27,48 +27,57 @@ final class LinkMonitor {
 
   private final ProtocolContext context;
   private final long timeoutMs;
-  private Map<Long, Progress> byConnection = Map.of();
+  private Map<Connection, Progress> byConnection = Map.of();
 
   LinkMonitor(ProtocolContext context, long timeoutMs) {
     this.context = context;
     this.timeoutMs = timeoutMs;
   }
 
-  /**
-   * Checks the connections to the given border nodes. Call it {@link #CHECKS} times per timeout.
-   */
+  /** Checks the connections to the given border nodes. Call it {@link #CHECKS} times per timeout. */
   void check(Collection<PeerId> borders) {
-    Map<Long, Progress> latest = new HashMap<>();
+    Map<Connection, Progress> latest = new HashMap<>();
     for (PeerId border : borders) {
       for (Connection connection : context.swarm().connections(border)) {
         if (!connection.relayed()) {
-          latest.put(connection.id(), check(connection));
+          latest.put(connection, progressOf(connection));
         }
       }
     }
     byConnection = latest;
+    // Without another link, the circuits have nowhere to move, and the peer may only be paused.
+    if (latest.values().stream().anyMatch(progress -> progress.silentChecks < CHECKS / 2)) {
+      latest.forEach(
+          (connection, progress) -> {
+            if (progress.silentChecks >= CHECKS) {
+              close(connection);
+            }
+          });
+    }
   }
 
-  private Progress check(Connection connection) {
+  private Progress progressOf(Connection connection) {
     long bytesIn = connection.stats().bytesIn();
-    Progress before = byConnection.get(connection.id());
+    Progress before = byConnection.get(connection);
     int silentChecks = before != null && before.bytesIn == bytesIn ? before.silentChecks + 1 : 0;
     if (silentChecks == CHECKS_UNTIL_PING) {
       var unused = connection.ping();
-    } else if (silentChecks >= CHECKS) {
-      String detail =
-          "the border node "
-              + connection.remotePeer()
-              + " at "
-              + connection.remoteAddress()
-              + " has sent nothing for "
-              + timeoutMs
-              + " ms (kaiku.border.link-timeout)";
-      context.tools().counters().count("link.silent");
-      context.tools().log().warn("border.silent", connection.remotePeer(), () -> detail);
-      // With this code, protocols retain their unacknowledged messages for the next connection.
-      Sites.close(context.swarm(), connection, new Reason(ErrorCode.SUPPLANTED, detail));
     }
     return new Progress(bytesIn, silentChecks);
+  }
+
+  private void close(Connection connection) {
+    String detail =
+        "the border node "
+            + connection.remotePeer()
+            + " at "
+            + connection.remoteAddress()
+            + " has sent nothing for "
+            + timeoutMs
+            + " ms (kaiku.border.link-timeout)";
+    context.tools().counters().count("link.silent");
+    context.tools().log().warn("border.silent", connection.remotePeer(), () -> detail);
+    // With this code, protocols retain their unacknowledged messages for the next connection.
+    Sites.close(context.swarm(), connection, new Reason(ErrorCode.SUPPLANTED, detail));
   }
 }
