@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -107,6 +108,9 @@ public final class BorderRouter
     /** What it is known to have of this peer, or null if that must be sent again. */
     @Nullable List<Route> sent = List.of();
 
+    /** What it should have. */
+    List<Route> wanted = List.of();
+
     boolean needsFirst = true;
     boolean isDenied;
     long pendingRequest;
@@ -179,9 +183,12 @@ public final class BorderRouter
         out.reply(id, Advert.ACK);
         return;
       }
-      case In.Answered<Command, Advert, Timer>(long id, var ack) -> onSent(id, true);
+      case In.Answered<Command, Advert, Timer>(long id, var ack) -> {
+        receiverOf(id).ifPresent(neighbour -> onDelivered(neighbour, out));
+        return;
+      }
       case In.Failed<Command, Advert, Timer>(long id, var reason) -> {
-        onSent(id, false);
+        receiverOf(id).ifPresent(BorderRouter::onNotDelivered);
         wakeAfter(RETRY_MS, nowMs, out);
         return;
       }
@@ -209,14 +216,19 @@ public final class BorderRouter
     }
   }
 
-  private void onSent(long request, boolean isDelivered) {
-    for (Neighbour neighbour : neighbours.values()) {
-      if (neighbour.pendingRequest == request) {
-        neighbour.pendingRequest = 0;
-        neighbour.needsFirst &= !isDelivered;
-        neighbour.sent = isDelivered ? neighbour.sent : null;
-      }
-    }
+  private Optional<Neighbour> receiverOf(long request) {
+    return neighbours.values().stream().filter(one -> one.pendingRequest == request).findFirst();
+  }
+
+  private void onDelivered(Neighbour neighbour, Outbox<Advert, Timer, Event> out) {
+    neighbour.pendingRequest = 0;
+    neighbour.needsFirst = false;
+    advertise(neighbour, out);
+  }
+
+  private static void onNotDelivered(Neighbour neighbour) {
+    neighbour.pendingRequest = 0;
+    neighbour.sent = null;
   }
 
   /** Derives everything from the adverts of the neighbours. */
@@ -243,9 +255,10 @@ public final class BorderRouter
       out.emit(latest);
     }
     List<Route> forOwnBorders = isBorder ? view.greeting : withForeignHints(view.greeting);
-    neighbours
-        .values()
-        .forEach(one -> advertise(one, usable.contains(one) ? forOwnBorders : view.greeting, out));
+    for (Neighbour neighbour : neighbours.values()) {
+      neighbour.wanted = usable.contains(neighbour) ? forOwnBorders : view.greeting;
+      advertise(neighbour, out);
+    }
     LongStream started = isBorder ? LongStream.of(startMs + STARTING_MS) : LongStream.empty();
     LongStream.concat(started, LongStream.concat(known.deadlinesMs(), home.deadlinesMs()))
         .map(deadlineMs -> deadlineMs - nowMs)
@@ -383,11 +396,11 @@ public final class BorderRouter
   }
 
   /** Sends a neighbour the routes that it lacks. At most one advert is in flight to it. */
-  private void advertise(Neighbour to, List<Route> routes, Outbox<Advert, Timer, Event> out) {
-    if (to.pendingRequest == 0 && !routes.equals(to.sent)) {
-      to.sent = routes;
+  private void advertise(Neighbour to, Outbox<Advert, Timer, Event> out) {
+    if (to.pendingRequest == 0 && !to.wanted.equals(to.sent)) {
+      to.sent = to.wanted;
       to.pendingRequest = ++lastRequest;
-      var advert = new Advert(to.needsFirst ? Advert.Kind.FIRST : Advert.Kind.UPDATE, routes);
+      var advert = new Advert(to.needsFirst ? Advert.Kind.FIRST : Advert.Kind.UPDATE, to.wanted);
       out.ask(to.peer, lastRequest, advert);
     }
   }
