@@ -17,6 +17,9 @@ public interface CarrierSelector {
     /** Takes a new carrier, and resets it if it is no longer needed. */
     void onOpened(Substream carrier);
 
+    /** Returns the bytes that were sent and received so far. */
+    long transferredBytes();
+
     /** Ends the substream, because its owner is known to be gone, unless it has a carrier. */
     void abandon(End reason);
   }

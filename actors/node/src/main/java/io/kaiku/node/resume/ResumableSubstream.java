@@ -81,6 +81,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   private volatile Substream lastCarrier;
 
   private volatile boolean needsTicks = true;
+  private long transferredBytes;
 
   ResumableSubstream(
       Environment environment,
@@ -345,6 +346,11 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     }
 
     @Override
+    public long transferredBytes() {
+      return transferredBytes;
+    }
+
+    @Override
     public void abandon(End reason) {
       if (session.needsCarrier()) {
         session.abandon(reason, nowMs());
@@ -386,6 +392,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
 
     @Override
     public void onData(Bytes data) {
+      transferredBytes += data.size();
       inbound.received(data);
     }
 
@@ -456,6 +463,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
 
     @Override
     public void write(Bytes data) {
+      transferredBytes += data.size();
       session.write(data);
     }
 

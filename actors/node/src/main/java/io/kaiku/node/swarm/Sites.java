@@ -10,8 +10,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives Kaiku's modules what a {@link Swarm}, whose own methods are permanent API, does for a
- * network with border nodes.
+ * The operations of a {@link Swarm} that border nodes need. They are not methods of that class,
+ * because those are permanent API.
  */
 public final class Sites {
   private Sites() {}

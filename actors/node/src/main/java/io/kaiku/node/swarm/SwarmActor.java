@@ -40,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
@@ -288,18 +289,22 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
                     new DialCommand.Dial(
                         ticket,
                         new DialTarget.Peer(peer),
-                        policy
-                            .resolve(
-                                peer,
-                                SiteAddress.dialable(
-                                    peerstore.addresses(peer, nowMs), swarm.homeSite))
-                            .stream()
+                        policy.resolve(peer, dialable(peerstore, peer, nowMs)).stream()
                             .filter(at -> !connected || at.scope() != AddressScope.RELAYED)
                             .toList(),
                         peerstore.ownAddresses(peer, nowMs),
                         false))
             .exceptionally(cause -> DialCommand.Dial.peer(ticket, peer, List.of()))
             .thenAccept(this::submit);
+  }
+
+  /** Omits what a peer of another site advertises, but not the addresses that the user has set. */
+  private List<Multiaddr> dialable(Peerstore peerstore, PeerId peer, long nowMs) {
+    return Stream.concat(
+            SiteAddress.dialable(peerstore.addresses(peer, nowMs), swarm.homeSite).stream(),
+            peerstore.ownAddresses(peer, nowMs).stream())
+        .distinct()
+        .toList();
   }
 
   private void cancel(long ticket) {

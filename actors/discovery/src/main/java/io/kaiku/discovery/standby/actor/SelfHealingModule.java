@@ -14,6 +14,7 @@ import io.kaiku.discovery.standby.core.StandbyConfig;
 import io.kaiku.discovery.standby.core.StandbyMessage;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -130,16 +131,17 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
     return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 
-  /** Returns the direct addresses, those with the widest scope first. */
+  /** Returns the address of the site, if there is one, and the direct addresses by widest scope. */
   private static List<Multiaddr> bestFirst(Stream<Multiaddr> addresses) {
     return addresses
         .map(Multiaddr::withoutPeerId)
-        .filter(address -> address.scope() != AddressScope.RELAYED)
+        .filter(address -> address.scope() != AddressScope.RELAYED || SiteAddress.is(address))
         .distinct()
         .sorted(
             Comparator.comparingInt(
                 address ->
                     switch (address.scope()) {
+                      case RELAYED -> -1;
                       case PUBLIC, NAME -> 0;
                       case PRIVATE -> 1;
                       default -> 2;

@@ -8,13 +8,14 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Transport;
-import io.kaiku.nat.border.core.Advert;
 import io.kaiku.nat.border.core.BorderRouter;
 import io.kaiku.nat.border.core.BorderRouter.Command;
 import io.kaiku.nat.border.core.BorderRouter.Event;
 import io.kaiku.nat.border.core.BorderRouter.View;
 import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.nat.border.core.CircuitPath;
+import io.kaiku.nat.border.core.HomeSite;
+import io.kaiku.nat.border.core.RouteAdvert;
 import io.kaiku.nat.border.core.RouteTable;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.PeerQuota;
@@ -22,6 +23,7 @@ import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.carrier.UnaryProtocol;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
@@ -40,7 +42,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,8 +56,11 @@ public final class BorderModule implements ProtocolModule<Command> {
   private static final Requests.Bounds BOUNDS =
       new Requests.Bounds(5_000, new PeerQuota.Bounds(4, 1_024));
 
-  /** The key under which the datastore holds the site in which the peer has had a border node. */
+  /** The key of the peer's site in the datastore. The value is a flag and the label. */
   private static final Bytes HOME_KEY = Bytes.utf8("home");
+
+  private static final Bytes ATTACHED = Bytes.fromHex("01");
+  private static final Bytes DETACHED = Bytes.fromHex("00");
 
   private static final long GREETING_TIMEOUT_MS = 5_000;
 
@@ -71,7 +75,7 @@ public final class BorderModule implements ProtocolModule<Command> {
   private final TrafficControl traffic;
   private volatile @Nullable Parts parts;
   private volatile @Nullable View view;
-  private volatile String rememberedHome = "";
+  private volatile HomeSite.Memory memory = HomeSite.Memory.NONE;
   private volatile boolean isStopping;
 
   /** Creates the module. */
@@ -109,22 +113,21 @@ public final class BorderModule implements ProtocolModule<Command> {
 
   @Override
   public List<String> protocols() {
-    return List.of(Advert.PROTOCOL, CircuitPath.PROTOCOL);
+    return List.of(RouteAdvert.PROTOCOL, CircuitPath.PROTOCOL);
   }
 
   @Override
   public Optional<Transport> transport(ProtocolContext context) {
     view = View.empty(context.localPeer());
-    context
-        .tools()
-        .notes()
-        .forEach(
-            (key, site) -> rememberedHome = key.equals(HOME_KEY) ? site.utf8() : rememberedHome);
+    memory =
+        settings.isBorder()
+            ? new HomeSite.Memory(settings.label(), HomeSite.State.ATTACHED)
+            : load(context.tools().notes());
     // Other modules may dial the peers of an earlier run before this actor has started.
-    String home = settings.isBorder() ? settings.label() : rememberedHome;
-    if (!home.isEmpty() && (settings.label().isEmpty() || settings.label().equals(home))) {
-      Sites.setHome(context.swarm(), SiteAddress.of(home));
-      Sites.advertise(context.swarm(), List.of(SiteAddress.of(home)));
+    if (memory.state().isConfirmed()) {
+      Multiaddr home = SiteAddress.of(memory.site());
+      Sites.setHome(context.swarm(), home);
+      Sites.advertise(context.swarm(), memory.state().advertisesSite() ? List.of(home) : List.of());
     }
     Sites.greetBy(context.swarm(), connection -> greet(connection, context));
     return context
@@ -147,18 +150,38 @@ public final class BorderModule implements ProtocolModule<Command> {
             });
   }
 
+  /** Returns what an earlier run has stored, unless the peer now has another label. */
+  private HomeSite.Memory load(Notes datastore) {
+    List<HomeSite.Memory> stored = new ArrayList<>();
+    datastore.forEach(
+        (key, value) -> {
+          if (key.equals(HOME_KEY) && value.size() > 1) {
+            stored.add(
+                new HomeSite.Memory(
+                    value.slice(1).utf8(),
+                    value.startsWith(ATTACHED)
+                        ? HomeSite.State.ATTACHED
+                        : HomeSite.State.DETACHED));
+          }
+        });
+    return stored.stream()
+        .filter(home -> settings.label().isEmpty() || settings.label().equals(home.site()))
+        .findFirst()
+        .orElse(HomeSite.Memory.NONE);
+  }
+
   /**
    * Sends a new neighbour the border nodes, and waits until it has taken them into account. It thus
    * advertises its site in its very first record, and dials no address of another site. The result
    * never fails.
    */
   private CompletableFuture<?> greet(Connection connection, ProtocolContext context) {
-    var greeting = new Advert(Advert.Kind.GREETING, view().greeting());
+    var greeting = new RouteAdvert(RouteAdvert.Kind.GREETING, view().greeting());
     if (greeting.routes().isEmpty()) {
       return CompletableFuture.completedFuture(true);
     }
     return connection
-        .open(List.of(Advert.PROTOCOL))
+        .open(List.of(RouteAdvert.PROTOCOL))
         .thenCompose(
             substream -> {
               var stream = new FramedStream(substream, 0);
@@ -201,15 +224,16 @@ public final class BorderModule implements ProtocolModule<Command> {
   }
 
   private final class ActorAdapter
-      extends StateMachineAdapter<Command, Advert, BorderRouter.Timer, Event> {
+      extends StateMachineAdapter<Command, RouteAdvert, BorderRouter.Timer, Event> {
     private final LinkMonitor monitor = new LinkMonitor(context, settings.linkTimeoutMs());
 
     /** Keeps the connection manager from pruning the links to border nodes. */
     private final Map<PeerId, Registration> protections = new HashMap<>();
 
+    private final BorderDialer dialer = new BorderDialer(context);
     private boolean isWatching;
 
-    ActorAdapter(Incarnation<Command, Advert> incarnation) {
+    ActorAdapter(Incarnation<Command, RouteAdvert> incarnation) {
       super(incarnation);
       onStart(
           () -> {
@@ -230,24 +254,24 @@ public final class BorderModule implements ProtocolModule<Command> {
           context.localPeer(),
           settings.label(),
           settings.isBorder(),
-          rememberedHome,
+          memory,
           context.tools().clock().nowMs());
     }
 
     @Override
-    public Carrier<Advert> carrier() {
+    public Carrier<RouteAdvert> carrier() {
       return UnaryProtocol.of(
-              Advert.PROTOCOL,
-              Advert.MAX_BYTES,
-              Advert::encode,
-              (connection, bytes) -> Advert.decode(bytes))
-          .emptyResponse(Advert.ACK, request -> true)
+              RouteAdvert.PROTOCOL,
+              RouteAdvert.MAX_BYTES,
+              RouteAdvert::encode,
+              (connection, bytes) -> RouteAdvert.decode(bytes))
+          .emptyResponse(RouteAdvert.ACK, request -> true)
           .carrier(BOUNDS);
     }
 
     @Override
     public List<String> protocols() {
-      return List.of(Advert.PROTOCOL);
+      return List.of(RouteAdvert.PROTOCOL);
     }
 
     @Override
@@ -259,7 +283,12 @@ public final class BorderModule implements ProtocolModule<Command> {
     public void emitted(Event event) {
       switch (event) {
         case View latest -> apply(latest);
-        case BorderRouter.DialBorder(PeerId peer, var addresses) -> dial(peer, addresses);
+        case BorderRouter.DialBorder(PeerId peer, var addresses) -> {
+          var unused =
+              dialer
+                  .dial(peer, addresses)
+                  .whenComplete((done, failure) -> submit(new BorderRouter.DialEnded(peer)));
+        }
         case BorderRouter.Denied(PeerId peer) -> {
           String text =
               Authorizers.of(context.swarm()).describe(peer)
@@ -277,9 +306,8 @@ public final class BorderModule implements ProtocolModule<Command> {
       String home = latest.table().self().site();
       Sites.setHome(context.swarm(), home.isEmpty() ? null : SiteAddress.of(home));
       Sites.advertise(context.swarm(), latest.addresses());
-      if (latest.isConfirmed() && !home.equals(rememberedHome)) {
-        rememberedHome = home;
-        context.tools().notes().put(HOME_KEY, Bytes.utf8(home));
+      if (latest.state().isConfirmed()) {
+        remember(new HomeSite.Memory(home, latest.state()));
       }
       if (!isStopping) {
         logChanges(BorderStatus.of(before, 0), BorderStatus.of(latest, 0));
@@ -293,6 +321,26 @@ public final class BorderModule implements ProtocolModule<Command> {
             settings.linkTimeoutMs() / LinkMonitor.CHECKS,
             () -> monitor.check(protections.keySet()));
         repeat(RECONSIDER_MS, this::reconsiderPaths);
+      }
+    }
+
+    private void remember(HomeSite.Memory latest) {
+      if (latest.equals(memory)) {
+        return;
+      }
+      memory = latest;
+      boolean isAttached = latest.state() == HomeSite.State.ATTACHED;
+      context
+          .tools()
+          .notes()
+          .put(HOME_KEY, (isAttached ? ATTACHED : DETACHED).concat(Bytes.utf8(latest.site())));
+      if (!isAttached) {
+        LOG.warn(
+            "peer {} has had no border node in the site {} for two minutes, and cannot reach the"
+                + " sites that have them. If the site is to stay without border nodes, set"
+                + " kaiku.border.use = off",
+            context.localPeer(),
+            latest.site());
       }
     }
 
@@ -355,27 +403,6 @@ public final class BorderModule implements ProtocolModule<Command> {
             task.run();
             repeat(intervalMs, task);
           });
-    }
-
-    /** Dials each address by itself, because a circuit to the same peer would end a shared dial. */
-    private void dial(PeerId peer, List<Multiaddr> advertised) {
-      var unused =
-          context
-              .peerstore()
-              .ask((store, nowMs) -> store.ownAddresses(peer, nowMs))
-              .thenCompose(
-                  seeds ->
-                      CompletableFuture.allOf(
-                          Stream.concat(advertised.stream(), seeds.stream())
-                              .distinct()
-                              .map(
-                                  at ->
-                                      context
-                                          .swarm()
-                                          .dial(at.withPeerId(peer))
-                                          .toCompletableFuture())
-                              .toArray(CompletableFuture<?>[]::new)))
-              .whenComplete((done, failure) -> submit(new BorderRouter.DialEnded(peer)));
     }
   }
 }

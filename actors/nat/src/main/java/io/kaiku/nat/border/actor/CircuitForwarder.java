@@ -12,6 +12,7 @@ import io.kaiku.nat.relay.core.CircuitLimit;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.PeerQuota;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.shaping.AdmissionResult;
 import io.kaiku.node.shaping.InboundRequest;
 import io.kaiku.node.shaping.Lease;
@@ -98,6 +99,8 @@ final class CircuitForwarder {
       return;
     }
     circuits.incrementAndGet();
+    Registration keepsPrevious = context.swarm().protect(stream.connection().remotePeer());
+    Registration keepsNext = context.swarm().protect(next);
     var unused =
         stream
             .closed()
@@ -105,6 +108,8 @@ final class CircuitForwarder {
                 () -> {
                   circuits.decrementAndGet();
                   quota.leave(source);
+                  keepsPrevious.close();
+                  keepsNext.close();
                 });
     if (!traffic.appliesTo(ServiceClass.RELAYED)) {
       forward(stream, path, next, UnaryOperator.identity());

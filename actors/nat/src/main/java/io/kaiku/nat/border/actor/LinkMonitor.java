@@ -34,7 +34,9 @@ final class LinkMonitor {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Checks the connections to the given border nodes. Call it {@link #CHECKS} times per timeout. */
+  /**
+   * Checks the connections to the given border nodes. Call it {@link #CHECKS} times per timeout.
+   */
   void check(Collection<PeerId> borders) {
     Map<Connection, Progress> latest = new HashMap<>();
     for (PeerId border : borders) {

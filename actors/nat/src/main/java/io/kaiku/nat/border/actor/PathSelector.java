@@ -6,10 +6,12 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.nat.border.core.BurstDetector;
 import io.kaiku.nat.border.core.CircuitPath;
 import io.kaiku.nat.border.core.RouteTable;
 import io.kaiku.node.resume.CarrierSelector;
 import java.util.List;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 final class PathSelector implements CarrierSelector {
   private final PathOpener opener;
   private final Supplier<RouteTable> table;
+  private final LongSupplier clock;
   private final PeerId remote;
   private final Direction direction;
   private final Client client;
@@ -25,16 +28,22 @@ final class PathSelector implements CarrierSelector {
   /** The carrier whose replacement the accepting side has left to the dialing side once. */
   private @Nullable Substream yielded;
 
+  /** The carrier that {@link #bursts} describes. */
+  private @Nullable Substream watched;
+
+  private BurstDetector bursts = new BurstDetector(0, 0);
   private String failure = "";
 
   PathSelector(
       PathOpener opener,
       Supplier<RouteTable> table,
+      LongSupplier clock,
       PeerId remote,
       Direction direction,
       Client client) {
     this.opener = opener;
     this.table = table;
+    this.clock = clock;
     this.remote = remote;
     this.direction = direction;
     this.client = client;
@@ -52,6 +61,11 @@ final class PathSelector implements CarrierSelector {
 
   @Override
   public void improve(Substream current) {
+    if (!current.equals(watched)) {
+      watched = current;
+      bursts = new BurstDetector(client.transferredBytes(), clock.getAsLong());
+    }
+    bursts.sample(client.transferredBytes(), clock.getAsLong());
     List<CircuitPath> better =
         pathsBeside(current).stream().filter(path -> isBetter(path, current)).toList();
     if (!better.isEmpty()) {
@@ -64,8 +78,9 @@ final class PathSelector implements CarrierSelector {
     return isBetter(((PathStream) candidate).path(), current);
   }
 
-  private static boolean isBetter(CircuitPath path, Substream current) {
-    return CircuitPath.PREFERENCE.compare(path, ((PathStream) current).path()) < 0;
+  private boolean isBetter(CircuitPath path, Substream current) {
+    int order = CircuitPath.PREFERENCE.compare(path, ((PathStream) current).path());
+    return order < 0 || (order == 0 && bursts.isAfterBurst());
   }
 
   @Override
@@ -94,7 +109,8 @@ final class PathSelector implements CarrierSelector {
     if (stream != null) {
       client.onOpened(stream);
     } else if (triedAll && PathOpener.RefusedException.isGone(cause)) {
-      client.abandon(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "it has no path"));
+      client.abandon(
+          new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer has disconnected"));
     }
   }
 }

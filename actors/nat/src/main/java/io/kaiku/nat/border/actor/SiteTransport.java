@@ -59,7 +59,8 @@ final class SiteTransport implements Transport {
         ResumableStreams.forConnections(
             settings,
             (remote, direction, client) ->
-                new PathSelector(opener, table, remote, direction, client),
+                new PathSelector(
+                    opener, table, context.tools().clock()::nowMs, remote, direction, client),
             context.tools(),
             (name, times) -> context.tools().counters().count("circuit." + name, times));
     var unused = circuits.handle(List.of(UPGRADE), this::upgradeInbound);

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * timer runs.
  */
 public final class BorderRouter
-    implements Machine<BorderRouter.Command, Advert, BorderRouter.Timer, BorderRouter.Event> {
+    implements Machine<BorderRouter.Command, RouteAdvert, BorderRouter.Timer, BorderRouter.Event> {
 
   /** What a policy must grant a border node, by this name. */
   public static final Permission RIGHT = new Permission(Right.SERVE, "kaiku.border");
@@ -79,14 +79,14 @@ public final class BorderRouter
   /**
    * The result of the machine, which is emitted whenever it changes.
    *
-   * @param isConfirmed whether the peer has had a border node in the site of {@code table.self()}
+   * @param state how far the peer relies on the border nodes of the site in {@code table.self()}
    * @param addresses what the peer advertises in order to be reached through border nodes
    * @param greeting the routes that a new neighbour needs before any other protocol starts
    * @param links see {@link BorderStatus#links}
    */
   public record View(
       RouteTable table,
-      boolean isConfirmed,
+      HomeSite.State state,
       List<Multiaddr> addresses,
       List<Route> greeting,
       List<BorderStatus.Link> links)
@@ -94,7 +94,8 @@ public final class BorderRouter
 
     /** Returns the view of a peer that knows no border node. */
     public static View empty(PeerId self) {
-      return new View(RouteTable.empty(self), false, List.of(), List.of(), List.of());
+      return new View(
+          RouteTable.empty(self), HomeSite.State.DIRECT, List.of(), List.of(), List.of());
     }
   }
 
@@ -138,7 +139,7 @@ public final class BorderRouter
   private final boolean wantsToBeBorder;
   private final long startMs;
   private final HomeSite home;
-  private final KnownBorders known = new KnownBorders();
+  private final KnownBorders known;
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private Authorizer authorizer = Authorizer.LISTS_ONLY;
   private @Nullable SetAddresses addresses;
@@ -151,23 +152,27 @@ public final class BorderRouter
    * Creates the machine of a peer without neighbours.
    *
    * @param label the peer's data centre, or empty if it uses the site of its seed
-   * @param remembered the site of the last confirmed {@link View} of an earlier run, or empty
    */
-  public BorderRouter(PeerId self, String label, boolean isBorder, String remembered, long nowMs) {
+  public BorderRouter(
+      PeerId self, String label, boolean isBorder, HomeSite.Memory memory, long nowMs) {
     this.self = self;
     this.wantsToBeBorder = isBorder;
     this.startMs = nowMs;
-    this.home = new HomeSite(label, remembered, nowMs);
+    this.home = new HomeSite(label, memory, nowMs);
+    this.known = new KnownBorders(nowMs);
     this.view = View.empty(self);
   }
 
   @Override
-  public void handle(In<Command, Advert, Timer> in, long nowMs, Outbox<Advert, Timer, Event> out) {
+  public void handle(
+      In<Command, RouteAdvert, Timer> in, long nowMs, Outbox<RouteAdvert, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, Advert, Timer>(SetAddresses changed) -> addresses = changed;
-      case In.Do<Command, Advert, Timer>(SetAuthorizer changed) -> authorizer = changed.authorizer;
-      case In.Do<Command, Advert, Timer>(DialEnded(PeerId peer)) -> known.onDialEnded(peer, nowMs);
-      case In.PeerUp<Command, Advert, Timer>(PeerId peer, var link) -> {
+      case In.Do<Command, RouteAdvert, Timer>(SetAddresses changed) -> addresses = changed;
+      case In.Do<Command, RouteAdvert, Timer>(SetAuthorizer changed) ->
+          authorizer = changed.authorizer;
+      case In.Do<Command, RouteAdvert, Timer>(DialEnded(PeerId peer)) ->
+          known.onDialEnded(peer, nowMs);
+      case In.PeerUp<Command, RouteAdvert, Timer>(PeerId peer, var link) -> {
         var neighbour = new Neighbour(peer, link.direction() == Direction.OUTBOUND);
         if (home.state() != HomeSite.State.DIRECT) {
           neighbour.sent = null; // it may still hold the routes of an earlier actor
@@ -175,40 +180,40 @@ public final class BorderRouter
         neighbours.put(peer, neighbour);
         home.onNeighbour(nowMs);
       }
-      case In.PeerDown<Command, Advert, Timer>(PeerId peer) -> neighbours.remove(peer);
-      case In.Asked<Command, Advert, Timer>(PeerId from, long id, Advert advert) -> {
+      case In.PeerDown<Command, RouteAdvert, Timer>(PeerId peer) -> neighbours.remove(peer);
+      case In.Asked<Command, RouteAdvert, Timer>(PeerId from, long id, RouteAdvert advert) -> {
         onAdvert(neighbours.get(from), advert, nowMs);
         // The sender of a greeting relies on the view being in effect when it has the response.
         update(nowMs, out);
-        out.reply(id, Advert.ACK);
+        out.reply(id, RouteAdvert.ACK);
         return;
       }
-      case In.Answered<Command, Advert, Timer>(long id, var ack) -> {
+      case In.Answered<Command, RouteAdvert, Timer>(long id, var ack) -> {
         receiverOf(id).ifPresent(neighbour -> onDelivered(neighbour, out));
         return;
       }
-      case In.Failed<Command, Advert, Timer>(long id, var reason) -> {
+      case In.Failed<Command, RouteAdvert, Timer>(long id, var reason) -> {
         receiverOf(id).ifPresent(BorderRouter::onNotDelivered);
         wakeAfter(RETRY_MS, nowMs, out);
         return;
       }
-      case In.Fired<Command, Advert, Timer>(Timer fired) ->
+      case In.Fired<Command, RouteAdvert, Timer>(Timer fired) ->
           timer = fired.equals(timer) ? null : timer;
       default -> throw in.unexpected();
     }
     update(nowMs, out);
   }
 
-  private void onAdvert(@Nullable Neighbour neighbour, Advert advert, long nowMs) {
+  private void onAdvert(@Nullable Neighbour neighbour, RouteAdvert advert, long nowMs) {
     if (neighbour == null
-        || (advert.kind() == Advert.Kind.GREETING && neighbour.received != null)) {
+        || (advert.kind() == RouteAdvert.Kind.GREETING && neighbour.received != null)) {
       return;
     }
     neighbour.received = advert.routes();
     if (!neighbour.claimsToBeBorder()) {
       neighbour.received = advert.routes().stream().limit(KnownBorders.MAX_HINTS).toList();
     }
-    if (advert.kind() == Advert.Kind.FIRST && !List.of().equals(neighbour.sent)) {
+    if (advert.kind() == RouteAdvert.Kind.FIRST && !List.of().equals(neighbour.sent)) {
       neighbour.sent = null;
     }
     if (neighbour.wasDialed && !advert.routes().isEmpty()) {
@@ -220,7 +225,7 @@ public final class BorderRouter
     return neighbours.values().stream().filter(one -> one.pendingRequest == request).findFirst();
   }
 
-  private void onDelivered(Neighbour neighbour, Outbox<Advert, Timer, Event> out) {
+  private void onDelivered(Neighbour neighbour, Outbox<RouteAdvert, Timer, Event> out) {
     neighbour.pendingRequest = 0;
     neighbour.needsFirst = false;
     advertise(neighbour, out);
@@ -232,7 +237,7 @@ public final class BorderRouter
   }
 
   /** Derives everything from the adverts of the neighbours. */
-  private void update(long nowMs, Outbox<Advert, Timer, Event> out) {
+  private void update(long nowMs, Outbox<RouteAdvert, Timer, Event> out) {
     if (addresses == null) {
       return;
     }
@@ -248,7 +253,7 @@ public final class BorderRouter
       out.emit(new DialBorder(due.target().peer(), addressesOf(due)));
     }
     List<Route> routes = usable.stream().flatMap(this::routesOf).toList();
-    List<Route> advertised = isBorder ? bestRoutes(routes) : homeBorders(usable);
+    List<Route> advertised = isBorder ? bestRoutes(routes) : homeBorders();
     View latest = viewOf(isBorder, borders, routes, advertised, nowMs);
     if (!latest.equals(view)) {
       view = latest;
@@ -268,7 +273,7 @@ public final class BorderRouter
   }
 
   /** Sets a timer, unless an earlier one is pending. */
-  private void wakeAfter(long delayMs, long nowMs, Outbox<Advert, Timer, Event> out) {
+  private void wakeAfter(long delayMs, long nowMs, Outbox<RouteAdvert, Timer, Event> out) {
     if (timer == null || timer.atMs - nowMs > delayMs) {
       timer = new Timer(nowMs + delayMs);
       out.after(delayMs, timer);
@@ -290,7 +295,7 @@ public final class BorderRouter
     return neighbour.claimsToBeBorder() && authorizer.grantsByName(neighbour.peer, RIGHT);
   }
 
-  private void reportDenials(Outbox<Advert, Timer, Event> out) {
+  private void reportDenials(Outbox<RouteAdvert, Timer, Event> out) {
     boolean wasDenied = isDenied;
     isDenied = wantsToBeBorder && isRuledOut(self);
     if (isDenied && !wasDenied) {
@@ -336,7 +341,9 @@ public final class BorderRouter
       return Stream.concat(route.local().stream(), route.external().stream()).distinct().toList();
     }
     boolean sharesNetwork =
-        Objects.requireNonNull(addresses).external.isEmpty() && !known.anyHasExternalAddress();
+        route.external().isEmpty()
+            && Objects.requireNonNull(addresses).external.isEmpty()
+            && !known.anyHasExternalAddress();
     return sharesNetwork ? route.local() : route.external();
   }
 
@@ -362,14 +369,18 @@ public final class BorderRouter
     SetAddresses at = Objects.requireNonNull(addresses);
     return Stream.concat(
             Stream.of(new Route(List.of(own), at.local, at.external)), best.values().stream())
-        .limit(Advert.MAX_ROUTES)
+        .limit(RouteAdvert.MAX_ROUTES)
         .toList();
   }
 
-  /** Returns what a service advertises: the border nodes of its site that are connected to it. */
-  private static List<Route> homeBorders(List<Neighbour> borders) {
-    return borders.stream()
-        .map(border -> border.routes().getFirst())
+  /**
+   * Returns what a service advertises: the border nodes of its site, the connected ones first. The
+   * others show a service that starts during an outage that its site has border nodes.
+   */
+  private List<Route> homeBorders() {
+    return known.confirmed().stream()
+        .sorted(Comparator.comparing(route -> !neighbours.containsKey(route.target().peer())))
+        .map(route -> new Route(List.of(route.target()), route.local(), route.external()))
         .limit(KnownBorders.MAX_HINTS)
         .toList();
   }
@@ -396,11 +407,13 @@ public final class BorderRouter
   }
 
   /** Sends a neighbour the routes that it lacks. At most one advert is in flight to it. */
-  private void advertise(Neighbour to, Outbox<Advert, Timer, Event> out) {
+  private void advertise(Neighbour to, Outbox<RouteAdvert, Timer, Event> out) {
     if (to.pendingRequest == 0 && !to.wanted.equals(to.sent)) {
       to.sent = to.wanted;
       to.pendingRequest = ++lastRequest;
-      var advert = new Advert(to.needsFirst ? Advert.Kind.FIRST : Advert.Kind.UPDATE, to.wanted);
+      var advert =
+          new RouteAdvert(
+              to.needsFirst ? RouteAdvert.Kind.FIRST : RouteAdvert.Kind.UPDATE, to.wanted);
       out.ask(to.peer, lastRequest, advert);
     }
   }
@@ -439,8 +452,8 @@ public final class BorderRouter
             role,
             Collections.unmodifiableSet(linked),
             Collections.unmodifiableMap(byAddress)),
-        state != HomeSite.State.JOINING,
-        state == HomeSite.State.DETACHED ? List.of() : ownAddresses(isBorder),
+        state,
+        state.advertisesSite() ? ownAddresses(isBorder) : List.of(),
         advertised.equals(view.greeting) ? view.greeting : advertised,
         known.everLinked().stream()
             .map(Route::target)

@@ -12,7 +12,10 @@ public enum CircuitStatus {
       201,
       "a border node has reached a limit; see kaiku.border.max-circuits, max-circuits-per-peer and"
           + " kaiku.traffic"),
-  DENIED(202, "a peer on the path does not accept it or its neighbour as a border node"),
+  DENIED(
+      202,
+      "a peer on the path lacks the right to be a border node, or an admission hook has denied the"
+          + " circuit"),
   NO_LINK(203, "a link on the path is down"),
   /** Only this status shows that the destination is gone. */
   NOT_CONNECTED(204, "the peer is not connected to the border nodes of its site"),

@@ -5,33 +5,59 @@ import java.util.stream.LongStream;
 /**
  * The site whose border nodes a peer uses, and how far the peer relies on them.
  *
- * <p>A peer that has once had a border node never again dials the advertised addresses of other
- * sites' peers, because an outage of its border nodes does not make those addresses reachable. It
- * does stop advertising its site, so that a network in which all border nodes were removed returns
- * to direct connections.
+ * <p>A peer that has once had a border node never again dials the private addresses of peers that
+ * advertise another site, because an outage of its border nodes does not make those addresses
+ * reachable. It does stop advertising its own site, so that a flat network from which all border
+ * nodes were removed returns to direct connections.
  */
-final class HomeSite {
-  /** How long after its first neighbour a peer follows a hint that it has yet to confirm. */
+public final class HomeSite {
+  /** How long after its first neighbour a peer begins to follow a hint that it cannot confirm. */
   static final long JOIN_MS = 15_000;
 
   /** How long a peer advertises its site after it has lost the last of its border nodes. */
   static final long LINGER_MS = 120_000;
 
   /** How far a peer relies on border nodes. */
-  enum State {
+  public enum State {
     /** It knows of none in its site, and dials and is dialed directly. */
     DIRECT,
     /** It is joining, and has only a hint. It acts as if attached, so that no address leaks. */
     JOINING,
+    /** It has joined with a hint that is still listed, but has reached no border node. */
+    WAITING,
     /** It is a border node, or is or recently was connected to one of its site. */
     ATTACHED,
-    /** It has been without them for long, and no longer advertises its site. */
-    DETACHED
+    /** It has been without its border nodes for long. */
+    DETACHED;
+
+    /** Returns whether a peer in this state advertises the address of its site. */
+    public boolean advertisesSite() {
+      return this == JOINING || this == ATTACHED;
+    }
+
+    /** Returns whether a peer in this state has had a border node, which it remembers. */
+    public boolean isConfirmed() {
+      return this == ATTACHED || this == DETACHED;
+    }
+  }
+
+  /**
+   * The state with which a peer starts.
+   *
+   * @param site the site in which an earlier run or actor had a border node, or empty
+   */
+  public record Memory(String site, State state) {
+    /** The memory of a peer that has never had a border node. */
+    public static final Memory NONE = new Memory("", State.DIRECT);
   }
 
   private final String label;
   private String name;
-  private State state = State.DIRECT;
+  private State state;
+
+  /** Whether the peer has no label, and has not chosen a site since its start. */
+  private boolean mayAdopt;
+
   private boolean hasJoined;
   private long joinedMs;
   private boolean hasBorder;
@@ -39,18 +65,12 @@ final class HomeSite {
   /** When the peer last had a border node. */
   private long attachedMs;
 
-  /**
-   * Creates the state of a peer that has no neighbour yet.
-   *
-   * @param remembered the site in which an earlier run or actor had a border node, or empty
-   */
-  HomeSite(String label, String remembered, long nowMs) {
+  HomeSite(String label, Memory memory, long nowMs) {
     this.label = label;
-    this.name = label.isEmpty() ? remembered : label;
-    if (!remembered.isEmpty() && remembered.equals(name)) {
-      state = State.ATTACHED;
-      attachedMs = nowMs;
-    }
+    this.name = label.isEmpty() ? memory.site : label;
+    this.state = name.equals(memory.site) ? memory.state : State.DIRECT;
+    this.mayAdopt = label.isEmpty();
+    this.attachedMs = nowMs;
   }
 
   /** Returns the peer's label, or else the site that it has adopted, or else an empty string. */
@@ -71,15 +91,17 @@ final class HomeSite {
 
   /** Makes a joining peer without a label use the site of a peer that it has dialed. */
   void adopt(String site, long nowMs) {
-    if (name.isEmpty() && isJoining(nowMs)) {
+    if (mayAdopt && isJoining(nowMs) && !site.equals(name)) {
       name = site;
+      state = State.DIRECT;
     }
+    mayAdopt = false;
   }
 
   /**
    * Derives the state from what the neighbours currently advertise.
    *
-   * @param lacksPolicy whether no border node can be confirmed yet. Nothing else is allowed either
+   * @param lacksPolicy whether the peer still waits for the policy that could confirm a border node
    */
   void update(boolean isAttached, boolean hasHint, boolean lacksPolicy, long nowMs) {
     if (hasBorder) {
@@ -88,10 +110,12 @@ final class HomeSite {
     hasBorder = isAttached;
     if (isAttached) {
       state = State.ATTACHED;
-    } else if (state == State.ATTACHED || state == State.DETACHED) {
-      state = nowMs - attachedMs < LINGER_MS ? State.ATTACHED : State.DETACHED;
+    } else if (state.isConfirmed()) {
+      state = nowMs - attachedMs < LINGER_MS ? state : State.DETACHED;
     } else if (hasHint && (lacksPolicy || isJoining(nowMs))) {
       state = State.JOINING;
+    } else if (hasHint && state != State.DIRECT) {
+      state = State.WAITING;
     } else {
       state = State.DIRECT;
       name = label;
@@ -103,7 +127,7 @@ final class HomeSite {
     return switch (state) {
       case JOINING -> LongStream.of(joinedMs + JOIN_MS);
       case ATTACHED -> hasBorder ? LongStream.empty() : LongStream.of(attachedMs + LINGER_MS);
-      case DIRECT, DETACHED -> LongStream.empty();
+      case DIRECT, WAITING, DETACHED -> LongStream.empty();
     };
   }
 

@@ -2,6 +2,7 @@ package io.kaiku.nat.border.core;
 
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Backoff;
+import io.kaiku.kernel.limit.TokenBucket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,9 @@ final class KnownBorders {
   /** Bounds the dials that peers without the right to be a border node can cause. */
   static final int MAX_HINTS = 16;
 
-  private static final int MAX_KNOWN = 2 * Advert.MAX_ROUTES;
+  private static final long HINT_INTERVAL_MS = 2_000;
+
+  private static final int MAX_KNOWN = 2 * RouteAdvert.MAX_ROUTES;
 
   /** The delays for a border node that has been connected, and for one that may never be. */
   private static final Backoff AFTER_LINK = new Backoff(250, 3_000);
@@ -50,6 +53,13 @@ final class KnownBorders {
   }
 
   private final Map<PeerId, Entry> entries = new TreeMap<>();
+
+  /** Limits the dials of hints, which any admitted neighbour can replace as often as it likes. */
+  private final TokenBucket hintDials;
+
+  KnownBorders(long nowMs) {
+    hintDials = new TokenBucket(MAX_HINTS, 1_000.0 / HINT_INTERVAL_MS, nowMs);
+  }
 
   /**
    * Replaces what the neighbours list. A hint changes no confirmed entry, and is forgotten as soon
@@ -85,7 +95,7 @@ final class KnownBorders {
       entries.put(route.target().peer(), entry);
     }
     if (entry != null && (isConfirmed || !entry.isConfirmed)) {
-      entry.route = route;
+      entry.route = isConfirmed ? route : route.withoutNames();
       entry.isConfirmed = isConfirmed;
       entry.isListed = true;
     }
@@ -114,8 +124,12 @@ final class KnownBorders {
           } else if (!entry.isDialing
               && nowMs - entry.nextDialMs >= 0
               && (entry.wasLinked || isDialable.test(entry.route))) {
-            entry.isDialing = true;
-            due.add(entry.route);
+            entry.isDialing = entry.isConfirmed || hintDials.take(nowMs);
+            if (entry.isDialing) {
+              due.add(entry.route);
+            } else {
+              entry.nextDialMs = nowMs + HINT_INTERVAL_MS;
+            }
           }
         });
     return due;
@@ -152,7 +166,7 @@ final class KnownBorders {
   }
 
   boolean anyHasExternalAddress() {
-    return !select(entry -> !entry.route.external().isEmpty()).isEmpty();
+    return !select(entry -> entry.isConfirmed && !entry.route.external().isEmpty()).isEmpty();
   }
 
   private List<Route> select(Predicate<Entry> test) {

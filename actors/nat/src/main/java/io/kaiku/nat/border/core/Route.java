@@ -1,6 +1,7 @@
 package io.kaiku.nat.border.core;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -35,6 +36,15 @@ public record Route(List<Hop> hops, List<Multiaddr> local, List<Multiaddr> exter
   /** Returns the border node at which the route ends. */
   public Hop target() {
     return hops.getLast();
+  }
+
+  /** Omits the DNS names, by which a hint could lead to a host that its sender cannot address. */
+  Route withoutNames() {
+    return new Route(hops, withoutNames(local), withoutNames(external));
+  }
+
+  private static List<Multiaddr> withoutNames(List<Multiaddr> addresses) {
+    return addresses.stream().filter(at -> at.ip().isPresent() || at.has(Protocol.MEMORY)).toList();
   }
 
   /** Returns the route of a border node that passes circuits to the start of this one. */

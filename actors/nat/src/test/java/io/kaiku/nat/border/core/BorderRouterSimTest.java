@@ -150,6 +150,34 @@ class BorderRouterSimTest {
   }
 
   @Test
+  void aServiceThatStartsDuringAnOutageOfItsBorderNodesDialsNoOtherSite() {
+    Node border = sites.border("eu");
+    Node first = sites.service("eu", border);
+    sites.network.runForMs(1_000);
+    sites.network.kill(border.peer());
+    sites.network.runForMs(10_000);
+
+    Node late = sites.service("eu", first);
+    sites.network.runForMs(2 * HomeSite.LINGER_MS);
+
+    assertThat(late.view.state()).isEqualTo(HomeSite.State.WAITING);
+    assertThat(late.view.table().self().site()).isEqualTo("eu");
+  }
+
+  @Test
+  void aRememberedSiteIsNotAdvertisedAgainAfterItsBorderNodesWereRemovedAndYieldsToANewSeed() {
+    var home = new HomeSite("", new HomeSite.Memory("eu", HomeSite.State.DETACHED), 0);
+    home.update(false, false, false, 0);
+    assertThat(home.state().advertisesSite()).isFalse();
+
+    home.onNeighbour(0);
+    home.adopt("us", 0);
+    home.adopt("ap", 0);
+
+    assertThat(home.name()).isEqualTo("us");
+  }
+
+  @Test
   void aPeerWithoutALabelUsesTheSiteOfItsSeed() {
     List<Node> eu = addSite(sites, "eu", 1);
     List<Node> us = addSite(sites, "us", 1, eu.getFirst());
@@ -162,13 +190,13 @@ class BorderRouterSimTest {
   }
 
   @Test
-  void hintsThatLeadNowhereCauseFewDialsAndAreFollowedOnlyWhileJoining() {
-    var router = new BorderRouter(SimPeer.numbered(0), "eu", false, "", 0);
-    var out = new Outbox<Advert, BorderRouter.Timer, BorderRouter.Event>();
+  void hintsThatLeadNowhereCauseFewDialsAndAreAdvertisedOnlyWhileJoining() {
+    var router = new BorderRouter(SimPeer.numbered(0), "eu", false, HomeSite.Memory.NONE, 0);
+    var out = new Outbox<RouteAdvert, BorderRouter.Timer, BorderRouter.Event>();
     PeerId liar = SimPeer.numbered(1);
     Multiaddr address = Multiaddr.of("/ip4/10.0.0.9/tcp/1");
     List<Route> hints =
-        IntStream.range(2, 2 + Advert.MAX_ROUTES)
+        IntStream.range(2, 2 + RouteAdvert.MAX_ROUTES)
             .mapToObj(
                 i ->
                     new Route(
@@ -179,7 +207,15 @@ class BorderRouterSimTest {
     router.handle(new In.Do<>(new BorderRouter.SetAddresses(List.of(), List.of())), 0, out);
     router.handle(
         new In.PeerUp<>(liar, new PeerLink(Direction.INBOUND, "", false, address)), 0, out);
-    router.handle(new In.Asked<>(liar, 1, new Advert(Advert.Kind.UPDATE, hints)), 0, out);
+    router.handle(new In.Asked<>(liar, 1, new RouteAdvert(RouteAdvert.Kind.UPDATE, hints)), 0, out);
+    router.handle(
+        new In.Asked<>(liar, 2, new RouteAdvert(RouteAdvert.Kind.UPDATE, hints.reversed())),
+        0,
+        out);
+    router.handle(
+        new In.Asked<>(liar, 3, new RouteAdvert(RouteAdvert.Kind.UPDATE, hints.subList(0, 1))),
+        0,
+        out);
     router.handle(new In.Fired<>(new BorderRouter.Timer(HomeSite.JOIN_MS)), HomeSite.JOIN_MS, out);
     out.drain(
         effect -> {
@@ -190,11 +226,11 @@ class BorderRouterSimTest {
 
     assertThat(events)
         .filteredOn(BorderRouter.DialBorder.class::isInstance)
-        .hasSize(KnownBorders.MAX_HINTS);
+        .hasSize(KnownBorders.MAX_HINTS + 1);
     assertThat(events)
         .filteredOn(BorderRouter.View.class::isInstance)
         .map(BorderRouter.View.class::cast)
-        .noneMatch(BorderRouter.View::isConfirmed)
+        .noneMatch(view -> view.state().isConfirmed())
         .map(BorderRouter.View::addresses)
         .containsExactly(List.of(SiteAddress.of("eu")), List.of());
   }

@@ -88,11 +88,12 @@ class RouteTablePropertyTest {
     String name = String.join(".", Collections.nCopies(4, "n".repeat(62)));
     List<Multiaddr> addresses = Collections.nCopies(9, Multiaddr.of("/dns/" + name + "/tcp/4001"));
     var route = new Route(hops.subList(0, Route.MAX_HOPS), addresses, addresses);
-    var advert = new Advert(Advert.Kind.FIRST, Collections.nCopies(Advert.MAX_ROUTES, route));
+    var advert =
+        new RouteAdvert(RouteAdvert.Kind.FIRST, Collections.nCopies(RouteAdvert.MAX_ROUTES, route));
     var path = new CircuitPath(hops.subList(0, CircuitPath.MAX_HOPS));
 
     assertThat(route.local()).hasSize(Route.MAX_ADDRESSES);
-    assertThat(Advert.decode(advert.encode())).isEqualTo(advert);
+    assertThat(RouteAdvert.decode(advert.encode())).isEqualTo(advert);
     assertThat(CircuitPath.decode(path.encode())).isEqualTo(path);
   }
 

@@ -25,7 +25,7 @@ import java.util.function.BiPredicate;
 final class SimulatedSites {
   private static final long DIAL_TIMEOUT_MS = 5_000;
 
-  final SimNetwork<Command, Advert, Timer, Event> network;
+  final SimNetwork<Command, RouteAdvert, Timer, Event> network;
   final List<Node> nodes = new ArrayList<>();
 
   /** The dials of a private address of another site. */
@@ -52,7 +52,7 @@ final class SimulatedSites {
       this.isAnnounced = isAnnounced;
     }
 
-    SimPeer<Command, Advert, Timer, Event> peer() {
+    SimPeer<Command, RouteAdvert, Timer, Event> peer() {
       return network.peer(index);
     }
 
@@ -83,21 +83,22 @@ final class SimulatedSites {
   }
 
   /** Drops the adverts for a closed link, for which the simulator would connect again. */
-  private Machine<Command, Advert, Timer, Event> spawn(PeerId self) {
+  private Machine<Command, RouteAdvert, Timer, Event> spawn(PeerId self) {
     Node node = nodeOf(self);
-    var router = new BorderRouter(self, node.site, node.isBorder, "", network.nowMs());
-    var effects = new Outbox<Advert, Timer, Event>();
+    var router =
+        new BorderRouter(self, node.site, node.isBorder, HomeSite.Memory.NONE, network.nowMs());
+    var effects = new Outbox<RouteAdvert, Timer, Event>();
     return (in, nowMs, out) -> {
       router.handle(in, nowMs, effects);
       effects.drain(
           effect -> {
             switch (effect) {
-              case Out.Ask(PeerId to, long id, Advert advert) -> {
+              case Out.Ask(PeerId to, long id, RouteAdvert advert) -> {
                 if (node.peer().connectedTo(to)) {
                   out.ask(to, id, advert);
                 }
               }
-              case Out.Reply(long id, Advert ack) -> out.reply(id, ack);
+              case Out.Reply(long id, RouteAdvert ack) -> out.reply(id, ack);
               case Out.After(long delayMs, Timer timer) -> out.after(delayMs, timer);
               case Out.Emit(Event event) -> out.emit(event);
               default -> throw new AssertionError("unexpected effect " + effect);

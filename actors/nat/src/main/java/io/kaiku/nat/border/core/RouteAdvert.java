@@ -17,7 +17,7 @@ import java.util.List;
  * <p>A border node lists itself first, and then its best route to each other border node. A service
  * lists border nodes that it knows, which are only hints: the receiver dials them to find out more.
  */
-public record Advert(Kind kind, List<Route> routes) {
+public record RouteAdvert(Kind kind, List<Route> routes) {
   /** The protocol ID. */
   public static final String PROTOCOL = "/kaiku/border/1.0.0";
 
@@ -28,7 +28,7 @@ public record Advert(Kind kind, List<Route> routes) {
   public static final int MAX_BYTES = 256 << 10;
 
   /** The response to an advert. It is sent as the end of the substream. */
-  public static final Advert ACK = new Advert(Kind.ACK, List.of());
+  public static final RouteAdvert ACK = new RouteAdvert(Kind.ACK, List.of());
 
   /** Why an advert is sent. */
   public enum Kind {
@@ -38,7 +38,7 @@ public record Advert(Kind kind, List<Route> routes) {
     FIRST,
     /** The connection is new. The receiver ignores the advert if it has one from the sender. */
     GREETING,
-    /** See {@link Advert#ACK}. */
+    /** See {@link RouteAdvert#ACK}. */
     ACK
   }
 
@@ -64,7 +64,7 @@ public record Advert(Kind kind, List<Route> routes) {
   }
 
   /** Decodes an advert. An unknown kind counts as an update. */
-  public static Advert decode(Bytes bytes) throws MalformedException {
+  public static RouteAdvert decode(Bytes bytes) throws MalformedException {
     BorderAdvert message = BorderLimits.BORDER_ADVERT.parse(bytes, BorderAdvert.parser());
     List<Route> routes = new ArrayList<>();
     for (BorderRoute route : message.getRoutesList()) {
@@ -80,7 +80,7 @@ public record Advert(Kind kind, List<Route> routes) {
           case 2 -> Kind.GREETING;
           default -> Kind.UPDATE;
         };
-    return new Advert(kind, List.copyOf(routes));
+    return new RouteAdvert(kind, List.copyOf(routes));
   }
 
   /**
@@ -92,7 +92,7 @@ public record Advert(Kind kind, List<Route> routes) {
       try {
         addresses.add(Multiaddr.fromBytes(ProtoBytes.fromByteString(bytes)));
       } catch (MalformedException unknownTransport) {
-        continue;
+        // The route is still usable at its other addresses.
       }
     }
     addresses.removeIf(
