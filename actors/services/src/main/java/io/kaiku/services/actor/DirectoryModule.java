@@ -1,5 +1,6 @@
 package io.kaiku.services.actor;
 
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.id.PeerId;
@@ -60,6 +61,7 @@ public final class DirectoryModule
   private final Set<String> hints = new TreeSet<>();
   private volatile @Nullable Swarm swarm;
   private long token;
+  private List<Multiaddr> addresses = List.of();
 
   /** Creates the module of a peer in a data centre. */
   public DirectoryModule(String dataCentre) {
@@ -169,8 +171,13 @@ public final class DirectoryModule
     Map<String, Integer> offered = new TreeMap<>(services);
     int free = services.isEmpty() ? 0 : Math.max(0, Offer.MAX_SERVICES - services.size());
     hints.stream().limit(free).forEach(hint -> offered.putIfAbsent(hint, 0));
-    return new ServiceDirectory.SetLocal(
-        token, services.isEmpty() ? List.of() : self.advertisedAddresses(), offered);
+    List<Multiaddr> current = services.isEmpty() ? List.of() : self.advertisedAddresses();
+    if (!current.equals(addresses)) {
+      // A command with the old addresses may still be in the mailbox, and must not replace this one.
+      addresses = current;
+      token++;
+    }
+    return new ServiceDirectory.SetLocal(token, addresses, offered);
   }
 
   @Override

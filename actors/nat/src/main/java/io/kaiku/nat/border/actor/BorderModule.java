@@ -1,5 +1,7 @@
 package io.kaiku.nat.border.actor;
 
+import java.util.concurrent.CompletionStage;
+import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -54,7 +56,7 @@ import org.slf4j.LoggerFactory;
 public final class BorderModule implements ProtocolModule<Command> {
   private static final Logger LOG = LoggerFactory.getLogger(BorderModule.class);
   private static final Requests.Bounds BOUNDS =
-      new Requests.Bounds(5_000, new PeerQuota.Bounds(4, 1_024));
+      new Requests.Bounds(30_000, new PeerQuota.Bounds(4, 1_024));
 
   /** The key of the peer's site in the datastore. The value is a flag and the label. */
   private static final Bytes HOME_KEY = Bytes.utf8("home");
@@ -62,7 +64,7 @@ public final class BorderModule implements ProtocolModule<Command> {
   private static final Bytes ATTACHED = Bytes.fromHex("01");
   private static final Bytes DETACHED = Bytes.fromHex("00");
 
-  private static final long GREETING_TIMEOUT_MS = 5_000;
+  private static final long REPEATED_GREETING_MS = 2_000;
 
   /** The interval at which a circuit retries a better path that has refused it. */
   private static final long RECONSIDER_MS = 5_000;
@@ -77,6 +79,7 @@ public final class BorderModule implements ProtocolModule<Command> {
   private volatile @Nullable View view;
   private volatile HomeSite.Memory memory = HomeSite.Memory.NONE;
   private volatile boolean isStopping;
+  private final CompletableFuture<Boolean> started = new CompletableFuture<>();
 
   /** Creates the module. */
   public BorderModule(BorderSettings settings, TrafficControl traffic) {
@@ -176,23 +179,32 @@ public final class BorderModule implements ProtocolModule<Command> {
    * never fails.
    */
   private CompletableFuture<?> greet(Connection connection, ProtocolContext context) {
+    // A border node may accept a connection before its actor has produced the first view.
+    CompletableFuture<Boolean> greeted =
+        (settings.isBorder() ? started : CompletableFuture.completedFuture(true))
+            .thenCompose(ready -> sendGreeting(connection, context))
+            .handle((end, failure) -> true);
+    // A further connection of a peer may be an AutoNAT dial-back, which accepts no substream.
+    return context.swarm().connections(connection.remotePeer()).isEmpty()
+        ? greeted
+        : greeted.completeOnTimeout(false, REPEATED_GREETING_MS, TimeUnit.MILLISECONDS);
+  }
+
+  private CompletionStage<Boolean> sendGreeting(Connection connection, ProtocolContext context) {
     var greeting = new RouteAdvert(RouteAdvert.Kind.GREETING, view().greeting());
     if (greeting.routes().isEmpty()) {
-      return CompletableFuture.completedFuture(true);
+      return CompletableFuture.completedFuture(false);
     }
     return connection
         .open(List.of(RouteAdvert.PROTOCOL))
         .thenCompose(
             substream -> {
               var stream = new FramedStream(substream, 0);
-              var unused = stream.deadline(context.tools().alarms(), GREETING_TIMEOUT_MS);
+              var unused = stream.deadline(context.tools().alarms(), BOUNDS.deadlineMs());
               stream.write(greeting.encode());
               stream.closeWrite();
-              return stream.closed();
-            })
-        .handle((end, failure) -> true)
-        .toCompletableFuture()
-        .completeOnTimeout(false, GREETING_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+              return stream.closed().thenApply(End::finished);
+            });
   }
 
   /** Flushes nothing, because the circuits of a stopping border node resume on other paths. */
@@ -240,7 +252,11 @@ public final class BorderModule implements ProtocolModule<Command> {
             onStop(Authorizers.onChange(context.swarm(), () -> execute(this::authorizerChanged)));
             authorizerChanged();
           });
-      onSelfChanged(() -> command(addressesOf(context.self())));
+      onSelfChanged(
+          () -> {
+            command(addressesOf(context.self()));
+            started.complete(true);
+          });
       onStop(() -> protections.values().forEach(Registration::close));
     }
 
