@@ -31,6 +31,8 @@ import java.util.function.UnaryOperator;
  * event loops, so circuits need no actor and survive its restart. Thread-safe.
  */
 final class CircuitForwarder {
+  private static final long REQUEST_TIMEOUT_MS = 10_000;
+
   private final ProtocolContext context;
   private final PathOpener opener;
   private final Supplier<RouteTable> table;
@@ -61,7 +63,7 @@ final class CircuitForwarder {
   /** Takes over an inbound substream of {@link CircuitPath#PROTOCOL}. */
   void accept(Substream substream) {
     var stream = new FramedStream(substream, CircuitPath.MAX_BYTES);
-    var unusedDeadline = stream.deadline(context.tools().alarms(), PathOpener.TIMEOUT_MS);
+    var unusedDeadline = stream.deadline(context.tools().alarms(), REQUEST_TIMEOUT_MS);
     var unused =
         stream
             .read(CircuitPath::decode)

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens a stream along the first of several paths that works. Thread-safe. */
 final class PathOpener {
-  /** The timeout of each step. A dead link is noticed sooner, which resets its streams. */
-  static final long TIMEOUT_MS = 5_000;
+  /** The timeout of the response. A dead link is noticed sooner, which resets its streams. */
+  private static final long TIMEOUT_MS = 5_000;
 
   /** A hop has refused a circuit, or no path is known. */
   static final class RefusedException extends IOException {
