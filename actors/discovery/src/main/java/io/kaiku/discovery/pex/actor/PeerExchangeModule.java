@@ -15,18 +15,26 @@ import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.swarm.peers.PeerLabels;
+import io.kaiku.swarm.peers.Provenance;
 import io.kaiku.swarm.peers.RecordSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.ConcurrentSkipListSet;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Runs the {@link PeerExchange} state machine in a peer. One instance serves one peer. */
 public final class PeerExchangeModule
     extends MachineModule<
         PeerExchange.SetSelf, PexMessage, PeerExchange.Timer, PeerExchange.Event> {
+  private static final Logger LOG = LoggerFactory.getLogger("io.kaiku.sites");
+
   private final PeerExchangeSettings settings;
   private final PeerDirectory directory;
+  private final Set<String> unreachable = new ConcurrentSkipListSet<>();
 
   /**
    * The signed envelope of the local {@link PeerMetadata}. It is signed again only when necessary,
@@ -53,6 +61,11 @@ public final class PeerExchangeModule
     return settings.dataCentre();
   }
 
+  /** Returns the data centres whose running peers this peer cannot dial, sorted by label. */
+  public List<String> unreachableDataCentres() {
+    return List.copyOf(unreachable);
+  }
+
   /** Returns whether the peer runs this module. If not, the directory stays empty. */
   public boolean isEnabled() {
     return settings.enabled();
@@ -61,6 +74,7 @@ public final class PeerExchangeModule
   @Override
   protected PeerExchange machine(ProtocolContext context) {
     PeerMetadata metadata = issueMetadata(context.self(), context.tools().clock().nowMs());
+    unreachable.clear();
     if (directory.size() == 0) {
       load(context);
     }
@@ -115,7 +129,42 @@ public final class PeerExchangeModule
             .log()
             .note(name, from, () -> "ignored " + entries + " peer exchange entries: " + cause);
       }
+      case PeerExchange.Event.Probing(KnownPeer peer) -> prepareProbe(peer, context);
+      case PeerExchange.Event.Split(String dataCentre, String failure) -> {
+        unreachable.add(dataCentre);
+        LOG.warn(
+            "the network is split: this peer cannot connect to running peers in data centre {}, so"
+                + " live events, calls and queue groups may not cross between {} and {}. Run"
+                + " `kaiku node --border` in each data centre and let the border nodes reach each"
+                + " other, or open the firewall between all peers. One of the failed dials: {}",
+            dataCentre,
+            settings.dataCentre(),
+            dataCentre,
+            failure);
+      }
+      case PeerExchange.Event.SplitEnded(String dataCentre) -> {
+        unreachable.remove(dataCentre);
+        LOG.info(
+            "the network is no longer split: the peers in data centre {} can be reached again, or"
+                + " have stopped",
+            dataCentre);
+      }
     }
+  }
+
+  /** Ensures that a probe tests the network, and fails for no expired address and no back-off. */
+  private static void prepareProbe(KnownPeer peer, ProtocolContext context) {
+    PeerId id = peer.record().peer();
+    context.tools().counters().count("peers.probes");
+    context.swarm().clearBackoff(id);
+    context
+        .peerstore()
+        .update(
+            (peerstore, nowMs) -> {
+              if (peerstore.addresses(id, nowMs).isEmpty()) {
+                peerstore.add(id, peer.record().addresses(), Provenance.SIGNED_RECORD, nowMs);
+              }
+            });
   }
 
   /**

@@ -9,12 +9,14 @@ import java.util.Map;
  *
  * <p>Each connected source has its own budget. Disconnected sources share one, so a source gains
  * nothing by reconnecting. Redials of previously connected peers have a separate budget, so
- * advertised entries cannot prevent them. A dial costs more if the peer has many addresses.
+ * advertised entries cannot prevent them, and so have the probes of {@link SplitDetector}. A dial
+ * costs more if the peer has many addresses.
  */
 final class DialBudgets {
   private final Map<PeerId, PeerExchange.Neighbour> neighbours;
   private final TokenBucket disconnectedSources = bucket(PeerExchangeConfig.SHARED_DIALS);
   private final TokenBucket redials = bucket(PeerExchangeConfig.SHARED_DIALS);
+  private final TokenBucket probes = bucket(PeerExchangeConfig.SHARED_DIALS);
 
   DialBudgets(Map<PeerId, PeerExchange.Neighbour> neighbours) {
     this.neighbours = neighbours;
@@ -28,6 +30,11 @@ final class DialBudgets {
   /** Charges a dial of a previously connected peer, and returns whether it is allowed. */
   boolean tryRedial(int addresses, long nowMs) {
     return redials.take(cost(addresses), nowMs);
+  }
+
+  /** Charges a probe of another data centre, and returns whether it is allowed. */
+  boolean tryProbe(int addresses, long nowMs) {
+    return probes.take(cost(addresses), nowMs);
   }
 
   /** Charges a dial of a peer that {@code source} advertised, and returns whether it is allowed. */

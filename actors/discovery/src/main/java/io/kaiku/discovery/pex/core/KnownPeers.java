@@ -34,20 +34,20 @@ final class KnownPeers {
     return Optional.ofNullable(states.get(id)).map(state -> state.peer);
   }
 
-  /** Returns whether exactly this entry is already stored, and if so refreshes its expiry. */
-  boolean isCurrent(PexEntry entry, PeerId from, long nowMs) {
+  /** Returns the peer that is stored with exactly this entry, if any, and refreshes its expiry. */
+  Optional<KnownPeer> refresh(PexEntry entry, PeerId from, long nowMs) {
     var id = byMetadata.get(entry.metadata());
     if (id == null) {
-      return false;
+      return Optional.empty();
     }
     var state = states.get(id);
     if (state == null || !state.peer.entry().equals(entry)) {
-      return false;
+      return Optional.empty();
     }
     state.firstHand |= id.equals(from);
     state.missing = false;
     touch(state, nowMs);
-    return true;
+    return Optional.of(state.peer);
   }
 
   /**

@@ -3,6 +3,7 @@ package io.kaiku.discovery.pex.core;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.TokenBucket;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -57,6 +58,19 @@ public final class PeerExchange
 
     /** Entries of a message were ignored. */
     record Ignored(PeerId from, Cause cause, int entries) implements Event {}
+
+    /** A peer is about to be dialed as a test, which an earlier failure must not prevent. */
+    record Probing(KnownPeer peer) implements Event {}
+
+    /**
+     * Running peers of another data centre cannot be dialed; see {@link SplitDetector}.
+     *
+     * @param failure why the dial of one of them has failed
+     */
+    record Split(String dataCentre, String failure) implements Event {}
+
+    /** The peers of a {@link Split} can be dialed again, or have stopped. */
+    record SplitEnded(String dataCentre) implements Event {}
   }
 
   /** The reason for ignoring entries. The constant names are part of metric names. */
@@ -81,6 +95,7 @@ public final class PeerExchange
   private final KnownPeers known;
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private final DialBudgets budgets = new DialBudgets(neighbours);
+  private final SplitDetector splits;
 
   /** The destinations of the announcements in flight, by request number. */
   private final Map<Long, PeerId> inFlight = new LinkedHashMap<>();
@@ -139,6 +154,7 @@ public final class PeerExchange
     this.remembered = remembered;
     this.random = random;
     this.known = new KnownPeers(config);
+    this.splits = new SplitDetector(self.dataCentre(), neighbours, budgets, random);
   }
 
   @Override
@@ -171,15 +187,17 @@ public final class PeerExchange
           onAnnounced(exchange, false, nowMs, out);
       case In.Unreachable<SetSelf, PexMessage, Timer>(var peer, var reason) -> {
         dialing.remove(peer);
+        splits.failed(peer, reason.detail(), nowMs);
         dial(nowMs, out);
       }
       case In.Fired<SetSelf, PexMessage, Timer>(Timer timer) -> onTimer(timer, nowMs, out);
       case In.PeerUp<SetSelf, PexMessage, Timer>(var peer, var link) -> {
-        var neighbour = new Neighbour(nowMs);
+        var neighbour = new Neighbour(link.direction() == Direction.INBOUND, nowMs);
         neighbour.entryVersion = ++version;
         neighbours.put(peer, neighbour);
         dialing.remove(peer);
         known.connected(peer, nowMs);
+        splits.connected(peer, nowMs);
         announce(peer, neighbour, nowMs, out);
         scheduleAnnouncement(out);
         scheduleTick(out);
@@ -197,9 +215,12 @@ public final class PeerExchange
       case TICK -> {
         ticking = false;
         known.expire(nowMs).forEach(peer -> emitRemoved(peer, out));
+        Set<PeerId> witnesses = splits.tick(hasRoom(), nowMs, out);
         neighbours.forEach(
             (peer, neighbour) -> {
-              if (nowMs - neighbour.announcedMs >= PeerExchangeConfig.ANNOUNCE_INTERVAL_MS) {
+              if (nowMs - neighbour.announcedMs >= PeerExchangeConfig.ANNOUNCE_INTERVAL_MS
+                  || witnesses.contains(peer)) {
+                neighbour.needsWanted = true;
                 announce(peer, neighbour, nowMs, out);
               }
             });
@@ -225,6 +246,7 @@ public final class PeerExchange
   private boolean hasUrgentNews(Neighbour neighbour) {
     return neighbour.sentVersion < replacedVersion
         || !neighbour.conflicts.isEmpty()
+        || !neighbour.wanted.isEmpty()
         || (neighbour.sentVersion < version && neighbour.sentEntries < config.targetDegree());
   }
 
@@ -259,20 +281,23 @@ public final class PeerExchange
   }
 
   /**
-   * Returns the local entry, pending conflicts, the connected peers that are new to the receiver,
-   * and a few others. A receiver with hardly any connections is sent as many others as fit.
+   * Returns the local entry, pending conflicts, the connected peers that the receiver wants or that
+   * are new to it, and a few others. A receiver with hardly any connections is sent as many others
+   * as fit.
    */
   private PexMessage messageFor(PeerId receiver, Neighbour neighbour) {
     var sample = new ArrayList<PexEntry>();
     var repeated = new ArrayList<PexEntry>();
+    var requested = new ArrayList<PexEntry>();
     neighbours.forEach(
         (peer, other) -> {
           if (!peer.equals(receiver)) {
+            var unrequested = other.entryVersion > neighbour.sentVersion ? sample : repeated;
             known
                 .get(peer)
                 .map(KnownPeer::entry)
                 .filter(entry -> !neighbour.conflicts.contains(entry))
-                .ifPresent((other.entryVersion > neighbour.sentVersion ? sample : repeated)::add);
+                .ifPresent((neighbour.wanted.contains(peer) ? requested : unrequested)::add);
           }
         });
     neighbour.sentVersion = version;
@@ -281,6 +306,8 @@ public final class PeerExchange
     Collections.shuffle(repeated, random);
     int limit = neighbour.isWellConnected ? PeerExchangeConfig.REPEATED_ENTRIES : repeated.size();
     sample.addAll(repeated.subList(0, Math.min(limit, repeated.size())));
+    sample.addAll(0, requested);
+    neighbour.wanted = List.of();
     sample.addAll(0, neighbour.conflicts);
     neighbour.conflicts.clear();
     var entries = new ArrayList<PexEntry>();
@@ -293,7 +320,9 @@ public final class PeerExchange
       }
       entries.add(entry);
     }
-    return new PexMessage(entries);
+    List<PeerId> wanted = neighbour.needsWanted ? splits.wantedFrom(receiver) : List.of();
+    neighbour.needsWanted = false;
+    return new PexMessage(entries, wanted);
   }
 
   private void onMessage(
@@ -305,7 +334,12 @@ public final class PeerExchange
     neighbour.isWellConnected = message.entries().size() > PeerExchangeConfig.REPEATED_ENTRIES;
     var ignored = new EnumMap<Cause, Integer>(Cause.class);
     for (var entry : message.entries()) {
-      if (entry.equals(selfEntry) || known.isCurrent(entry, from, nowMs)) {
+      if (entry.equals(selfEntry)) {
+        continue;
+      }
+      var current = known.refresh(entry, from, nowMs);
+      if (current.isPresent()) {
+        splits.announced(current.get(), from, nowMs);
         continue;
       }
       if (!neighbour.verifications.take(nowMs)) {
@@ -319,6 +353,10 @@ public final class PeerExchange
       }
     }
     ignored.forEach((cause, entries) -> out.emit(new Event.Ignored(from, cause, entries)));
+    if (message.wanted().stream().anyMatch(neighbours::containsKey)) {
+      neighbour.wanted = message.wanted();
+      scheduleAnnouncement(out);
+    }
   }
 
   private void learn(
@@ -344,6 +382,7 @@ public final class PeerExchange
     boolean connected = neighbour != null;
     if (known.put(peer, from, connected, nowMs, evicted -> emitRemoved(evicted, out))) {
       out.emit(new Event.PeerUpdated(peer));
+      splits.announced(peer, from, nowMs);
       before.ifPresent(replaced -> reportConflict(id, replaced, peer));
       if (neighbour != null) {
         neighbour.entryVersion = ++version;
@@ -373,7 +412,8 @@ public final class PeerExchange
     }
   }
 
-  private static void emitRemoved(PeerId peer, Outbox<PexMessage, Timer, Event> out) {
+  private void emitRemoved(PeerId peer, Outbox<PexMessage, Timer, Event> out) {
+    splits.remove(peer);
     out.emit(new Event.PeerRemoved(peer));
   }
 
@@ -394,14 +434,15 @@ public final class PeerExchange
    * local one, and need one connection to enter each of the others.
    */
   private int minConnections(String dataCentre) {
-    int half = config.targetDegree() / 2;
-    if (self.dataCentre().isEmpty()
-        || dataCentre.isEmpty()
-        || half < 2
-        || neighbours.size() >= 4 * config.targetDegree()) {
+    if (self.dataCentre().isEmpty() || dataCentre.isEmpty() || !hasRoom()) {
       return 0;
     }
-    return dataCentre.equals(self.dataCentre()) ? half : 1;
+    return dataCentre.equals(self.dataCentre()) ? config.targetDegree() / 2 : 1;
+  }
+
+  /** Returns whether the peer may add connections beyond its target. */
+  private boolean hasRoom() {
+    return config.targetDegree() >= 4 && neighbours.size() < 4 * config.targetDegree();
   }
 
   /**
@@ -457,9 +498,19 @@ public final class PeerExchange
     final TokenBucket verifications;
     final TokenBucket dials;
     final Set<PexEntry> conflicts = new LinkedHashSet<>();
+    final boolean isInbound;
     final long connectedMs;
     long announcedMs;
     boolean needsUpdate;
+
+    /** The peers that it has asked for since the last announcement to it. */
+    List<PeerId> wanted = List.of();
+
+    /**
+     * Whether the next announcement to it asks for peers. A mere response does not, or two peers
+     * would prompt each other without end.
+     */
+    boolean needsWanted;
 
     /** The version at which its entry was last new to the other neighbours. */
     long entryVersion;
@@ -476,7 +527,8 @@ public final class PeerExchange
     /** The request number of the announcement in flight, or 0. */
     long pendingExchange;
 
-    Neighbour(long nowMs) {
+    Neighbour(boolean isInbound, long nowMs) {
+      this.isInbound = isInbound;
       verifications =
           new TokenBucket(
               PeerExchangeConfig.VERIFY_BURST, PeerExchangeConfig.VERIFY_PER_SECOND, nowMs);

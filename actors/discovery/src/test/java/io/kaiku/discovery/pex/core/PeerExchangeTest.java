@@ -98,6 +98,23 @@ class PeerExchangeTest {
         .containsExactly(new PexMessage(List.of(self.entry())));
   }
 
+  @Test
+  void announcesAWantedPeerOnlyWhileItIsConnected() {
+    connectAndIdentify(1, 40);
+    handle(new In.Fired<>(Timer.ANNOUNCE));
+    var wanted = PexTestPeer.number(2);
+    var request = new PexMessage(List.of(neighbour.entry()), List.of(wanted.id()));
+
+    handle(new In.Asked<>(neighbour.id(), 1, request));
+    assertThat(sent(handle(new In.Fired<>(Timer.ANNOUNCE))))
+        .singleElement()
+        .satisfies(sent -> assertThat(sent.entries()).startsWith(self.entry(), wanted.entry()));
+
+    handle(new In.PeerDown<>(wanted.id()));
+    handle(new In.Asked<>(neighbour.id(), 2, request));
+    assertThat(sent(handle(new In.Fired<>(Timer.ANNOUNCE)))).isEmpty();
+  }
+
   private void connectAndIdentify(int from, int to) {
     for (int number = from; number < to; number++) {
       var peer = PexTestPeer.number(number);

@@ -13,7 +13,9 @@ class PexMessageTest {
   @Test
   void decodesWhatItEncoded() throws MalformedException {
     var message =
-        new PexMessage(List.of(PexTestPeer.number(1).entry(), PexTestPeer.number(2).entry()));
+        new PexMessage(
+            List.of(PexTestPeer.number(1).entry(), PexTestPeer.number(2).entry()),
+            List.of(PexTestPeer.number(3).id()));
 
     assertThat(PexMessage.decode(message.encoded())).isEqualTo(message);
   }
@@ -32,6 +34,14 @@ class PexMessageTest {
   }
 
   @Test
+  void limitsTheNumberOfWantedPeers() {
+    var wanted = Collections.nCopies(PexMessage.MAX_WANTED + 1, PexTestPeer.number(1).id());
+
+    assertThatThrownBy(() -> PexMessage.decode(new PexMessage(List.of(), wanted).encoded()))
+        .isInstanceOf(MalformedException.class);
+  }
+
+  @Test
   void rejectsAnOversizedMessage() {
     var big = Bytes.wrap(new byte[8_000]);
     var message = new PexMessage(Collections.nCopies(5, new PexEntry(big, big)));
@@ -45,7 +55,9 @@ class PexMessageTest {
   void largestOutboundMessageFitsTheLimit() throws MalformedException {
     var half = Bytes.wrap(new byte[PexMessage.MAX_ENTRY_BYTES / PexMessage.MAX_ENTRIES / 2]);
     var message =
-        new PexMessage(Collections.nCopies(PexMessage.MAX_ENTRIES, new PexEntry(half, half)));
+        new PexMessage(
+            Collections.nCopies(PexMessage.MAX_ENTRIES, new PexEntry(half, half)),
+            Collections.nCopies(PexMessage.MAX_WANTED, PexTestPeer.number(1).id()));
 
     assertThat(PexMessage.decode(message.encoded())).isEqualTo(message);
   }
