@@ -7,6 +7,10 @@ tests:
       - {series: 'up{job="kaiku"}', values: 1x20}
       - {series: 'kaiku_peers_connected', values: 3x20}
       - {series: 'kaiku_data_centres', values: 3x20}
+      - {series: 'kaiku_data_centres_unreachable', values: 0x20}
+      # A deployment has replaced a border node.
+      - {series: 'kaiku_border_links{state="up"}', values: 2x9 3 3 2x8}
+      - {series: 'kaiku_border_links{state="down"}', values: 0x11 1x8}
       - {series: 'kaiku_standby{role="relay", state="ready"}', values: 1x20}
       - {series: 'kaiku_standby{role="relay", state="serving"}', values: 0x20}
       - {series: 'kaiku_topic_peers{topic="orders"}', values: 2x20}
@@ -32,6 +36,8 @@ tests:
       - {series: 'up{job="kaiku"}', values: 0x20}
       - {series: 'kaiku_peers_connected', values: 0x20}
       - {series: 'kaiku_data_centres', values: 3 2x19}
+      - {series: 'kaiku_data_centres_unreachable', values: 0x14 1x5}
+      - {series: 'kaiku_border_links{state="up"}', values: 2x11 1x8}
       - {series: 'kaiku_standby{role="relay", state="serving"}', values: 1x20}
       - {series: 'kaiku_topic_peers{topic="orders"}', values: 0x20}
       - {series: 'kaiku_topic_events_total{event="missed"}', values: 0+1x20}
@@ -51,6 +57,8 @@ tests:
           - {labels: '{alertname="KaikuNodeDown"}', value: 1}
           - {labels: '{alertname="KaikuNodeIsolated"}', value: 1}
           - {labels: '{alertname="KaikuDataCentreLost"}', value: 1}
+          - {labels: '{alertname="KaikuNetworkSplit"}', value: 1}
+          - {labels: '{alertname="KaikuBorderLinkDown"}', value: 1}
           - {labels: '{alertname="KaikuStandbyServing"}', value: 1}
           - {labels: '{alertname="KaikuTopicWithoutPeers"}', value: 1}
           - {labels: '{alertname="KaikuEventsMissed"}', value: 1}

@@ -35,6 +35,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reaches fewer data centres than in the last hour"
 
+      # The peer has already confirmed this for 30 seconds.
+      - alert: KaikuNetworkSplit
+        expr: kaiku_data_centres_unreachable > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to the running peers of another data centre"
+
+      # Working links are counted, because a border node that was replaced leaves a link that stays down. The median
+      # ignores the extra links of a deployment, and accepts a lower number after an hour.
+      - alert: KaikuBorderLinkDown
+        expr: kaiku_border_links{state="up"} < quantile_over_time(0.5, kaiku_border_links{state="up"}[2h])
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost a link to a border node in {{ $labels.remote_data_centre }}"
+
       - alert: KaikuStandbyServing
         expr: kaiku_standby{state="serving"} == 1
         labels: {severity: warning}

@@ -17,11 +17,13 @@ import io.kaiku.overlay.core.MemberStatus.Link;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.MemberStatus.Membership;
 import io.kaiku.overlay.core.ReportRouter;
+import io.kaiku.overlay.core.SiteStatus;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** Creates the status reports of this peer. Thread-safe. */
@@ -35,14 +37,20 @@ final class LocalStatus {
   private final PubSub pubSub;
   private final EventSampler sampler;
   private final OverlayService.LocalLabels labels;
+  private final Supplier<SiteStatus> site;
   private final long startedMs = System.currentTimeMillis();
 
   LocalStatus(
-      PeerHandle peer, PubSub pubSub, EventSampler sampler, OverlayService.LocalLabels labels) {
+      PeerHandle peer,
+      PubSub pubSub,
+      EventSampler sampler,
+      OverlayService.LocalLabels labels,
+      Supplier<SiteStatus> site) {
     this.peer = peer;
     this.pubSub = pubSub;
     this.sampler = sampler;
     this.labels = labels;
+    this.site = site;
   }
 
   /**
@@ -71,7 +79,8 @@ final class LocalStatus {
             peer.limits().stream()
                 .map(use -> new Limit(use.thing(), use.held(), use.most()))
                 .toList());
-    return new MemberStatus(member, nowMs, everyMs, sampler.since(nowMs - traceWindowMs))
+    return new MemberStatus(
+            member, nowMs, everyMs, sampler.since(nowMs - traceWindowMs), site.get())
         .sanitised(member.id());
   }
 

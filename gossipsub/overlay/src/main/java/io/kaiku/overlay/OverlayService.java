@@ -17,6 +17,7 @@ import io.kaiku.overlay.core.OverlayAggregator;
 import io.kaiku.overlay.core.OverlayView;
 import io.kaiku.overlay.core.ReportRouter;
 import io.kaiku.overlay.core.SignedStatus;
+import io.kaiku.overlay.core.SiteStatus;
 import io.kaiku.swarm.peers.PeerInfo;
 import java.util.List;
 import java.util.Queue;
@@ -26,6 +27,7 @@ import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -98,6 +100,7 @@ public final class OverlayService {
    * Creates an idle service.
    *
    * @param router must be among the modules of the peer, unless this service stays idle
+   * @param site describes how this peer reaches other data centres
    * @param otherMembers estimates the number of other peers in the network
    */
   public OverlayService(
@@ -105,13 +108,14 @@ public final class OverlayService {
       PubSub pubSub,
       ReportRouterModule router,
       LocalLabels labels,
+      Supplier<SiteStatus> site,
       IntSupplier otherMembers) {
     this.peer = peer;
     this.pubSub = pubSub;
     this.router = router;
     this.otherMembers = otherMembers;
     this.sampler = new EventSampler(peer.id(), peer.tools().clock()::nowMs, pubSub::setTracer);
-    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels);
+    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels, site);
     router.setListener(this::onRouterEvent);
   }
 

@@ -13,6 +13,7 @@ import io.kaiku.overlay.core.MemberStatus.Link;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.MemberStatus.Membership;
 import io.kaiku.overlay.core.MemberStatus.TraceEvent;
+import io.kaiku.overlay.core.SiteStatus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Collections;
@@ -40,6 +41,7 @@ class StatusCodecTest {
     MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), Bytes.utf8(json));
 
     assertThat(status.member().limits()).isEmpty();
+    assertThat(status.site()).isEqualTo(SiteStatus.NONE);
     assertThat(status.member().topics())
         .containsExactly(new Membership("t", true, List.of(), 1, 2, 3, 0, 0, 0));
     assertThat(status.sightings()).containsExactly(new TraceEvent("e", "t", "p", "v", 1, null));
@@ -82,7 +84,14 @@ class StatusCodecTest {
                         Double.POSITIVE_INFINITY,
                         i / 25 == 7 ? metadata : null))
             .toList();
-    Bytes sent = StatusCodec.encode(new MemberStatus(member, 1, -1, sightings));
+    var site =
+        new SiteStatus(
+            true,
+            -1,
+            Collections.nCopies(99, new SiteStatus.BorderLink("p\n", "us\n", true, -1.0, -1)),
+            Collections.nCopies(99, new SiteStatus.Path("ap\n", Collections.nCopies(9, "us\n"))),
+            Collections.nCopies(99, "sa\n"));
+    Bytes sent = StatusCodec.encode(new MemberStatus(member, 1, -1, sightings, site));
 
     MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), StatusCodec.inflate(sent));
     Member read = status.member();
@@ -100,6 +109,14 @@ class StatusCodecTest {
     assertThat(read.topics()).hasSize(50);
     assertThat(read.topics().getFirst().name()).isEqualTo("t");
     assertThat(read.topics().getFirst().mesh()).hasSize(32);
+    assertThat(status.site())
+        .isEqualTo(
+            new SiteStatus(
+                true,
+                0,
+                Collections.nCopies(64, new SiteStatus.BorderLink("p", "us", true, 0.0, 0)),
+                Collections.nCopies(32, new SiteStatus.Path("ap", Collections.nCopies(4, "us"))),
+                Collections.nCopies(32, "sa")));
     assertThat(status.everyMs()).isEqualTo(1);
     assertThat(status.sightings()).hasSize(200).allMatch(one -> one.atMs() == 0);
     assertThat(read.topics().getFirst())

@@ -109,6 +109,18 @@ public final class MetricNames {
   /** Gauge of the data centres to which there is a connection; tag {@code peer}. */
   public static final String DATA_CENTRES = "kaiku.data.centres";
 
+  /** Gauge of the data centres whose running peers cannot be dialed; tag {@code peer}. */
+  public static final String DATA_CENTRES_UNREACHABLE = "kaiku.data.centres.unreachable";
+
+  /**
+   * Gauge of a border node's links to other border nodes; tags {@code peer, remote_data_centre} and
+   * {@code state}, which is {@code up} or {@code down}.
+   */
+  public static final String BORDER_LINKS = "kaiku.border.links";
+
+  /** Gauge of the circuits that a border node is forwarding; tag {@code peer}. */
+  public static final String BORDER_CIRCUITS = "kaiku.border.circuits";
+
   /** Gauge of the shortest round trip to a data centre; tags {@code peer, remote_data_centre}. */
   public static final String ROUND_TRIP = "kaiku.round.trip";
 

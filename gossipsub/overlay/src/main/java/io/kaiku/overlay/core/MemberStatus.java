@@ -14,8 +14,10 @@ import org.jspecify.annotations.Nullable;
  * @param atMs when the report was created, by the member's clock
  * @param everyMs the time until its next report
  * @param sightings the traced events that it recently published or received, oldest first
+ * @param site how it reaches other data centres
  */
-public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEvent> sightings) {
+public record MemberStatus(
+    Member member, long atMs, long everyMs, List<TraceEvent> sightings, SiteStatus site) {
   public static final int MAX_CONNECTIONS = 100;
   public static final int MAX_TOPICS = 50;
   public static final int MAX_TRACE_EVENTS = 200;
@@ -89,8 +91,9 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
       double atMs,
       @Nullable EventMetadata metadata) {}
 
-  /** Copies the list. */
+  /** Copies the list, and accepts reports from older versions, which have no site status. */
   public MemberStatus {
+    site = Objects.requireNonNullElse(site, SiteStatus.NONE);
     sightings = List.copyOf(sightings);
   }
 
@@ -116,7 +119,8 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
             truncate(member.limits(), MAX_LIMITS, MemberStatus::sanitise)),
         number(atMs),
         Math.clamp(everyMs, 1, MAX_INTERVAL_MS),
-        sanitisedSightings());
+        sanitisedSightings(),
+        site.sanitised());
   }
 
   private List<TraceEvent> sanitisedSightings() {
@@ -180,7 +184,7 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
         metadata);
   }
 
-  private static <T> List<T> truncate(List<T> list, int maxSize, UnaryOperator<T> sanitiser) {
+  static <T> List<T> truncate(List<T> list, int maxSize, UnaryOperator<T> sanitiser) {
     return list.stream().limit(maxSize).map(sanitiser).toList();
   }
 
@@ -193,7 +197,7 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
   }
 
   /** Replaces NaN and out-of-range values with 0. */
-  private static double time(double value) {
+  static double time(double value) {
     return value >= 0 && value <= MAX_NUMBER ? value : 0;
   }
 }

@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -80,6 +81,7 @@ public final class OverlayAggregator {
   /** The state of a reporting member. */
   private static final class Reporter {
     Member member;
+    SiteStatus site = SiteStatus.NONE;
     int bytes;
     long receivedMs;
     long everyMs;
@@ -165,6 +167,7 @@ public final class OverlayAggregator {
     countDelta(reporter.member, member, nowMs);
     bytes += size - reporter.bytes;
     reporter.member = member;
+    reporter.site = status.site();
     reporter.bytes = size;
     reporter.receivedMs = nowMs;
     reporter.everyMs = status.everyMs();
@@ -249,14 +252,15 @@ public final class OverlayAggregator {
         topics(peers),
         events(),
         activity.notes(),
-        reportTimes());
+        byReporter(reporter -> reporter.reportedMs),
+        byReporter(reporter -> reporter.site));
   }
 
-  /** Returns when each reporting member created its latest report, by its own clock. */
-  private Map<String, Long> reportTimes() {
-    Map<String, Long> times = new HashMap<>();
-    reporters.forEach((id, reporter) -> times.put(id, reporter.reportedMs));
-    return Collections.unmodifiableMap(times);
+  /** Returns one value of each reporting member, by its ID. */
+  private <T> Map<String, T> byReporter(Function<Reporter, T> value) {
+    Map<String, T> values = new HashMap<>();
+    reporters.forEach((id, reporter) -> values.put(id, value.apply(reporter)));
+    return Collections.unmodifiableMap(values);
   }
 
   /** Counts the events that a member has handled and missed since its previous report. */

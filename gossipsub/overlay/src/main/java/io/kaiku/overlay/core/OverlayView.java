@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * components that it shares with this record.
  *
  * @param reportTimes when each reporting member created its latest report, by its own clock
+ * @param sites how each reporting member reaches other data centres, by its ID
  */
 public record OverlayView(
     long atMs,
@@ -21,7 +22,8 @@ public record OverlayView(
     List<TopicTotals> topics,
     List<TracedEvent> events,
     List<Note> notes,
-    Map<String, Long> reportTimes) {
+    Map<String, Long> reportTimes,
+    Map<String, SiteStatus> sites) {
 
   /** The counters of one topic, summed over all members. */
   public record TopicTotals(

@@ -58,7 +58,8 @@ class OverlayAggregatorTest {
               links,
               List.of(topic),
               List.of());
-      aggregator.onReport(new MemberStatus(member, nowMs, INTERVAL_MS, sightings), 1_000, nowMs);
+      aggregator.onReport(
+          new MemberStatus(member, nowMs, INTERVAL_MS, sightings, SiteStatus.NONE), 1_000, nowMs);
     }
   }
 

@@ -21,7 +21,7 @@ final class DataCentreMetrics implements AutoCloseable {
    * The name of the tag for the remote data centre. It is not {@code data_centre}, because in
    * Prometheus that label holds the local data centre.
    */
-  private static final String TAG = "remote_data_centre";
+  static final String TAG = "remote_data_centre";
 
   private final PeerHandle peer;
   private final DataCentreResolver resolver;

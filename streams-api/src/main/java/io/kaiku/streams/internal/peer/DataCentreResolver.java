@@ -89,6 +89,11 @@ public final class DataCentreResolver {
         });
   }
 
+  /** Returns whether any remote peer is known to have a data centre label. */
+  public boolean isAnyKnown() {
+    return directory.allMetadata().stream().anyMatch(known -> !known.dataCentre().isEmpty());
+  }
+
   /**
    * Returns the other data centres of the network, each mapped to whether one of its peers is
    * connected.

@@ -26,6 +26,7 @@ import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
@@ -44,6 +45,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -78,6 +80,7 @@ public final class PeerRuntime {
   private final DataCentreResolver dataCentres;
   private final TopicManager topics;
   private final DatagramProtocols datagrams;
+  private final OverlayService overlayService;
   private final OverlayMonitor overlay;
   private final DurableRuntime durable;
   private final boolean hasTemporaryIdentity;
@@ -200,16 +203,17 @@ public final class PeerRuntime {
             PeerLabels.NONE.withName(options.config.getString("kaiku.node.name")).name(),
             protocols.peerExchange().dataCentre(),
             protocols.identify().agentVersion());
-    this.overlay =
-        new OverlayMonitor(
-            new OverlayService(
-                handle,
-                pubSub,
-                protocols.overlay().orElseGet(ReportRouterModule::new),
-                labels,
-                protocols.peerExchange().directory()::size),
-            topics,
-            config);
+    var site = new LocalSiteStatus(handle, protocols);
+    metricRemovers.add(site::close);
+    this.overlayService =
+        new OverlayService(
+            handle,
+            pubSub,
+            protocols.overlay().orElseGet(ReportRouterModule::new),
+            labels,
+            site::report,
+            protocols.peerExchange().directory()::size);
+    this.overlay = new OverlayMonitor(overlayService, topics, config);
     this.directPeers =
         SeedDialer.start(
             handle,
@@ -338,6 +342,15 @@ public final class PeerRuntime {
 
   public OverlayMonitor overlay() {
     return overlay;
+  }
+
+  /**
+   * Like {@link OverlayMonitor#watch}, for the paths between data centres. The overlay monitor must
+   * be enabled.
+   */
+  public Registration watchSites(Consumer<SiteMap> watcher) {
+    return overlayService.watch(view -> watcher.accept(SiteMap.of(view.peers(), view.sites())))
+        ::close;
   }
 
   /**
