@@ -71,7 +71,7 @@ final class AdminApi {
     this.bus = EventBus.of(peer);
     this.stopped = peer.stopped().toCompletableFuture();
     this.readiness = new ReadinessCheck(peer, hasSeeds, System::nanoTime);
-    this.overlay = new OverlayCache(peer.overlay(), peer::service);
+    this.overlay = new OverlayCache(peer);
     this.stream = new SseEndpoint("overlay", overlay::get);
     this.subscriptions = new SubscribeEndpoint(bus);
     this.metrics = metrics;

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.peer.ProxyMode;
+import io.kaiku.streams.internal.peer.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -23,7 +24,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLException;
@@ -176,16 +177,18 @@ final class AdminClient {
     return read(get("/api/overlay"), Overlay.class);
   }
 
-  /**
-   * Passes each new overlay and its members' report times to a listener until that returns true.
-   */
-  void streamOverlay(BiPredicate<Overlay, Map<String, Long>> listener) {
+  /** Passes each new snapshot of the overlay to a listener until that returns true. */
+  void streamOverlay(Predicate<Snapshot> listener) {
     var path = "/api/stream";
     try (var lines = new BufferedReader(new InputStreamReader(open(path, null, null), UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         if (line.length() > DATA.length() && line.startsWith(DATA)) {
           var data = line.substring(DATA.length());
-          if (listener.test(read(data, Overlay.class), reportTimes(json(data)))) {
+          JsonNode document = json(data);
+          // A node of version 1.1 reports no sites.
+          SiteMap sites = document.has("sites") ? read(data, SiteMap.class) : SiteMap.EMPTY;
+          if (listener.test(
+              new Snapshot(read(data, Overlay.class), reportTimes(document), sites))) {
             return;
           }
         }
@@ -195,6 +198,9 @@ final class AdminClient {
       throw unreachable(e);
     }
   }
+
+  /** One event of the overlay stream. */
+  record Snapshot(Overlay overlay, Map<String, Long> reportTimes, SiteMap sites) {}
 
   private static Map<String, Long> reportTimes(JsonNode overlay) {
     var times = new HashMap<String, Long>();

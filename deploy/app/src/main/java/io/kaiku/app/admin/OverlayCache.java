@@ -5,14 +5,17 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.peer.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.OverlayDetails;
 import io.kaiku.streams.overlay.OverlayMonitor;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,18 +30,17 @@ final class OverlayCache {
 
   private static final JsonMapper JSON = new JsonMapper();
 
-  private final OverlayMonitor monitor;
-  private final Function<PeerId, String> services;
-  private @Nullable Registration subscription;
+  private final Peer peer;
+  private List<Registration> subscriptions = List.of();
+  private volatile SiteMap sites = SiteMap.EMPTY;
   private long lastRequestNanos;
   private boolean demo;
   private String snapshot = "";
   private boolean warmedUp;
   private CompletableFuture<Void> whenComplete = new CompletableFuture<>();
 
-  OverlayCache(OverlayMonitor monitor, Function<PeerId, String> services) {
-    this.services = services;
-    this.monitor = monitor;
+  OverlayCache(Peer peer) {
+    this.peer = peer;
   }
 
   /** Marks the snapshots as those of a demo, so that the web console offers fault injection. */
@@ -49,10 +51,14 @@ final class OverlayCache {
   /** Returns the latest snapshot, or an empty string if there is none yet. */
   synchronized String get() {
     lastRequestNanos = System.nanoTime();
-    if (subscription == null) {
+    if (subscriptions.isEmpty()) {
       whenComplete = new CompletableFuture<>();
       warmedUp = false;
-      subscription = monitor.watchWithDetails(this::onSnapshot);
+      sites = SiteMap.EMPTY;
+      subscriptions =
+          List.of(
+              peer.overlay().watchWithDetails(this::onSnapshot),
+              PeerAccess.runtimeOf(peer).watchSites(latest -> sites = latest));
       CompletableFuture.delayedExecutor(WARM_UP_MS, TimeUnit.MILLISECONDS)
           .execute(this::onWarmedUp);
     }
@@ -75,9 +81,9 @@ final class OverlayCache {
   }
 
   private synchronized void onSnapshot(Overlay overlay, OverlayDetails details) {
-    if (subscription != null && System.nanoTime() - lastRequestNanos > IDLE_TIMEOUT_NANOS) {
-      subscription.close();
-      subscription = null;
+    if (!subscriptions.isEmpty() && System.nanoTime() - lastRequestNanos > IDLE_TIMEOUT_NANOS) {
+      subscriptions.forEach(Registration::close);
+      subscriptions = List.of();
       snapshot = "";
       return;
     }
@@ -87,6 +93,7 @@ final class OverlayCache {
     }
     document.setAll(JSON.<ObjectNode>valueToTree(overlay));
     addDetails(document, overlay, details);
+    document.setAll(JSON.<ObjectNode>valueToTree(sites));
     snapshot = document.toString();
     if (warmedUp) {
       whenComplete.complete(null);
@@ -97,11 +104,11 @@ final class OverlayCache {
   private void addDetails(ObjectNode document, Overlay overlay, OverlayDetails details) {
     for (int i = 0; i < overlay.peers().size(); i++) {
       var member = overlay.peers().get(i);
-      var peer = element(document, "peers", i);
-      peer.put("service", serviceOf(member.id()));
-      peer.put("reportedMs", details.reportTimes().get(member.id()));
+      var fields = element(document, "peers", i);
+      fields.put("service", serviceOf(member.id()));
+      fields.put("reportedMs", details.reportTimes().get(member.id()));
       for (int j = 0; j < member.topics().size(); j++) {
-        addRepairs(element(peer, "topics", j), details.repairs(member, member.topics().get(j)));
+        addRepairs(element(fields, "topics", j), details.repairs(member, member.topics().get(j)));
       }
     }
     for (int i = 0; i < overlay.topics().size(); i++) {
@@ -116,7 +123,7 @@ final class OverlayCache {
   /** The name comes from this node's own verification, and not from the member's report. */
   private @Nullable String serviceOf(String id) {
     try {
-      return EventFormat.emptyToNull(services.apply(PeerId.parse(id)));
+      return EventFormat.emptyToNull(peer.service(PeerId.parse(id)));
     } catch (MalformedException e) {
       return null;
     }

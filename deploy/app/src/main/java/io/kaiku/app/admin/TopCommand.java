@@ -5,9 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.streams.overlay.Overlay;
 import java.nio.file.Path;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -61,9 +59,9 @@ public final class TopCommand implements Callable<Integer> {
     var view = new TopView();
     long end = System.nanoTime() + SAMPLING_NANOS;
     node.streamOverlay(
-        (overlay, reportTimes) -> {
+        snapshot -> {
           view.updateReachability(reach());
-          var lines = view.render(overlay, reportTimes, Integer.MAX_VALUE);
+          var lines = view.render(snapshot, Integer.MAX_VALUE);
           if (System.nanoTime() - end < 0) {
             return false;
           }
@@ -77,9 +75,9 @@ public final class TopCommand implements Callable<Integer> {
     var view = new TopView();
     try (var screen = new AlternateScreen(output.stream())) {
       node.streamOverlay(
-          (overlay, reportTimes) -> {
+          snapshot -> {
             view.updateReachability(reach());
-            show(screen, view, overlay, reportTimes);
+            show(screen, view, snapshot);
             return output.isBroken();
           });
     }
@@ -89,11 +87,10 @@ public final class TopCommand implements Callable<Integer> {
     return node.json(node.get("/api/reach"));
   }
 
-  private static void show(
-      AlternateScreen screen, TopView view, Overlay overlay, Map<String, Long> reportTimes) {
+  private static void show(AlternateScreen screen, TopView view, AdminClient.Snapshot snapshot) {
     var size = AlternateScreen.Size.now();
     screen.show(
-        view.render(overlay, reportTimes, size.lines()).stream()
+        view.render(snapshot, size.lines()).stream()
             .map(line -> coloured(line.tone(), TopView.sanitize(line.text(), size.columns())))
             .toList());
   }

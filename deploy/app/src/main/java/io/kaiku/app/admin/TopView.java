@@ -1,6 +1,7 @@
 package io.kaiku.app.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.streams.internal.peer.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.Overlay.Link;
 import io.kaiku.streams.overlay.Overlay.Member;
@@ -10,6 +11,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -75,12 +77,15 @@ final class TopView {
    *
    * @param height the number of lines available
    */
-  List<Line> render(Overlay overlay, Map<String, Long> reportTimes, int height) {
-    rates.update(overlay, reportTimes);
-    var peers = peers(overlay);
+  List<Line> render(AdminClient.Snapshot snapshot, int height) {
+    Overlay overlay = snapshot.overlay();
+    rates.update(overlay, snapshot.reportTimes());
+    var faults = faults(overlay, snapshot.sites());
+    faults = truncate(faults, Math.max(2, height / 4));
+    var peers = peers(overlay, snapshot.sites());
     var topics = topics(overlay);
     var notes = notes(overlay);
-    int available = Math.max(0, height - FIXED_LINES);
+    int available = Math.max(0, height - FIXED_LINES - faults.size());
     int minSection = Math.max(3, available / 4);
     int otherSections = Math.min(topics.size(), minSection) + Math.min(notes.size(), minSection);
     int shownPeers = Math.min(peers.size(), Math.max(3, available - otherSections));
@@ -88,6 +93,7 @@ final class TopView {
     var lines = new ArrayList<Line>();
     lines.add(new Line(Tone.TITLE, title(overlay)));
     lines.add(summary(overlay));
+    lines.addAll(faults);
     lines.add(new Line(Tone.PLAIN, updateReachability));
     lines.addAll(truncate(peers, shownPeers));
     lines.add(new Line(Tone.PLAIN, ""));
@@ -130,7 +136,35 @@ final class TopView {
             overlay.missed()));
   }
 
-  private List<Line> peers(Overlay overlay) {
+  /** Lists the data centres that cannot be reached, and the border links that are down. */
+  private static List<Line> faults(Overlay overlay, SiteMap sites) {
+    var texts = new ArrayList<String>();
+    sites.sites().stream()
+        .filter(path -> path.failingPeers() > 0)
+        .forEach(path -> texts.add("  " + path.describe()));
+    if (!texts.isEmpty()) {
+      texts.addFirst("THE NETWORK IS SPLIT: " + SiteMap.REMEDY);
+    }
+    var listed = new HashSet<List<String>>();
+    for (SiteMap.Border border : sites.borders()) {
+      for (SiteMap.Link link : border.links()) {
+        if (!link.up() && !listed.contains(List.of(link.peer(), border.peer()))) {
+          listed.add(List.of(border.peer(), link.peer()));
+          texts.add(
+              "the link from the border node "
+                  + nameOf(overlay, border.peer())
+                  + " to "
+                  + nameOf(overlay, link.peer())
+                  + " in "
+                  + link.dataCentre()
+                  + " is down");
+        }
+      }
+    }
+    return texts.stream().map(text -> new Line(Tone.ALERT, sanitize(text, 512))).toList();
+  }
+
+  private List<Line> peers(Overlay overlay, SiteMap sites) {
     var lines = new ArrayList<Line>();
     var title =
         String.format(
@@ -153,11 +187,18 @@ final class TopView {
                 Collectors.groupingBy(
                     Member::dataCentre, () -> new TreeMap<>(unknownLast), Collectors.toList()));
     var scores = lowestScores(overlay);
+    Map<String, String> roles = new HashMap<>();
+    for (SiteMap.Border border : sites.borders()) {
+      roles.put(border.peer(), "  border node, " + plural(border.circuits(), "circuit"));
+    }
     dataCentres.forEach(
         (name, members) -> {
           var heading = name.isEmpty() ? "unknown data centre" : sanitize(name, 64);
           lines.add(new Line(Tone.PLAIN, heading));
-          members.forEach(member -> lines.add(row(member, scores.get(member.id()))));
+          members.forEach(
+              member ->
+                  lines.add(
+                      row(member, scores.get(member.id()), roles.getOrDefault(member.id(), ""))));
         });
     return lines;
   }
@@ -176,7 +217,7 @@ final class TopView {
     return lowest;
   }
 
-  private Line row(Member member, @Nullable Double score) {
+  private Line row(Member member, @Nullable Double score, String role) {
     var rate =
         member.topics().stream()
             .map(topic -> rates.of(member, topic))
@@ -189,15 +230,16 @@ final class TopView {
     return new Line(
         score != null && score < 0 ? Tone.ALERT : Tone.PLAIN,
         String.format(
-            Locale.ROOT,
-            PEER_ROW,
-            "  " + sanitize(member.name(), 20),
-            sanitize(member.version(), 16),
-            member.connections().size(),
-            millis(worst.orElse(null)),
-            member.reports() ? number(rate.received()) : "-",
-            member.reports() ? number(rate.published()) : "-",
-            score == null ? "-" : number(score)));
+                Locale.ROOT,
+                PEER_ROW,
+                "  " + sanitize(member.name(), 20),
+                sanitize(member.version(), 16),
+                member.connections().size(),
+                millis(worst.orElse(null)),
+                member.reports() ? number(rate.received()) : "-",
+                member.reports() ? number(rate.published()) : "-",
+                score == null ? "-" : number(score))
+            + role);
   }
 
   private List<Line> topics(Overlay overlay) {

@@ -32,8 +32,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "doctor",
     description =
-        "Diagnose this host, its NAT and the connection to a peer, and suggest remedies. Exits with"
-            + " 1 if a check fails.",
+        "Diagnose this host, its NAT, the connection to a peer and the paths between data centres,"
+            + " and suggest remedies. Exits with 1 if a check fails.",
     footer = {"", "Example: kaiku doctor relay.example.org:4001 --stun stun.example.org"})
 public final class DoctorCommand implements Callable<Integer> {
   /** How long to wait for the adverts of standbys, which a network without any never sends. */
@@ -109,6 +109,7 @@ public final class DoctorCommand implements Callable<Integer> {
         nat.checkPortMapping();
       }
       checkStandbys(peer, report);
+      SiteChecks.check(peer, report);
       checkKeepers(new KeeperGroups(peer), report);
     }
     return report.hasFailed() ? ExitCode.FAILED : ExitCode.OK;

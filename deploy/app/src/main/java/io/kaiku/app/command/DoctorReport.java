@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 
 /** Prints the findings of {@link DoctorCommand}, and records whether a check has failed. */
 final class DoctorReport {
@@ -64,10 +65,19 @@ final class DoctorReport {
   }
 
   void add(Status status, String check, String finding) {
+    add(status, check, finding, UnaryOperator.identity());
+  }
+
+  /** Reports a finding whose JSON has further fields. */
+  void add(Status status, String check, String finding, UnaryOperator<JsonFields> details) {
     failed |= status == Status.FAIL;
     String word = status.name().toLowerCase(Locale.ROOT);
     output.event(
-        JsonFields.event("check").put("check", check).put("verdict", word).put("finding", finding),
+        details.apply(
+            JsonFields.event("check")
+                .put("check", check)
+                .put("verdict", word)
+                .put("finding", finding)),
         () ->
             String.format(
                 Locale.ROOT, "%-4s  %-11s  %s", word, check, finding.replaceAll("\\p{C}+", " ")));

@@ -90,6 +90,7 @@ class OverlayGraph extends HTMLElement {
       html`<svg aria-hidden="true">
           ${discs.map(({ x, y, radius }) => svg`<circle cx=${x} cy=${y} r=${radius}></circle>`)}
           ${wans.map((wan) => wanLine(wan, discs))}
+          ${[...overlay.borderLinks.values()].map((it) => this.#borderLink(it))}
         </svg>
         <canvas class=${chosen ? 'links chosen' : 'links'}></canvas>
         <svg
@@ -146,12 +147,23 @@ class OverlayGraph extends HTMLElement {
     return context;
   }
 
-  #peer({ id, name, reports, connections }, index, chosen) {
+  #borderLink({ ends, up }) {
+    const way = this.#way(ends);
+    return way
+      ? svg`<path
+          class=${up ? 'border-link' : 'border-link down'}
+          d="M${point(way[0])}C${way.slice(1).map(point).join(' ')}"
+        ></path>`
+      : '';
+  }
+
+  #peer({ id, name, reports, connections, border }, index, chosen) {
     const { x, y, size, crowded } = this.#places.get(id);
     const about = reports ? plural(connections.length, 'connection') : 'reported by other peers';
     const kind = [
       'peer',
       reports ? '' : 'silent',
+      border ? 'border' : '',
       id === this.#view.overlay.document.self ? 'self' : '',
       chosen && !chosen.has(id) ? 'aside' : '',
       crowded ? 'crowded' : '',
@@ -161,9 +173,8 @@ class OverlayGraph extends HTMLElement {
       class=${kind.join(' ')}
       tabindex=${index ? -1 : 0}
       transform="translate(${x} ${y})"
-      ><title>${name}, ${about}</title
-      ><circle r=${size}></circle
-      ><text y=${size + 13}>${name.length > 18 ? `${name.slice(0, 17)}…` : name}</text
+      ><title>${name}, ${border ? 'border node, ' : ''}${about}</title
+      >${border ? diamond(size) : svg`<circle r=${size}></circle>`}<text y=${size + (border ? 17 : 13)}>${name.length > 18 ? `${name.slice(0, 17)}…` : name}</text
     ></a>`;
   }
 
@@ -205,6 +216,23 @@ class OverlayGraph extends HTMLElement {
   }
 }
 
+/** The mark of a border node, which stays visible among many peers. */
+function diamond(size) {
+  const r = Math.max(size, 4) * 1.5;
+  return svg`<path d="M0 ${-r}L${r} 0L0 ${r}L${-r} 0Z"></path>`;
+}
+
+/** The class of a WAN, and the two lines of its label. */
+function wanState({ isSplit, via, links, rttMs, bytes: { rate } }) {
+  if (isSplit) {
+    return ['cut', 'network', 'split'];
+  }
+  if (via.length) {
+    return ['detour', 'through', via.join(', ')];
+  }
+  return links ? ['', millis(rttMs), `${bytes(rate ?? 0)}/s`] : ['cut', 'link', 'lost'];
+}
+
 function discLabel({ name, peers, x, y, radius }) {
   return svg`<text class="data-centre" x=${x} y=${y - radius - 8}
     >${name ?? 'unknown data centre'} <tspan>${plural(peers.length, 'peer')}</tspan></text>`;
@@ -213,21 +241,22 @@ function discLabel({ name, peers, x, y, radius }) {
 function wanLine(wan, discs) {
   const [a, b] = rims(wan, discs);
   const width = 2 + Math.min(14, Math.log2(1 + (wan.bytes.rate ?? 0) / 256));
+  const [kind] = wanState(wan);
   return svg`<path
-    class=${wan.links ? 'wan' : 'wan cut'}
+    class="wan ${kind}"
     d="M${point(a)}L${point(b)}"
-    stroke-width=${wan.links ? width : 2}
+    stroke-width=${kind ? 2 : width}
   ></path>`;
 }
 
 function wanLabel(wan, discs) {
   const aside = discs.length > 3 ? 0.38 : 0.5; // In the middle, many would cross.
   const { x, y } = between(...rims(wan, discs), aside);
-  const rate = wan.bytes.rate ?? 0;
-  return svg`<g class=${wan.links ? 'wan-label' : 'wan-label cut'} transform="translate(${x} ${y})">
+  const [kind, first, second] = wanState(wan);
+  return svg`<g class="wan-label ${kind}" transform="translate(${x} ${y})">
     <rect x="-36" y="-18" width="72" height="36" rx="8"></rect>
-    <text y="-2">${wan.links ? millis(wan.rttMs) : 'link'}</text>
-    <text y="13">${wan.links ? `${bytes(rate)}/s` : 'lost'}</text>
+    <text y="-2">${first}</text>
+    <text y="13">${second}</text>
   </g>`;
 }
 

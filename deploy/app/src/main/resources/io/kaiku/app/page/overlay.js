@@ -18,6 +18,8 @@ export class Overlay {
   dataCentres = new Map();
   links = [];
   wans = new Map();
+  sites = [];
+  borderLinks = new Map();
   topics = new Map();
   events = new Map();
   lines = { deliveredPercent: new Line(), p99Ms: new Line(), missed: new Line() };
@@ -25,16 +27,20 @@ export class Overlay {
   /** Takes a document as `GET api/overlay` gives it. */
   update(document) {
     this.document = document;
+    const { sites = [], borders = [] } = document;
+    this.sites = sites;
     const peers = document.peers.map((peer) => ({
       ...peer,
       name: labelOf(peer),
       dataCentre: peer.dataCentre || null,
       reportedMs: peer.reportedMs ?? document.atMs,
+      border: borders.find((it) => it.peer === peer.id) ?? null,
     }));
     peers.sort(byPlaceAndName);
     this.peers = new Map(peers.map((peer) => [peer.id, peer]));
     this.dataCentres = groupBy(this.peers.values(), (peer) => peer.dataCentre);
     this.links = linksOf(this.peers);
+    this.#followBorderLinks(document.atMs);
     this.#followWans(document.atMs);
     this.#followTopics(document.atMs);
     this.#keepEvents(document.events);
@@ -63,6 +69,21 @@ export class Overlay {
     return [...this.peers.values()].filter(subscribes);
   }
 
+  /** Merges the two ends of each link between border nodes. It is down if either end says so. */
+  #followBorderLinks(atMs) {
+    const ends = [...this.peers.values()].flatMap(({ id, border, reportedMs }) =>
+      (border?.links ?? []).map((end) => ({ ...end, id, reportedMs })),
+    );
+    const before = this.borderLinks;
+    this.borderLinks = new Map();
+    for (const [pair, both] of groupBy(ends, ({ id, peer }) => pairOf(id, peer))) {
+      const [{ id, peer, rttMs, bytes: count, reportedMs }] = both;
+      const bytes = before.get(pair)?.bytes ?? new Meter();
+      bytes.read(atMs, [{ key: id, count, reportedMs }]);
+      this.borderLinks.set(pair, { ends: [id, peer], up: both.every(({ up }) => up), rttMs, bytes });
+    }
+  }
+
   /** The links between each two data centres, also where there were some and are none now. */
   #followWans(atMs) {
     const between = groupBy(this.links, ({ ends }) => {
@@ -77,7 +98,12 @@ export class Overlay {
       }
     }
     for (const [pair, wan] of this.wans) {
-      const links = between.get(pair) ?? [];
+      const paths = this.sites.filter(({ from, to }) => pairOf(from, to) === pair);
+      const [border] = paths.filter(({ how }) => how === 'border');
+      // The bytes of a circuit are already counted on the links between border nodes.
+      const links = (between.get(pair) ?? []).filter(({ isRelayed }) => !(border && isRelayed));
+      wan.via = border?.via ?? [];
+      wan.isSplit = paths.some(({ failingPeers }) => failingPeers);
       const rtts = links.map(({ rttMs }) => rttMs).filter((rttMs) => rttMs !== null);
       wan.links = links.length;
       wan.rttMs = rtts.sort((a, b) => a - b)[rtts.length >> 1] ?? null;
@@ -121,11 +147,12 @@ export class Overlay {
 function linksOf(peers) {
   const links = new Map();
   for (const { id, connections, reports, reportedMs } of peers.values()) {
-    for (const { peer: other, rttMs, bytesIn, bytesOut } of connections) {
+    for (const { peer: other, transport, rttMs, bytesIn, bytesOut } of connections) {
       if (peers.has(other)) {
         const pair = pairOf(id, other);
         const link = links.get(pair) ?? { pair, ends: [id, other], rttMs: null };
         link.rttMs ??= rttMs;
+        link.isRelayed = transport === 'relay';
         if (reports) {
           link.traffic ??= { key: `${id}\0${other}`, count: bytesIn + bytesOut, reportedMs };
         }

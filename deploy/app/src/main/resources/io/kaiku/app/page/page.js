@@ -1,6 +1,7 @@
 /** The page of a node: follows what the node tells of the overlay, and shows it. */
 import { html, render } from './lit-html/lit-html.js';
 import { Overlay } from './overlay.js';
+import { splitBanner } from './sites.js';
 import { eventPage, overview, peerPage, read, tables } from './views.js';
 import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
@@ -164,6 +165,7 @@ function page({ topic, peer, event, durable, telemetry }) {
       </p>
     </header>
     ${isDurable || isTelemetry ? '' : html`<stalled-banner role="status"></stalled-banner>`}
+    <div class="split" role="status">${refusal ? '' : splitBanner(overlay)}</div>
     ${isDurable ? durableMain(durable) : ''} ${isTelemetry ? telemetryMain() : ''}
     ${isDurable || isTelemetry ? '' : overlayMain({ topic, peer, event }, live)}
   `;

@@ -2,10 +2,12 @@
 import { html, svg } from './lit-html/lit-html.js';
 import { repeat } from './lit-html/directives/repeat.js';
 import { groupBy } from './overlay.js';
+import { borderLinks } from './sites.js';
 import { bytes, count, dateAndTime, link, millis, plural, time } from './words.js';
 
 export function overview(overlay, topic) {
-  return html`${topics(overlay, topic)} ${events(overlay, topic)} ${publish(overlay, topic)}
+  return html`${topics(overlay, topic)} ${borderLinks(overlay)} ${events(overlay, topic)}
+    ${publish(overlay, topic)}
     <reach-view .nameOf=${(id) => overlay.nameOf(id)}></reach-view>
     <dht-view .nameOf=${(id) => overlay.nameOf(id)}></dht-view>`;
 }
@@ -160,7 +162,7 @@ export function peerPage(overlay, id) {
       <p>This peer is not in the overlay. It may have left, or restarted with a different key.</p>
     </section>`;
   }
-  const { name, dataCentre, version, startedMs, reports, addresses, protocols } = peer;
+  const { name, dataCentre, version, startedMs, reports, addresses, protocols, border } = peer;
   return html`<section class="peer-page">
     <h2 tabindex="-1"><bdi>${name}</bdi></h2>
     ${reports ? '' : html`<p>This peer sends no reports. The data below comes from its neighbours.</p>`}
@@ -169,6 +171,12 @@ export function peerPage(overlay, id) {
       <dd class="code">${id}</dd>
       <dt>Data centre</dt>
       <dd><bdi>${dataCentre ?? 'unknown'}</bdi></dd>
+      ${
+        border
+          ? html`<dt>Border node</dt>
+              <dd>${plural(border.circuits, 'circuit')}</dd>`
+          : ''
+      }
       <dt>Version</dt>
       <dd><bdi>${version || 'unknown'}</bdi></dd>
       <dt>Up since</dt>
@@ -406,10 +414,10 @@ export function tables({ wans, peers }) {
       </thead>
       <tbody>
         ${[...wans.values()].map(
-          ({ dataCentres: [a, b], links, rttMs, bytes: { rate } }) =>
+          ({ dataCentres: [a, b], links, via, rttMs, bytes: { rate } }) =>
             html`<tr>
               <th scope="row"><bdi>${a}</bdi> and <bdi>${b}</bdi></th>
-              <td class="number">${links || 'lost'}</td>
+              <td class="number">${links || (via.length ? `through ${via.join(', ')}` : 'lost')}</td>
               <td class="number">${millis(rttMs)}</td>
               <td class="number">${bytes(rate)}</td>
             </tr>`,

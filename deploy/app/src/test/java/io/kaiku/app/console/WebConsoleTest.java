@@ -196,6 +196,68 @@ class WebConsoleTest {
   }
 
   @Test
+  void drawsBorderNodesAndTheirLinks() throws Exception {
+    try (var node = new FakeAdminServer(0, withBorderNodes(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('#border-links')");
+      node.push(withBorderNodes(NOW + 2_000));
+      browser.await("document.querySelector('.border-links').innerText.includes('5 kB')");
+
+      assertThat(innerText(".border-links tbody").lines())
+          .containsExactly("ap-1 and eu-1\tdown\t–\t–", "eu-1 and us-1\tup\t82 ms\t5 kB");
+      assertThat(count(".peer.border path")).isEqualTo(3);
+      assertThat(count(".border-link")).isEqualTo(2);
+      assertThat(count(".border-link.down")).isEqualTo(1);
+      assertThat(count(".wan-label.detour")).isEqualTo(1);
+      assertThat(innerText(".split")).isEmpty();
+      assertThat(browser.accessibilityViolations()).isEmpty();
+    }
+  }
+
+  /** Returns an overlay in which the link between eu and ap is down, and us carries its traffic. */
+  private static ObjectNode withBorderNodes(long atMs) throws IOException {
+    var sites =
+        """
+        {"sites": [{"from": "eu", "to": "ap", "how": "border", "via": ["us"], "failingPeers": 0}],
+         "borders": [
+           {"peer": "EU", "circuits": 3, "links": [
+             {"peer": "US", "dataCentre": "us", "up": true, "rttMs": 82.4, "bytes": BYTES},
+             {"peer": "AP", "dataCentre": "ap", "up": true, "rttMs": 171, "bytes": 0}]},
+           {"peer": "US", "circuits": 3, "links": []},
+           {"peer": "AP", "circuits": 0, "links": [
+             {"peer": "EU", "dataCentre": "eu", "up": false, "rttMs": null, "bytes": 0}]}]}
+        """
+            .replace("BYTES", Long.toString(5 * (atMs - NOW)))
+            .replace("\"EU\"", '"' + SyntheticOverlay.id(0) + '"')
+            .replace("\"US\"", '"' + SyntheticOverlay.id(1) + '"')
+            .replace("\"AP\"", '"' + SyntheticOverlay.id(2) + '"');
+    return SIX_PEERS.at(atMs).setAll((ObjectNode) JSON.readTree(sites));
+  }
+
+  @Test
+  void flagsASplitUntilItEnds() throws Exception {
+    var split = SIX_PEERS.at(NOW);
+    var path = split.putArray("sites").addObject().put("from", "eu").put("to", "us");
+    path.put("how", "none").put("failingPeers", 2).putArray("via");
+
+    try (var node = new FakeAdminServer(0, split)) {
+      browser.open(node.address());
+      browser.await("document.querySelector('.wan-label.cut')");
+
+      assertThat(innerText(".split"))
+          .contains("2 peers in eu cannot connect to running peers in us", "kaiku node --border");
+      assertThat(browser.accessibilityViolations()).isEmpty();
+
+      node.push(SIX_PEERS.at(NOW + 1_000));
+      browser.await("!document.querySelector('.split li, .wan-label.cut')");
+    }
+  }
+
+  private static int count(String selector) {
+    return browser.evaluate("document.querySelectorAll('" + selector + "').length").asInt();
+  }
+
+  @Test
   void namesFromRemotePeersAreEscaped() throws Exception {
     var markup = "<img src=x onerror=alert(1)>\"'><script>alert(2)</script>";
     var overlay = SIX_PEERS.at(NOW);
