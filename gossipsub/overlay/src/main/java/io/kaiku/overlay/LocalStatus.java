@@ -6,6 +6,7 @@ import io.kaiku.gossipsub.actor.TopicState;
 import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
@@ -72,7 +73,10 @@ final class LocalStatus {
             labels.agentVersion(),
             true,
             startedMs,
-            peer.self().advertisedAddresses().stream().map(Multiaddr::toString).toList(),
+            peer.self().advertisedAddresses().stream()
+                .filter(address -> !SiteAddress.is(address))
+                .map(Multiaddr::toString)
+                .toList(),
             peer.self().protocols(),
             links(neighbours),
             topics(neighbours.stream().map(PeerState::peer).collect(Collectors.toSet())),

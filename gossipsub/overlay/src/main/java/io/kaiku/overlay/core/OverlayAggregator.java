@@ -1,5 +1,6 @@
 package io.kaiku.overlay.core;
 
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.overlay.core.MemberStatus.Link;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.MemberStatus.Membership;
@@ -415,7 +416,10 @@ public final class OverlayAggregator {
         null,
         info == null
             ? List.of()
-            : info.addresses().stream().map(known -> known.address().toString()).toList(),
+            : info.addresses().stream()
+                .filter(known -> !SiteAddress.is(known.address()))
+                .map(known -> known.address().toString())
+                .toList(),
         info == null ? List.of() : info.software().protocols(),
         links,
         meshes.entrySet().stream()
