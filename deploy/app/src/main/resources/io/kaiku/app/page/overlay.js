@@ -77,10 +77,11 @@ export class Overlay {
     const before = this.borderLinks;
     this.borderLinks = new Map();
     for (const [pair, both] of groupBy(ends, ({ id, peer }) => pairOf(id, peer))) {
-      const [{ id, peer, rttMs, bytes: count, reportedMs }] = both;
+      const [{ id, peer, dataCentre, rttMs, bytes: count, reportedMs }] = both;
       const bytes = before.get(pair)?.bytes ?? new Meter();
       bytes.read(atMs, [{ key: id, count, reportedMs }]);
-      this.borderLinks.set(pair, { ends: [id, peer], up: both.every(({ up }) => up), rttMs, bytes });
+      const up = both.every((end) => end.up);
+      this.borderLinks.set(pair, { ends: [id, peer], dataCentre, up, rttMs, bytes });
     }
   }
 

@@ -4,7 +4,7 @@ import { bytes, link, millis, plural } from './words.js';
 
 /**
  * @typedef {{ from: string, to: string, how: string, via: string[], failingPeers: number }} SitePath
- * @typedef {{ ends: string[], up: boolean, rttMs: number | null, bytes: { rate?: number | null } }} BorderLink
+ * @typedef {{ ends: string[], dataCentre: string, up: boolean, rttMs: number | null, bytes: { rate?: number | null } }} BorderLink
  * @typedef {{ sites: SitePath[], borderLinks: Map<string, BorderLink>, nameOf: (id: string) => string }} Overlay
  */
 
@@ -58,9 +58,9 @@ export function borderLinks(overlay) {
         </thead>
         <tbody>
           ${rows.map(
-            ({ ends: [a, b], up, rttMs, bytes: { rate } }) =>
+            ({ ends: [a, b], dataCentre, up, rttMs, bytes: { rate } }) =>
               html`<tr>
-                <th scope="row">${name(a)} and ${name(b)}</th>
+                <th scope="row">${name(a)} and ${name(b)} in <bdi>${dataCentre}</bdi></th>
                 <td class=${up ? '' : 'serious'}>${up ? 'up' : 'down'}</td>
                 <td class="number">${up ? millis(rttMs) : '–'}</td>
                 <td class="number">${up ? bytes(rate) : '–'}</td>

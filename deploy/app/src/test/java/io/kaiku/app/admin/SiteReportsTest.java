@@ -5,15 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
@@ -90,6 +91,7 @@ class SiteReportsTest {
   /** Returns the check of the path from eu to us. On a busy machine, a report can come too late. */
   private static JsonNode awaitDoctor(KaikuProcess node, String how) {
     return await(
+        "the path " + how,
         () ->
             KaikuProcess.run("doctor", node.address(), "--json", "--listen", KaikuProcess.LOOPBACK)
                 .events(),
@@ -100,7 +102,7 @@ class SiteReportsTest {
   }
 
   private static void awaitMetric(KaikuProcess node, String pattern) {
-    var unused = await(() -> metrics(node), line -> line.matches(pattern));
+    var unused = await(pattern, () -> metrics(node), line -> line.matches(pattern));
   }
 
   private static List<String> metrics(KaikuProcess node) {
@@ -111,15 +113,12 @@ class SiteReportsTest {
     }
   }
 
-  private static <T> T await(Supplier<List<T>> poll, Predicate<T> condition) {
-    long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
-    while (true) {
-      List<T> found = poll.get();
-      if (found.stream().anyMatch(condition) || System.nanoTime() - endNanos > 0) {
-        assertThat(found).anyMatch(condition);
-        return found.stream().filter(condition).findFirst().orElseThrow();
-      }
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(250));
-    }
+  private static <T> T await(String what, Supplier<List<T>> poll, Predicate<T> condition) {
+    var found = new ArrayList<T>();
+    Wait.until(
+        what,
+        Duration.ofMinutes(2),
+        () -> found.addAll(poll.get().stream().filter(condition).toList()));
+    return found.getFirst();
   }
 }

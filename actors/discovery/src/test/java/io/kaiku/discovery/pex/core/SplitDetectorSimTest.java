@@ -41,16 +41,17 @@ class SplitDetectorSimTest {
 
   /** The dials between sites that a firewall passes. */
   enum Layout {
-    OPEN((from, to) -> true),
-    INBOUND((from, to) -> to.isSeed),
-    CLOSED((from, to) -> from.isSeed && to.isSeed);
+    OPEN,
+    INBOUND,
+    CLOSED
+  }
 
-    @SuppressWarnings("ImmutableEnumChecker") // The lambdas have no state.
-    final BiPredicate<Host, Host> passes;
-
-    Layout(BiPredicate<Host, Host> passes) {
-      this.passes = passes;
-    }
+  private static BiPredicate<Host, Host> firewall(Layout layout) {
+    return switch (layout) {
+      case OPEN -> (from, to) -> true;
+      case INBOUND -> (from, to) -> to.isSeed;
+      case CLOSED -> (from, to) -> from.isSeed && to.isSeed;
+    };
   }
 
   @ParameterizedTest
@@ -77,7 +78,7 @@ class SplitDetectorSimTest {
           fleet.assertEveryServiceReportsTheOtherSites();
           assertThat(fleet.services()).allSatisfy(host -> assertThat(host.endedSplits).isZero());
 
-          fleet.passes = Layout.OPEN.passes;
+          fleet.passes = firewall(Layout.OPEN);
           fleet.network.runForMs(30_000);
           assertThat(fleet.hosts).allSatisfy(host -> assertThat(host.splits).isEmpty());
         });
@@ -91,7 +92,7 @@ class SplitDetectorSimTest {
           var fleet = new Fleet(seed, Layout.OPEN, 2, 8);
           fleet.network.runForMs(2 * MINUTE_MS);
 
-          fleet.passes = Layout.CLOSED.passes;
+          fleet.passes = firewall(Layout.CLOSED);
           for (Host one : fleet.services()) {
             fleet.hosts.stream()
                 .filter(other -> !other.site.equals(one.site))
@@ -203,7 +204,7 @@ class SplitDetectorSimTest {
     int probes;
 
     Fleet(long seed, Layout layout, int seedsPerSite, int servicesPerSite) {
-      passes = layout.passes;
+      passes = firewall(layout);
       network = SimNetwork.seeded(seed, (id, random) -> host(id).start(random));
       network.latency(Latency.uniform(10, 120));
       for (int i = 0; i < seedsPerSite + servicesPerSite; i++) {
@@ -322,14 +323,14 @@ class SplitDetectorSimTest {
         case Out.Reply<PexMessage, Timer, Event> reply ->
             out.reply(reply.exchange(), reply.answer());
         case Out.After<PexMessage, Timer, Event> after -> out.after(after.delayMs(), after.timer());
-        case Out.Emit<PexMessage, Timer, Event>(Event event) -> record(event);
+        case Out.Emit<PexMessage, Timer, Event>(Event event) -> observe(event);
         default -> throw new AssertionError("unexpected effect: " + effect);
       }
     }
 
-    private void record(Event event) {
+    private void observe(Event event) {
       switch (event) {
-        case Event.Probing probing -> fleet.probes++;
+        case Event.Probing ignored -> fleet.probes++;
         case Event.Split split -> splits.add(split.dataCentre());
         case Event.SplitEnded ended -> {
           splits.remove(ended.dataCentre());
