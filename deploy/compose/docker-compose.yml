@@ -1,5 +1,6 @@
-# Three data centres with two nodes each. Every two data centres share a WAN network of their own, so that one path can be
-# cut: see ./chaos. The first node of each is also a keeper of durable topics.
+# Three data centres with two border nodes each. The first of each is also a keeper of durable topics. Every two data centres
+# share a WAN network of their own, so that one link can be cut: see ./chaos. Only border nodes are attached to the WAN networks.
+# A service joins only the network of its data centre, as the gateway does.
 
 x-node: &node
   image: kaiku:${KAIKU_VERSION}
@@ -15,7 +16,6 @@ x-node: &node
 
 x-environment: &environment
   KAIKU_CONFIG: /etc/kaiku/node.conf
-  KAIKU_SEED: eu-1:4001 us-1:4001 ap-1:4001
   KAIKU_TOPIC: ${KAIKU_TOPIC}
   KAIKU_NETWORK_KEY: /run/kaiku/network.key
   KAIKU_ADMIN: 0.0.0.0:9464 # also used by `kaiku health`
@@ -23,14 +23,24 @@ x-environment: &environment
   KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token # also for `kaiku top` and the other commands inside a container
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 
-x-keeper: &keeper
+# The role is an argument. Containers of older releases mount node.conf too, and would refuse an unknown key there, and a
+# variable would also apply to the commands that you run inside a container.
+x-border: &border
   <<: *node
+  command: [node, --border]
+
+x-border-environment: &border-environment
+  <<: *environment
+  KAIKU_SEED: eu-1:4001 us-1:4001 ap-1:4001
+
+x-keeper: &keeper
+  <<: *border
   depends_on:
     secrets: {condition: service_completed_successfully}
     keeper-keys: {condition: service_completed_successfully}
 
 x-keeper-environment: &keeper-environment
-  <<: *environment
+  <<: *border-environment
   KAIKU_CONFIG: /etc/kaiku/keeper.conf # includes node.conf
   KAIKU_KEEP: ${KAIKU_KEEP:-orders}
 
@@ -86,9 +96,9 @@ services:
     ports: ["127.0.0.1:${EU_1_PORT}:9464"]
 
   eu-2:
-    <<: *node
+    <<: *border
     hostname: eu-2
-    environment: {<<: *environment, KAIKU_DATA_CENTRE: eu}
+    environment: {<<: *border-environment, KAIKU_DATA_CENTRE: eu}
     networks: [eu, wan-eu-us, wan-eu-ap]
     ports: ["127.0.0.1:${EU_2_PORT}:9464"]
 
@@ -101,9 +111,9 @@ services:
     ports: ["127.0.0.1:${US_1_PORT}:9464"]
 
   us-2:
-    <<: *node
+    <<: *border
     hostname: us-2
-    environment: {<<: *environment, KAIKU_DATA_CENTRE: us}
+    environment: {<<: *border-environment, KAIKU_DATA_CENTRE: us}
     networks: [us, wan-eu-us, wan-us-ap]
     ports: ["127.0.0.1:${US_2_PORT}:9464"]
 
@@ -116,9 +126,9 @@ services:
     ports: ["127.0.0.1:${AP_1_PORT}:9464"]
 
   ap-2:
-    <<: *node
+    <<: *border
     hostname: ap-2
-    environment: {<<: *environment, KAIKU_DATA_CENTRE: ap}
+    environment: {<<: *border-environment, KAIKU_DATA_CENTRE: ap}
     networks: [ap, wan-eu-ap, wan-us-ap]
     ports: ["127.0.0.1:${AP_2_PORT}:9464"]
 
@@ -129,18 +139,19 @@ services:
     environment:
       <<: *environment
       KAIKU_DATA_CENTRE: eu
+      KAIKU_SEED: eu-1:4001 eu-2:4001
       KAIKU_TOPIC: ""
       KAIKU_NATS: 0.0.0.0:4222
       KAIKU_NATS_WEBSOCKET: 0.0.0.0:8222
       KAIKU_NATS_TOKEN_FILE: /run/kaiku/nats.token
       KAIKU_NATS_REQUESTS: ${KAIKU_NATS_REQUESTS}
-    networks: [eu, wan-eu-us, wan-eu-ap]
+    networks: [eu]
     ports: ["127.0.0.1:${NATS_PORT}:4222", "127.0.0.1:${NATS_WEBSOCKET_PORT}:8222"]
 
   relay:
     <<: *nat-node
     command: [relay, --unlimited]
-    environment: {<<: *environment, KAIKU_SEED: "", KAIKU_TOPIC: "", KAIKU_NAME: relay}
+    environment: {<<: *environment, KAIKU_TOPIC: "", KAIKU_NAME: relay}
     networks: {internet: {ipv4_address: "${NAT_INTERNET}.200"}}
     ports: ["127.0.0.1:${RELAY_PORT}:9464"]
 
