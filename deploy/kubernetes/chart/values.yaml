@@ -25,10 +25,13 @@ caBundle:
 
 # Peers in other clusters.
 external:
-  # Their addresses, such as kaiku-0.us.example.com:4001.
+  # Makes the seeds border nodes, which forward the connections between the peers of this cluster and those of others. Only the
+  # seeds then dial other clusters, and only they are exposed. A policy must grant their service `serve kaiku.border`.
+  border: false
+  # The addresses of peers in other clusters, or of their border nodes, such as kaiku-0.us.example.com:4001.
   seeds: []
-  # If set, each pod gets a Service of its own, and also announces the address POD.DOMAIN:4001. The Services have the
-  # annotation with which ExternalDNS creates these names.
+  # If set, each border node gets a Service of its own, and announces the address POD.DOMAIN:4001. Without `border`, every pod
+  # does. The Services have the annotation with which ExternalDNS creates these names.
   domain: ""
   serviceType: LoadBalancer
   annotations: {}

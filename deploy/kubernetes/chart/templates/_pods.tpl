@@ -69,13 +69,18 @@ secret: {name: {{ quote $bundle.secret }}, items: [{key: {{ quote $key }}, path:
 {{- end }}
 {{- end }}
 
-{{/* Takes the root, a role, the local seeds and further variables. The role's own take precedence; empty ones are omitted. */}}
+{{/*
+Takes the root, a role, the local seeds, whether the pod is a border node, and further variables. The role's own variables take
+precedence; empty ones are omitted.
+*/}}
 {{- define "kaiku.env" -}}
 {{- $values := .root.Values -}}
 {{- include "kaiku.checkAccess" $values -}}
 {{- $env := deepCopy .env -}}
+{{- /* With border nodes, no other pod dials other clusters or is dialed by them. */ -}}
+{{- $external := ternary $values.external dict (or (not $values.external.border) (not (empty .border))) -}}
 {{- $_ := set $env "KAIKU_DATA_CENTRE" $values.dataCentre -}}
-{{- $_ = set $env "KAIKU_SEED" (concat .seeds $values.external.seeds | join " ") -}}
+{{- $_ = set $env "KAIKU_SEED" (concat .seeds ($external.seeds | default list) | join " ") -}}
 {{- $_ = set $env "KAIKU_NETWORK" $values.network -}}
 {{- $_ = set $env "KAIKU_NETWORK_KEY" (and $values.networkKey "/run/kaiku/network.key") -}}
 {{- $_ = set $env "KAIKU_SERVICE_CERTIFICATES" (and .role.certificateSecret "/run/kaiku-certificates") -}}
@@ -86,9 +91,12 @@ secret: {name: {{ quote $bundle.secret }}, items: [{key: {{ quote $key }}, path:
 {{- $_ = set $env "KAIKU_ADMIN_TOKEN_FILE" "/run/kaiku/admin.token" -}}
 {{- $_ = set $env "KAIKU_ADMIN_READ_TOKEN_FILE" "/run/kaiku/read.token" -}}
 - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-{{- with $values.external.domain }}
+{{- if and $external.domain $external.border }}
+{{- /* Other clusters would dial the pod's IP address too, which may belong to another host there. */}}
+{{- $_ = set $env "KAIKU_ANNOUNCE" (printf "/dns/$(POD_NAME).%s/tcp/4001" $external.domain) }}
+{{- else if $external.domain }}
 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-{{- $_ = set $env "KAIKU_ANNOUNCE" (printf "/dns/$(POD_NAME).%s/tcp/4001 /dns/$(POD_IP)/tcp/4001" .) }}
+{{- $_ = set $env "KAIKU_ANNOUNCE" (printf "/dns/$(POD_NAME).%s/tcp/4001 /dns/$(POD_IP)/tcp/4001" $external.domain) }}
 {{- end }}
 {{- range $name, $value := mergeOverwrite $env .role.env }}
 {{- if $value }}

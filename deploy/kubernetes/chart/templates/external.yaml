@@ -1,5 +1,5 @@
 {{- if .Values.external.domain }}
-{{- $sets := dict "kaiku" .Values.nodes.replicas "kaiku-keeper" (ternary 3 0 .Values.keepers.enabled) }}
+{{- $sets := dict "kaiku" .Values.nodes.replicas "kaiku-keeper" (ternary 3 0 (and .Values.keepers.enabled (not .Values.external.border))) }}
 {{- range $set, $replicas := $sets }}
 {{- range until (int $replicas) }}
 {{- $pod := printf "%s-%d" $set . }}

@@ -1,6 +1,6 @@
 {{- /* A node with seeds is ready only while it has a peer, so a single pod must not be its own seed. */}}
 {{- $seeds := ternary (list "kaiku:4001") list (or .Values.keepers.enabled (gt (int .Values.nodes.replicas) 1)) }}
-{{- $parts := dict "root" . "role" .Values.nodes "replicas" .Values.nodes.replicas "seeds" $seeds "startSeconds" 120 -}}
+{{- $parts := dict "root" . "role" .Values.nodes "replicas" .Values.nodes.replicas "seeds" $seeds "startSeconds" 120 "border" .Values.external.border -}}
 {{- $_ := set $parts "env" (dict "KAIKU_TOPIC" (join " " .Values.nodes.topics)) -}}
 {{- $nats := .Values.nats | default dict -}}
 {{- if $nats.enabled }}{{ $_ = merge $parts.env (include "kaiku.natsEnv" .Values | fromYaml) }}{{ end -}}
@@ -34,6 +34,9 @@ spec:
       containers:
         - name: kaiku
           image: {{ include "kaiku.image" . }}
+          {{- if $parts.border }}
+          args: [node, --border]
+          {{- end }}
           env:
             {{- include "kaiku.env" $parts | nindent 12 }}
           {{- include "kaiku.container" $parts | nindent 10 }}
