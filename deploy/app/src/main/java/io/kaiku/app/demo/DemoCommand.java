@@ -29,11 +29,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * Runs six peers in three data centres as child processes, which form one mesh from a single seed.
- * Each event must reach every peer that had joined when it was published, once and in its
- * publisher's order, also if the user injects faults. Only a killed peer is excused. The child
- * processes exit with this process, however it ends. A run that is long enough includes the {@link
- * CatchUpDemo}.
+ * Runs six peers in three data centres as child processes. The first peer of each data centre is
+ * its border node, and the second reaches the other data centres through it. Each event must reach
+ * every peer that had joined when it was published, once and in its publisher's order, also if the
+ * user injects faults. Only a killed peer is excused. The child processes exit with this process,
+ * however it ends. A run that is long enough includes the {@link CatchUpDemo}.
  */
 @Command(
     name = "demo",
@@ -171,15 +171,14 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   /**
-   * Starts one peer in each data centre, waits until they form a mesh, and then starts a second one
-   * in each.
+   * Starts the border node of each data centre, waits until they form a mesh, and then starts a
+   * service in each.
    */
   private void startMembers(Output output, Path directory) throws IOException {
     var token = UUID.randomUUID().toString();
     Files.writeString(directory.resolve(DemoPeer.TOKEN_FILE), token);
-    var meshArguments = List.of("--others", "" + (DATA_CENTRES.size() - 1));
     List<String> adminArguments = output.isJson() ? List.of() : List.of("--admin", "0");
-    var first = start(DATA_CENTRES.getFirst() + "-1", directory, meshArguments, adminArguments);
+    var first = startBorder(DATA_CENTRES.getFirst(), directory, adminArguments);
     var seed = List.of("--seed", await(first.process.address));
     if (!output.isJson()) {
       printText(
@@ -191,23 +190,24 @@ public final class DemoCommand implements Callable<Integer> {
               + " (use --seconds N to run longer)");
     }
     for (var dataCentre : DATA_CENTRES.subList(1, DATA_CENTRES.size())) {
-      start(dataCentre + "-1", directory, meshArguments, seed);
+      startBorder(dataCentre, directory, seed);
     }
     for (var member : members) {
       await(member.process.meshed);
       member.activate(0);
     }
-    for (var dataCentre : DATA_CENTRES) {
-      faults.awaitMesh(start(dataCentre + "-2", directory, List.of(), seed));
+    for (var border : List.copyOf(members)) {
+      var service = border.startService(directory);
+      members.add(service);
+      faults.awaitMesh(service);
     }
   }
 
-  private DemoPeer start(
-      String name, Path directory, List<String> meshArguments, List<String> extraArguments)
+  private DemoPeer startBorder(String dataCentre, Path directory, List<String> extraArguments)
       throws IOException {
-    var all = new ArrayList<>(meshArguments);
+    var all = new ArrayList<>(List.of("--others", "" + (DATA_CENTRES.size() - 1)));
     all.addAll(extraArguments);
-    var member = DemoPeer.start(name, directory, faults::request, all);
+    var member = DemoPeer.startBorder(dataCentre, directory, faults::request, all);
     members.add(member);
     return member;
   }
@@ -244,10 +244,10 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   private void publish(String event, Runnable refresh) {
-    var active = members.stream().filter(DemoPeer::isActive).toList();
-    while (active.isEmpty()) { // the user has killed all peers
+    var active = members.stream().filter(DemoPeer::canPublish).toList();
+    while (active.isEmpty()) { // the user has killed all border nodes
       tick(refresh);
-      active = members.stream().filter(DemoPeer::isActive).toList();
+      active = members.stream().filter(DemoPeer::canPublish).toList();
     }
     var publisher = active.get((int) (published % active.size()));
     publisher.publish(published, event);

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One peer of the demo across restarts: its current process, and the deliveries that it is expected
@@ -28,6 +29,11 @@ final class DemoPeer {
 
   final String name;
 
+  /** The border node of this peer's data centre, or null if this peer is that node. */
+  final @Nullable DemoPeer border;
+
+  private final String dataCentre;
+
   /** The current process. */
   volatile DemoPeerProcess process;
 
@@ -45,40 +51,50 @@ final class DemoPeer {
   /** The number of injected faults that are still active. */
   private int faults;
 
+  /** The number of active faults that disconnect this service from its border node. */
+  private int borderCuts;
+
   /** The number of events that the current process was asked to publish. */
   private long assigned;
 
   private DemoPeer(
-      String name,
-      List<String> arguments,
+      String dataCentre,
+      @Nullable DemoPeer border,
+      Path directory,
       List<String> extraArguments,
       BiConsumer<DemoPeerProcess, JsonNode> faultRequests)
       throws IOException {
-    this.name = name;
-    this.arguments = arguments;
+    this.name = dataCentre + (border == null ? "-1" : "-2");
+    this.dataCentre = dataCentre;
+    this.border = border;
+    this.arguments = new ArrayList<>(List.of("demo-member", "--json"));
+    arguments.addAll(List.of("--data-centre", dataCentre, "--name", name));
+    arguments.addAll(List.of("--key", directory.resolve(name + ".key").toString()));
+    arguments.addAll(List.of("--admin-token-file", directory.resolve(TOKEN_FILE).toString()));
+    arguments.addAll(border == null ? List.of("--as-border") : List.of("--seed", border.address()));
     this.faultRequests = faultRequests;
     this.first = startProcess(extraArguments);
     this.process = first;
   }
 
   /**
-   * Starts a peer.
+   * Starts the border node of a data centre.
    *
-   * @param name its data centre and a number, such as {@code eu-1}
    * @param directory where it stores its key, so that it keeps its PeerId across restarts
    * @param faultRequests receives the fault requests from its web console
    */
-  static DemoPeer start(
-      String name,
+  static DemoPeer startBorder(
+      String dataCentre,
       Path directory,
       BiConsumer<DemoPeerProcess, JsonNode> faultRequests,
       List<String> extraArguments)
       throws IOException {
-    var arguments = new ArrayList<>(List.of("demo-member", "--json"));
-    arguments.addAll(List.of("--data-centre", name.replaceFirst("-.*", ""), "--name", name));
-    arguments.addAll(List.of("--key", directory.resolve(name + ".key").toString()));
-    arguments.addAll(List.of("--admin-token-file", directory.resolve(TOKEN_FILE).toString()));
-    return new DemoPeer(name, arguments, extraArguments, faultRequests);
+    return new DemoPeer(dataCentre, null, directory, extraArguments, faultRequests);
+  }
+
+  /** Starts a service that has this border node as its seed. */
+  DemoPeer startService(Path directory) throws IOException {
+    return new DemoPeer(dataCentre, this, directory, List.of(), faultRequests);
   }
 
   private DemoPeerProcess startProcess(List<String> extraArguments) throws IOException {
@@ -111,9 +127,18 @@ final class DemoPeer {
     process.send("take " + next);
   }
 
-  /** Returns whether the peer is expected to receive events and may publish. */
+  /** Returns whether the peer is expected to receive events. */
   boolean isActive() {
     return active;
+  }
+
+  /** Returns whether the peer is active, and has a path to the other data centres. */
+  boolean canPublish() {
+    return active && !lacksBorder();
+  }
+
+  private boolean lacksBorder() {
+    return border != null && (!border.active || borderCuts > 0);
   }
 
   /** Asks the peer to publish an event with the demo's next number. */
@@ -150,20 +175,24 @@ final class DemoPeer {
    * wait for this peer.
    */
   long outstandingDeliveries() {
-    return active && faults == 0 ? expectedDeliveries - deliveredOrMissed() : 0;
+    return active && !hasFault() ? expectedDeliveries - deliveredOrMissed() : 0;
   }
 
-  /** Records that the peer has been slowed down or disconnected. */
-  void beginFault() {
+  /**
+   * Records that the peer has been slowed down, or disconnected from its border node or another.
+   */
+  void beginFault(boolean cutsBorder) {
     faults++;
+    borderCuts += cutsBorder ? 1 : 0;
   }
 
-  void endFault() {
+  void endFault(boolean cutsBorder) {
     faults--;
+    borderCuts -= cutsBorder ? 1 : 0;
   }
 
   boolean hasFault() {
-    return faults > 0;
+    return faults > 0 || lacksBorder();
   }
 
   private long deliveredOrMissed() {

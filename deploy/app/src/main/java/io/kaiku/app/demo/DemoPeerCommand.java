@@ -62,6 +62,9 @@ public final class DemoPeerCommand implements Callable<Integer> {
   @Option(names = "--others", description = "The number of other subscribers to wait for.")
   private int others = DemoCommand.PEERS - 1;
 
+  @Option(names = "--as-border", description = "Be a border node, although the network is open.")
+  private boolean asBorder;
+
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
@@ -85,8 +88,12 @@ public final class DemoPeerCommand implements Callable<Integer> {
     var output = outputOptions.output();
     admin.prepare();
     var unused = options.createKeyIfMissing();
+    var builder = options.builder(CommandPeer.LOOPBACK);
+    if (asBorder) {
+      builder.config("kaiku.border { enabled = on, allow-open-network = on }");
+    }
     try (admin;
-        var live = CommandPeer.start(options.builder(CommandPeer.LOOPBACK))) {
+        var live = CommandPeer.start(builder)) {
       var topic = topicOptions.topic(live, TOPIC);
       var unusedSubscription =
           topic

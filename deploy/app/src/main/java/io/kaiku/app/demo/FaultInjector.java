@@ -67,15 +67,15 @@ final class FaultInjector {
       case "kill" -> kill(peer);
       case "slow" -> {
         injected.add(peer.name + " was slowed down");
-        startFault(peer, "slow");
+        startFault(peer, "slow", false);
       }
       case "cut" -> {
         if (other == null || other == peer) {
           return "the other peer is down, or does not exchange the demo's orders";
         }
         injected.add(peer.name + " and " + other.name + " were disconnected");
-        startFault(peer, "cut " + other.id());
-        startFault(other, "cut " + peer.id());
+        startFault(peer, "cut " + other.id(), peer.border == other);
+        startFault(other, "cut " + peer.id(), other.border == peer);
       }
       default -> {
         return "unknown action; use kill, slow or cut";
@@ -91,10 +91,10 @@ final class FaultInjector {
         .orElse(null);
   }
 
-  private void startFault(DemoPeer member, String request) {
+  private void startFault(DemoPeer member, String request, boolean cutsBorder) {
     member.process.send(request);
-    member.beginFault();
-    schedule(RECOVERY_MS, member::endFault);
+    member.beginFault(cutsBorder);
+    schedule(RECOVERY_MS, () -> member.endFault(cutsBorder));
   }
 
   private void kill(DemoPeer member) {
@@ -114,14 +114,16 @@ final class FaultInjector {
   }
 
   /**
-   * Restarts a peer at its previous address, which the other peers still know, with them as its
-   * seeds.
+   * Restarts a peer at its previous address, which the other peers still know. A border node has
+   * the other border nodes as its seeds.
    */
   private void restart(DemoPeer member) {
-    var arguments = new ArrayList<>(List.of("--listen", member.address(), "--seed"));
-    members.stream()
-        .filter(other -> other != member)
-        .forEach(other -> arguments.add(other.address()));
+    var arguments = new ArrayList<>(List.of("--listen", member.address()));
+    if (member.border == null) {
+      members.stream()
+          .filter(other -> other != member && other.border == null)
+          .forEach(other -> arguments.addAll(List.of("--seed", other.address())));
+    }
     member.consoleUrl().ifPresent(url -> arguments.addAll(List.of("--admin", "" + url.getPort())));
     try {
       member.restart(arguments);

@@ -47,6 +47,11 @@ class DemoConsoleTest {
                     }
                   });
 
+      // The service in eu reaches those in us and ap through the border nodes.
+      console.awaitOverlay(
+          "peers.find(({ name }) => name === 'eu-2').connections"
+              + ".filter(({ transport }) => transport === 'relay').length >= 2");
+
       console.click("ap-2", "Slow down", "eu-1");
       console.awaitText("Slowed down.");
 
@@ -54,12 +59,15 @@ class DemoConsoleTest {
       console.awaitText("Disconnected. Events take another path.");
       console.awaitText(" lost its connection to "); // either end may be named first
 
+      console.click("eu-2", "Disconnect from", "eu-1"); // its only border node
+      console.awaitText("Disconnected. Events take another path.");
+
       console.click("us-2", "Kill", "eu-1");
       console.awaitText("Killed. The mesh will recover.");
       console.awaitText("us-2 is gone");
       console.awaitOverlay("!peers.some(({ name }) => name === 'us-2')");
       console.awaitText("us-2 joined");
-      // The disconnection has ended in the meantime.
+      // The disconnections have ended in the meantime.
       console.awaitOverlay("peers.every(({ connections }) => connections.length === 5)");
 
       console.click("eu-1", "Kill", "us-2"); // eu-1 serves the web console
@@ -87,8 +95,8 @@ class DemoConsoleTest {
           .anyMatch(line -> line.matches("  ap-2 .* \\d{4,}\\.\\d\\d"));
       assertThat(console.demo.lines().getLast())
           .startsWith(
-              "injected faults: ap-2 was slowed down, us-1 and eu-1 were disconnected, us-2 was"
-                  + " killed, eu-1 was killed;");
+              "injected faults: ap-2 was slowed down, us-1 and eu-1 were disconnected, eu-2 and"
+                  + " eu-1 were disconnected, us-2 was killed, eu-1 was killed;");
     }
   }
 }
