@@ -47,6 +47,7 @@ import picocli.CommandLine.Command;
       EventBusCases.Cable.class,
       DeliveryCase.class,
       DurableCase.class,
+      SitesCase.class,
       LongLinkCases.Throughput.class,
       LongLinkCases.Sharing.class,
       LongLinkCases.StalledNeighbours.class,
@@ -118,15 +119,22 @@ public final class Lab {
 
   /** Returns the command that runs a main class in a namespace, with the given JVM options. */
   static List<String> javaCommand(String namespace, List<String> options, Class<?> main) {
+    List<String> all = new ArrayList<>(options);
+    String cache = System.getProperty("kaiku.aot-cache", "");
+    if (!cache.isEmpty()) {
+      all.addAll(List.of("-XX:AOTCache=" + cache, "-Xlog:aot=off", "-Xlog:cds=off"));
+    }
+    return javaCommand(namespace, all, System.getProperty("java.class.path"), main);
+  }
+
+  /** Returns such a command with another class path, to which the AOT cache does not apply. */
+  static List<String> javaCommand(
+      String namespace, List<String> options, String classPath, Class<?> main) {
     List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", namespace));
     command.add(Jvm.executable());
     command.addAll(options);
     command.addAll(List.of("-XX:-UsePerfData", "--enable-native-access=ALL-UNNAMED"));
-    String cache = System.getProperty("kaiku.aot-cache", "");
-    if (!cache.isEmpty()) {
-      command.addAll(List.of("-XX:AOTCache=" + cache, "-Xlog:aot=off", "-Xlog:cds=off"));
-    }
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
+    command.addAll(List.of("-cp", classPath, main.getName()));
     return command;
   }
 

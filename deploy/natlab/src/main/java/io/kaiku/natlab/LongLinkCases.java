@@ -52,7 +52,7 @@ abstract class LongLinkCases implements Runnable {
     public void run() {
       createSites(2);
       // A faster link would measure the lab's forwarding and Linux's limit on send buffers.
-      limitRate(200);
+      limitRate("router1", 200);
       Rates tcp;
       try (PeerProcess sender = Lab.java(SENDER.namespace(), TcpFloodProcess.class)) {
         sender.await("ready", PeerProcess.is("ready"));
@@ -99,7 +99,7 @@ abstract class LongLinkCases implements Runnable {
     @Override
     public void run() {
       createSites(2);
-      limitRate(100);
+      limitRate("router1", 100);
       Flood flood = Flood.start(LARGE_HEAP, 1, 1);
       megabits(flood.subscriber(), 1);
       int probes = (warmUpSeconds + seconds) * FloodPublisher.PROBES_PER_SECOND;
@@ -222,11 +222,11 @@ abstract class LongLinkCases implements Runnable {
     System.out.println("TCP's congestion control is " + congestionControl);
   }
 
-  /** Gives the sender's router a bottleneck, whose tail-drop buffer holds one round trip. */
-  private static void limitRate(int megabits) {
+  /** Gives a router a bottleneck, whose tail-drop buffer holds one round trip. */
+  static void limitRate(String router, int megabits) {
     int bufferBytes = megabits * 125 * ROUND_TRIP_MS;
     String shaper = "tbf rate " + megabits + "mbit burst 64k limit " + bufferBytes;
-    Lab.sh("tc -n router1 qdisc add dev wan root " + shaper);
+    Lab.sh("tc -n " + router + " qdisc add dev wan root " + shaper);
     System.out.println(
         "the link has " + megabits + " Mbit/s and buffers " + bufferBytes + " bytes");
   }

@@ -28,10 +28,15 @@ class ReportingProcess {
   ReportingProcess(String name, Path directory, List<String> command) {
     this.name = name;
     this.log = directory.resolve(name + ".log");
+    this.process = PeerProcess.start(name, logging(log, command));
+  }
+
+  /** Returns a command that runs another, and writes its standard error to a file. */
+  static List<String> logging(Path log, List<String> command) {
     List<String> logged =
         new ArrayList<>(List.of("sh", "-c", "exec \"$@\" 2> \"$0\"", log.toString()));
     logged.addAll(command);
-    this.process = PeerProcess.start(name, logged);
+    return logged;
   }
 
   /** Reads what the process has printed, after waiting up to a timeout for its next line. */

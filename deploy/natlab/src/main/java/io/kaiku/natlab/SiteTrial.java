@@ -1,0 +1,218 @@
+package io.kaiku.natlab;
+
+import io.kaiku.harness.HistoryFile;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
+final class SiteTrial {
+  private static final int WARM_UP_RATE = 10;
+  private static final double MAX_COPIES = 1.2;
+  private static final int ATTEMPTS = 5;
+  private static final String SPLIT_WARNING =
+      "the network is split: this peer cannot connect to running peers in data centre ";
+
+  final SiteCluster cluster;
+  final SiteNetwork network;
+
+  private final int rate;
+  private final HistoryFile.Reader file;
+  private SiteHistory history;
+  private long bulkEvents;
+
+  /** Creates a trial, in which each site sends this many messages a second in each mode. */
+  SiteTrial(SiteCluster cluster, int rate) {
+    this.cluster = cluster;
+    this.network = cluster.network;
+    this.rate = rate;
+    this.file = new HistoryFile.Reader(cluster.history());
+    this.history = new SiteHistory(0, network.sites);
+  }
+
+  /** Starts the cluster and its keeper group unless they run, and waits until all modes work. */
+  void prepare() {
+    if (history.round > 0) {
+      return;
+    }
+    Lab.step("the processes have started", cluster::start);
+    if (cluster.hasBorders()) {
+      Lab.step("the services reach all sites", cluster::awaitBorders);
+    }
+    Lab.step("the keeper group is founded", () -> cluster.execute("eu", "found"));
+    warmUp();
+  }
+
+  /** Starts a round, and waits until all modes work. */
+  void begin() {
+    begin(rate);
+    awaitTraffic();
+  }
+
+  /** Waits until each mode has carried a new message from each site to each other site. */
+  void awaitTraffic() {
+    long nowNanos = System.nanoTime();
+    awaitNone("all modes work", () -> history.idleSince(nowNanos));
+  }
+
+  /** Lets the round go on for some seconds. */
+  void continueFor(int seconds) {
+    cluster.follow(Duration.ofSeconds(seconds), () -> !read().failures().isEmpty());
+    requireNoFailure();
+  }
+
+  /** Ends the round, and fails unless all its messages have arrived in order. */
+  SiteHistory end() {
+    awaitTraffic();
+    network.sites.forEach(site -> cluster.execute(site, "end"));
+    awaitNone("all messages have arrived in order", () -> history.violations());
+    System.out.println("  crossed (longest pause): " + history);
+    return history;
+  }
+
+  /**
+   * Runs rounds without faults until one repeats no event. A queue group that is split by site
+   * repeats every event, and a whole one only some, after a stall of the machine.
+   */
+  void checkAllModes() {
+    for (int attempt = 1; ; attempt++) {
+      begin();
+      continueFor(3);
+      long repeated = end().repeated();
+      if (repeated == 0) {
+        return;
+      }
+      System.out.println("  " + repeated + " events were repeated");
+      Lab.require(attempt < ATTEMPTS, "events are repeated without a fault");
+    }
+  }
+
+  /** Starts a cluster without border nodes, and waits until each site has logged the split. */
+  void checkSplitIsReported() {
+    Lab.step("the processes have started", cluster::start);
+    Lab.step(
+        "the services of each site report the split (the target is 60 s)",
+        () ->
+            cluster.awaitNone(
+                "no site is silent",
+                () -> network.sites.stream().filter(site -> !reportsSplit(site)).toList()));
+  }
+
+  private boolean reportsSplit(String site) {
+    Path log = cluster.in(site).log;
+    return Lab.contains(log, "kaiku node --border")
+        && network.othersThan(site).stream()
+            .allMatch(other -> Lab.contains(log, SPLIT_WARNING + other));
+  }
+
+  /**
+   * Limits the copies of a site's live events that enter each other site. A publisher sends another
+   * copy if an acknowledgement is late, as on a busy machine, so the measurement may be repeated.
+   */
+  void checkCopies(String from) {
+    for (int attempt = 1; mostCopies(from) > MAX_COPIES; attempt++) {
+      Lab.require(
+          attempt < ATTEMPTS, "more than " + MAX_COPIES + " copies of an event enter a site");
+    }
+  }
+
+  /**
+   * Measures the copies in bytes, including all headers and the keepers' heartbeats. A hub is left
+   * out, because the copies for the branches enter it too.
+   */
+  private double mostCopies(String from) {
+    Map<String, Long> before = new LinkedHashMap<>();
+    network.othersThan(from).forEach(site -> before.put(site, network.bytesInto(site)));
+    before.remove(SiteLayout.HUB_SITE);
+    bulkEvents += SiteProcess.BULK_EVENTS;
+    cluster.execute(from, "bulk");
+    cluster.await(
+        "all subscribers have the events of " + from,
+        () -> network.sites.stream().allMatch(site -> cluster.in(site).get("bulk") == bulkEvents));
+    // Further copies could arrive after the first.
+    continueFor(1);
+    double most = 0;
+    for (Map.Entry<String, Long> site : before.entrySet()) {
+      double copies =
+          (double) (network.bytesInto(site.getKey()) - site.getValue())
+              / (SiteProcess.BULK_EVENTS * SiteProcess.BULK_BYTES);
+      System.out.printf(
+          Locale.ROOT, "  %.2f copies of an event of %s enter %s%n", copies, from, site.getKey());
+      Lab.require(copies >= 1, "the counters have missed packets");
+      most = Math.max(most, copies);
+    }
+    return most;
+  }
+
+  /** Kills and restarts the services of a site, which the other sites meanwhile try to dial. */
+  void checkRestart(String site) {
+    begin();
+    cluster.in(site).kill();
+    // A circuit ends after 10 s at the latest, and only then is the peer dialed again.
+    cluster.follow(Duration.ofSeconds(12), () -> false);
+    network.othersThan(site).forEach(other -> cluster.execute(other, "end"));
+    Lab.step("the killed services of " + site + " run", () -> cluster.startServices(List.of(site)));
+    warmUp();
+    begin();
+    end();
+  }
+
+  void requireNoStrayPackets() {
+    List<String> stray = network.strayPackets();
+    Lab.require(stray.isEmpty(), "packets went to private addresses of other sites: " + stray);
+    System.out.println("  no packet went to a private address of another site");
+  }
+
+  /** Runs rounds until one has no failure and has used all routes. Its losses do not count. */
+  private void warmUp() {
+    Lab.step(
+        "all modes work between all sites",
+        () ->
+            cluster.awaitNone(
+                "a round has no failure",
+                () -> {
+                  long startNanos = System.nanoTime();
+                  begin(WARM_UP_RATE);
+                  cluster.awaitNone(
+                      "all modes work",
+                      () ->
+                          read().failures().isEmpty() ? history.idleSince(startNanos) : List.of());
+                  network.sites.forEach(site -> cluster.execute(site, "end"));
+                  return read().failures().stream().distinct().toList();
+                }));
+  }
+
+  private void begin(int messagesPerSecond) {
+    history = new SiteHistory(history.round + 1, network.sites);
+    for (String site : network.sites) {
+      var command = new StringBuilder("start " + history.round + " " + messagesPerSecond);
+      for (String other : network.othersThan(site)) {
+        command.append(" " + other + " " + cluster.in(other).ready().required("peerId").asText());
+      }
+      cluster.execute(site, command.toString());
+    }
+  }
+
+  private void awaitNone(String description, Supplier<List<String>> problems) {
+    cluster.awaitNone(
+        description,
+        () -> {
+          requireNoFailure();
+          return problems.get();
+        });
+  }
+
+  private void requireNoFailure() {
+    List<String> failures = read().failures();
+    Lab.require(failures.isEmpty(), "failed: " + failures.stream().distinct().limit(5).toList());
+  }
+
+  private SiteHistory read() {
+    file.readNew(line -> history.add(SiteEntry.parse(line)));
+    return history;
+  }
+}
