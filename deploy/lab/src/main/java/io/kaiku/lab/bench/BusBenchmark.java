@@ -134,8 +134,9 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
         "Zenoh cannot be measured with --awaiting, because it acknowledges no event");
     OptionChecks.require(
         spec,
-        options.traffic().dataCentres() == 1 || against.stream().allMatch("nats"::equals),
-        "with --data-centres, the only rival is nats");
+        (options.traffic().dataCentres() == 1 && !options.traffic().border())
+            || against.stream().allMatch("nats"::equals),
+        "with --data-centres or --border, the only rival is nats");
     return Stream.of(BusSystem.values()).filter(rival -> against.contains(rival.label())).toList();
   }
 
@@ -179,6 +180,7 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
             .put("seconds", options.seconds)
             .put("topics", options.traffic().topics())
             .put("roundTripMs", options.traffic().roundTripMs())
+            .put("border", options.traffic().border())
             .put("awaiting", options.traffic().awaiting())
             .put("dataCentres", options.traffic().dataCentres())
             .put("rate", options.traffic().rate())

@@ -112,8 +112,15 @@ final class BusOptions {
               + " server of its own (default: 1).")
   private int dataCentres;
 
+  @Option(
+      names = "--border",
+      description =
+          "Connect the two data centres of --round-trip-ms only through a border node or a NATS"
+              + " gateway in each, and delay only the link between these.")
+  private boolean border;
+
   BusWorkload.Traffic traffic() {
-    return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate, dataCentres);
+    return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate, dataCentres, border);
   }
 
   EventContent content() {
@@ -129,6 +136,7 @@ final class BusOptions {
         dataCentres == 1 || roundTripMs == 0,
         "--data-centres cannot be combined with --round-trip-ms, because the subscribers would"
             + " bypass the proxy");
+    OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
     OptionChecks.check(spec, "--awaiting", awaiting, 0, 1_024);
     OptionChecks.check(spec, "--rate", rate, 1, 20_000);
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);

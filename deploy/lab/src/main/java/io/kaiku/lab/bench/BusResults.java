@@ -113,7 +113,7 @@ final class BusResults implements Figures {
         switch (outcome) {
           case BusOutcome.Measured measured ->
               workload.metrics().stream()
-                  .map(metric -> text(value(measured, metric)) + " " + metric.unit())
+                  .map(metric -> text(measured, metric) + " " + metric.unit())
                   .collect(Collectors.joining(", "));
           case BusOutcome.Faulty faulty ->
               String.format(
@@ -161,9 +161,10 @@ final class BusResults implements Figures {
         for (Metric metric : workload.metrics()) {
           json.put(metric.name(), SampleSeries.rounded(value(measured, metric).orElseThrow()));
         }
-        value(measured, BusWorkload.PROXY_BYTES)
-            .ifPresent(
-                bytes -> json.put(BusWorkload.PROXY_BYTES.name(), SampleSeries.rounded(bytes)));
+        for (Metric cost : List.of(BusWorkload.PROXY_BYTES, BusWorkload.ABOVE_DIRECT)) {
+          value(measured, cost)
+              .ifPresent(value -> json.put(cost.name(), SampleSeries.rounded(value)));
+        }
         var cpu = JsonFields.document();
         measured
             .cpuMicrosPerEvent()
@@ -195,7 +196,7 @@ final class BusResults implements Figures {
                 row(
                     workload.metrics().contains(metric) ? workload.describe() : "",
                     metric.unit(),
-                    systems.stream().map(system -> text(value(bySystem.get(system), metric))),
+                    systems.stream().map(system -> text(bySystem.get(system), metric)),
                     rivals.stream().map(rival -> compare(workload, metric, rival).text())));
           }
         });
@@ -225,11 +226,12 @@ final class BusResults implements Figures {
         .stripTrailing();
   }
 
-  private static String text(OptionalDouble value) {
+  private static String text(@Nullable BusOutcome outcome, Metric metric) {
+    OptionalDouble value = value(outcome, metric);
     return value.isPresent()
         ? String.format(
             Locale.ROOT, value.getAsDouble() < 100 ? "%.2f" : "%,.0f", value.getAsDouble())
-        : "failed";
+        : outcome instanceof BusOutcome.Measured ? "-" : "failed";
   }
 
   private static List<Metric> figuresOf(BusWorkload workload) {

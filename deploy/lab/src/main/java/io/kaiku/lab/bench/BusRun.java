@@ -6,7 +6,9 @@ import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.BusWorker;
 import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.bus.EventContent;
 import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.lab.bench.bus.SharedProgress;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.bus.ZenohWorker;
@@ -19,6 +21,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
@@ -43,6 +46,7 @@ final class BusRun {
 
   private final List<NatsServer> brokers = new ArrayList<>();
   private final LongAdder proxyBytes = new LongAdder();
+  private final ClosedSites sites;
 
   /** The state of a run at one time. */
   private record Sample(
@@ -56,14 +60,38 @@ final class BusRun {
     this.directory = directory;
     this.progressFile = Files.createTempFile(directory, "progress", "");
     this.progress = new SharedProgress(progressFile, workload.subscribers());
+    this.sites = new ClosedSites(workload.traffic().roundTripMs(), proxyBytes);
   }
 
   /**
-   * Runs a workload.
+   * Runs a workload. Kaiku's latency through border nodes is followed by a run without them.
    *
    * @param directory a directory for temporary files, which has the rivals' {@link TlsCredentials}
    */
   static BusOutcome measure(
+      BusSystem system, BusWorkload workload, BusOptions options, Path directory)
+      throws IOException {
+    BusOutcome outcome = run(system, workload, options, directory);
+    if (system != BusSystem.KAIKU
+        || !workload.costs().contains(BusWorkload.ABOVE_DIRECT)
+        || !(outcome instanceof BusOutcome.Measured measured)) {
+      return outcome;
+    }
+    BusOutcome second = run(system, workload.direct(), options, directory);
+    if (!(second instanceof BusOutcome.Measured direct)) {
+      return new BusOutcome.Failed(
+          "without border nodes, " + BusResults.describe(workload, system, second));
+    }
+    var values = new HashMap<>(measured.values());
+    values.put(
+        BusWorkload.ABOVE_DIRECT,
+        Objects.requireNonNull(values.get(BusWorkload.P50))
+            - Objects.requireNonNull(direct.values().get(BusWorkload.P50)));
+    return new BusOutcome.Measured(
+        values, measured.cpuMicrosPerEvent(), measured.nativeSignatures());
+  }
+
+  private static BusOutcome run(
       BusSystem system, BusWorkload workload, BusOptions options, Path directory)
       throws IOException {
     var run = new BusRun(system, workload, options, directory);
@@ -80,12 +108,21 @@ final class BusRun {
   /** Starts the processes, and waits until events reach every subscriber. */
   private void start() throws IOException {
     String address = "";
-    if (system == BusSystem.NATS) {
+    if (workload.traffic().border()) {
+      if (system == BusSystem.NATS) {
+        sites.startGateways(new TlsCredentials(directory));
+      } else {
+        sites.startBorders(this::jvmOptionsOf);
+      }
+      address = sites.address(0);
+    } else if (system == BusSystem.NATS) {
       startBrokers();
       address = brokers.getFirst().url();
     }
     address = startWorker("publisher", List.of(), address).ready().path("address").asText();
-    if (workload.traffic().roundTripMs() > 0) {
+    if (workload.traffic().border()) {
+      address = sites.address(1);
+    } else if (workload.traffic().roundTripMs() > 0) {
       address =
           DelayProxy.start(
               address,
@@ -111,15 +148,14 @@ final class BusRun {
       ports.add(FreePorts.next());
       brokers.add(
           new NatsServer(
-              new TlsCredentials(directory), count == 1 ? "" : NatsServer.gateway(index, ports)));
+              new TlsCredentials(directory),
+              count == 1 ? "" : NatsServer.gateway(index, ports.getLast(), ports)));
       var unused = brokers.getLast().url();
     }
   }
 
   private WorkerProcess startWorker(String role, List<String> jvmOptions, String address)
       throws IOException {
-    String size = workload.bytes() + "x" + workload.subscribers();
-    String name = String.join("-", system.label(), workload.kind().label(), size, role);
     var command = new ArrayList<String>();
     String content = options.content().name();
     if (system == BusSystem.ZENOH) {
@@ -128,7 +164,7 @@ final class BusRun {
     } else {
       command.addAll(WorkerProcess.plainJava());
       command.addAll(jvmOptions);
-      options.jvmOptions.forEach(option -> command.add(option.replace("{name}", name)));
+      command.addAll(jvmOptionsOf(role));
       command.addAll(
           List.of(
               "-cp",
@@ -153,11 +189,22 @@ final class BusRun {
     return workers.getLast();
   }
 
+  private List<String> jvmOptionsOf(String role) {
+    String size =
+        workload.bytes()
+            + "x"
+            + workload.subscribers()
+            + (workload.traffic().border() ? "-closed" : "");
+    String name = String.join("-", system.label(), workload.kind().label(), size, role);
+    return options.jvmOptions.stream().map(option -> option.replace("{name}", name)).toList();
+  }
+
   private void stop() {
     progress.stop();
     // The publisher is last, because subscribers would redial their seed.
     workers.reversed().forEach(WorkerProcess::close);
     brokers.forEach(NatsServer::close);
+    sites.close();
   }
 
   private BusOutcome throughput() {
@@ -214,6 +261,11 @@ final class BusRun {
     if (published.path("stalled").asBoolean() || events == 0) {
       return new BusOutcome.Failed("a subscriber stalled, and handled its events only later");
     }
+    if (workload.traffic().border()) {
+      int leastBytes =
+          options.content() == EventContent.RANDOM ? workload.bytes() - Payload.MIN_BYTES : 1;
+      sites.requireCrossed(published, published.path("events").asLong() * leastBytes);
+    }
     var cpuMicros = new LinkedHashMap<>(last.cpuSeconds);
     first.cpuSeconds.forEach(
         (role, before) -> cpuMicros.merge(role, before, (to, from) -> (to - from) * 1e6 / events));
@@ -238,6 +290,9 @@ final class BusRun {
     if (!brokers.isEmpty()) {
       cpuSeconds.put(
           "broker", brokers.stream().mapToDouble(broker -> broker.child().cpuSeconds()).sum());
+    }
+    if (workload.traffic().border()) {
+      cpuSeconds.put(system == BusSystem.NATS ? "broker" : "borders", sites.cpuSeconds());
     }
     return new Sample(System.nanoTime(), progress.slowest(), proxyBytes.sum(), cpuSeconds);
   }

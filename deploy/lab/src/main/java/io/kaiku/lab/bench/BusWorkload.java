@@ -14,6 +14,7 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
   static final Metric P99 = new Metric("p99Micros", "p99 µs", false);
   static final Metric CPU = new Metric("cpuMicrosPerEvent", "CPU µs/event", false);
   static final Metric PROXY_BYTES = new Metric("proxyBytesPerEvent", "bytes/event", false);
+  static final Metric ABOVE_DIRECT = new Metric("p50AboveDirectMicros", "µs > direct", false);
 
   /** The size and the default rate of the events whose latency is measured. */
   static final int LATENCY_BYTES = 128;
@@ -40,9 +41,11 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
    * @param roundTripMs the delay that a proxy adds to each subscriber's connection
    * @param awaiting the threads that await each publish, or 0 for one thread that does not wait
    * @param rate the events a second at which latency is measured
+   * @param border whether the delay is between the {@link ClosedSites} instead
    */
-  record Traffic(int topics, int roundTripMs, int awaiting, int rate, int dataCentres) {
-    static final Traffic SIMPLE = new Traffic(1, 0, 0, LATENCY_RATE, 1);
+  record Traffic(
+      int topics, int roundTripMs, int awaiting, int rate, int dataCentres, boolean border) {
+    static final Traffic SIMPLE = new Traffic(1, 0, 0, LATENCY_RATE, 1, false);
 
     int streams() {
       return Math.max(topics, awaiting);
@@ -51,6 +54,7 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
     String describe() {
       return (topics == 1 ? "" : "; " + topics + " topics")
           + (roundTripMs == 0 ? "" : "; round trip " + roundTripMs + " ms")
+          + (border ? " between border nodes" : "")
           + (dataCentres == 1 ? "" : "; " + dataCentres + " data centres")
           + (awaiting == 0 ? "" : "; " + awaiting + " awaiting threads")
           + (rate == LATENCY_RATE ? "" : "; latency at " + rate + " events/s");
@@ -59,6 +63,21 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   BusWorkload(Kind kind, int bytes, int subscribers) {
     this(kind, bytes, subscribers, Traffic.SIMPLE);
+  }
+
+  /** Returns this workload with the same round trip, but without border nodes. */
+  BusWorkload direct() {
+    return new BusWorkload(
+        kind,
+        bytes,
+        subscribers,
+        new Traffic(
+            traffic.topics,
+            traffic.roundTripMs,
+            traffic.awaiting,
+            traffic.rate,
+            traffic.dataCentres,
+            false));
   }
 
   /** Returns the index of a worker's data centre. The publisher is worker 0. */
@@ -70,6 +89,9 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   /** Returns the figures that explain the {@link #metrics}. */
   List<Metric> costs() {
+    if (traffic.border && kind == Kind.LATENCY) {
+      return List.of(ABOVE_DIRECT, CPU, PROXY_BYTES);
+    }
     return traffic.roundTripMs > 0 ? List.of(CPU, PROXY_BYTES) : List.of(CPU);
   }
 
@@ -88,6 +110,11 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
         || (traffic.equals(Traffic.SIMPLE)
             && !(TARGET_BYTES.contains(bytes) && TARGET_SUBSCRIBERS.contains(subscribers)))) {
       return OptionalDouble.empty();
+    }
+    if (traffic.border) {
+      return metric.equals(RATE) && bytes == 1_024
+          ? OptionalDouble.of(1.2)
+          : OptionalDouble.empty();
     }
     if (rival == BusSystem.PEKKO) {
       return OptionalDouble.of(2);

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -36,6 +37,10 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
   static final Metric RATE = new Metric("callsPerSecond", "calls/s", true);
 
   private static final String KAIKU = "kaiku";
+
+  /** Kaiku over the same round trip without border nodes, which is a reference and no rival. */
+  private static final String DIRECT = "direct";
+
   private static final List<Metric> METRICS = List.of(RATE, BusWorkload.P50, BusWorkload.P99);
 
   @Option(
@@ -85,6 +90,14 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
               + " (default: ${DEFAULT-VALUE}).")
   private int roundTripMs;
 
+  @Option(
+      names = "--border",
+      description =
+          "Connect the client and the server only through a border node or a NATS gateway in each"
+              + " of two data centres, with --round-trip-ms between these. Also measures Kaiku's"
+              + " direct path.")
+  private boolean border;
+
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -111,6 +124,9 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
     inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, 8_192));
     OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 500);
+    OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
+    OptionChecks.require(
+        spec, !border || !against.contains("grpc"), "with --border, the only rival is nats");
     Map<String, String> classPaths = new LinkedHashMap<>();
     classPaths.put(KAIKU, BusClassPath.of(BusSystem.KAIKU, false));
     for (String rival : against) {
@@ -132,31 +148,64 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     Map<String, List<JsonNode>> results = new LinkedHashMap<>();
     for (var system : classPaths.entrySet()) {
       System.err.println("kaiku: measuring " + system.getKey());
-      results.put(system.getKey(), measure(system.getKey(), system.getValue(), credentials));
+      results.put(
+          system.getKey(),
+          border
+              ? measureClosed(system.getKey(), system.getValue(), credentials)
+              : measure(system.getKey(), system.getValue(), credentials));
+    }
+    if (border) {
+      System.err.println("kaiku: measuring kaiku without border nodes");
+      results.put(DIRECT, measure(KAIKU, BusClassPath.of(BusSystem.KAIKU, false), credentials));
     }
     return results;
   }
 
   /** Returns the figures of a system for each number of calls in flight. */
-  @SuppressWarnings("try") // The broker only has to run.
   private List<JsonNode> measure(String system, String classPath, TlsCredentials credentials)
       throws IOException {
     Path directory = credentials.directory();
     try (NatsServer broker = system.equals("nats") ? new NatsServer(credentials) : null;
         var server =
-            start(system, classPath, "server", broker == null ? "" : broker.url(), directory);
+            start(system, classPath, "server", broker == null ? "" : broker.url(), directory, "");
         var client =
             start(
                 system,
                 classPath,
                 "client",
                 delayed(server.ready().path("address").asText()),
-                directory)) {
-      client.execute(bytes + " " + inFlight.getFirst() + " " + warmUpS);
-      return inFlight.stream()
-          .map(calls -> client.execute(bytes + " " + calls + " " + seconds))
-          .toList();
+                directory,
+                "")) {
+      return load(client);
     }
+  }
+
+  /** Returns the same figures for a client and a server in two {@link ClosedSites}. */
+  private List<JsonNode> measureClosed(String system, String classPath, TlsCredentials credentials)
+      throws IOException {
+    Path directory = credentials.directory();
+    try (var sites = new ClosedSites(roundTripMs, new LongAdder())) {
+      if (system.equals(KAIKU)) {
+        sites.startBorders(role -> List.of());
+      } else {
+        sites.startGateways(credentials);
+      }
+      try (var server = start(system, classPath, "server", sites.address(0), directory, "dc0");
+          var client = start(system, classPath, "client", sites.address(1), directory, "dc1")) {
+        List<JsonNode> runs = load(client);
+        server.requireAlive();
+        long calls = runs.stream().mapToLong(run -> run.path("calls").asLong()).sum();
+        sites.requireCrossed(runs.getLast(), 2 * calls * bytes);
+        return runs;
+      }
+    }
+  }
+
+  private List<JsonNode> load(WorkerProcess client) {
+    client.execute(bytes + " " + inFlight.getFirst() + " " + warmUpS);
+    return inFlight.stream()
+        .map(calls -> client.execute(bytes + " " + calls + " " + seconds))
+        .toList();
   }
 
   private String delayed(String address) throws IOException {
@@ -166,7 +215,12 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
   }
 
   private static WorkerProcess start(
-      String system, String classPath, String role, String address, Path directory)
+      String system,
+      String classPath,
+      String role,
+      String address,
+      Path directory,
+      String dataCentre)
       throws IOException {
     return WorkerProcess.start(
         WorkerProcess.plainJava(),
@@ -177,7 +231,8 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
             system,
             role,
             address,
-            directory.toString()));
+            directory.toString(),
+            dataCentre));
   }
 
   private void print(Map<String, List<JsonNode>> results) {
@@ -201,7 +256,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
           long value = system.getValue().get(i).path(metric.name()).asLong();
           figure.put(system.getKey(), value);
           line.append(String.format(Locale.ROOT, " %,10d", value));
-          if (!system.getKey().equals(KAIKU)) {
+          if (against.contains(system.getKey())) {
             ratio =
                 Math.min(
                     ratio, Math.floor(100 * metric.ratio((double) kaiku, (double) value)) / 100);
@@ -210,6 +265,13 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
         if (!against.isEmpty()) {
           figure.put("ratio", ratio);
           line.append(String.format(Locale.ROOT, "  %.2f", ratio));
+        }
+        if (border && metric.equals(BusWorkload.P50)) {
+          long above =
+              kaiku
+                  - Objects.requireNonNull(results.get(DIRECT)).get(i).path(metric.name()).asLong();
+          figure.put("aboveDirect", above);
+          line.append(String.format(Locale.ROOT, "  (%,d µs above direct)", above));
         }
         figures.add(figure);
         lines.add(line.toString());
@@ -220,6 +282,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
             .put("bench", "rpc")
             .put("bytes", bytes)
             .put("roundTripMs", roundTripMs)
+            .put("border", border)
             .put("seconds", seconds)
             .put("warmUpSeconds", warmUpS)
             .put("figures", figures);

@@ -32,6 +32,10 @@ class BenchCommandTest {
         "bus --seconds 0           | --seconds must be from 1 to 600, not 0",
         "bus --window-mib 65       | --window-mib must be from 1 to 64, not 65",
         "bus --jvm-option Xmx1g    | --jvm-option must start with a hyphen, not Xmx1g",
+        "bus --border              | --border needs --round-trip-ms",
+        "bus --only throughput --border --round-trip-ms 1 --against zenoh | only rival is nats",
+        "rpc --border              | --border needs --round-trip-ms",
+        "rpc --border --round-trip-ms 1 --against grpc | the only rival is nats",
         "durable --against pekko   | --against accepts nats, kafka, not pekko",
         "durable --copies 2        | --copies accepts 1, 3, not 2",
         "durable --only replay     | --only accepts throughput, latency, catch-up, concurrent,"

@@ -47,6 +47,25 @@ class BusBenchmarkTest {
   }
 
   @Test
+  void eventsCrossTheLinkBetweenBorderNodesAndGateways(@TempDir Path directory) throws IOException {
+    String command =
+        "bench bus --against nats --border --round-trip-ms 80 --incompressible --bytes 1024"
+            + " --subscribers 1 --seconds 3 --warm-up 1 --rate 200 --window-mib 1"
+            + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode workloads = new JsonMapper().readTree(bench.output()).path("workloads");
+
+      assertThat(workloads.findValuesAsText("missed")).hasSize(4).containsOnly("0");
+      assertThat(workloads.findValuesAsText("target")).containsExactly("1.2");
+      // Load can only lengthen the delay that the proxy adds.
+      assertThat(workloads.findValues("p50Micros"))
+          .hasSize(2)
+          .allMatch(micros -> micros.asDouble() >= 40_000);
+      assertThat(workloads.findValues("p50AboveDirectMicros")).hasSize(1);
+    }
+  }
+
+  @Test
   void batchedJsonCrossesTheProxyWithAThirdOfItsBytes(@TempDir Path directory) throws IOException {
     String command =
         "bench bus --only throughput --bytes 1024 --subscribers 1 --round-trip-ms 10 --seconds 3"

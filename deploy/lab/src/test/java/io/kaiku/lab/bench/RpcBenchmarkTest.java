@@ -26,4 +26,20 @@ class RpcBenchmarkTest {
       assertThat(figures.findValues("ratio")).hasSize(3);
     }
   }
+
+  @Test
+  void callsCrossTheLinkBetweenBorderNodesAndGateways(@TempDir Path directory) throws IOException {
+    String command =
+        "bench rpc --against nats --border --round-trip-ms 80 --in-flight 8 --seconds 1"
+            + " --warm-up 1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode median = new JsonMapper().readTree(bench.output()).at("/figures/1");
+
+      // Load can only lengthen the delay that the proxy adds.
+      assertThat(List.of("kaiku", "nats", "direct"))
+          .allMatch(system -> median.path(system).asLong() >= 80_000);
+      assertThat(median.required("aboveDirect").asLong())
+          .isEqualTo(median.path("kaiku").asLong() - median.path("direct").asLong());
+    }
+  }
 }

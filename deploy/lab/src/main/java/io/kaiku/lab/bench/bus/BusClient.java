@@ -28,6 +28,11 @@ interface BusClient {
   /** Subscribes to all topics. */
   void subscribe(Handler handler);
 
+  /** Returns whether only circuits through border nodes connect this client to other sites. */
+  default boolean hasOnlyCircuits() {
+    return false;
+  }
+
   /** Disconnects, and blocks until that is done. */
   void close() throws InterruptedException;
 }

@@ -139,6 +139,7 @@ public final class BusWorker {
     return JsonFields.event("published")
         .put("events", generator().published())
         .put("stalled", generator().stalled())
+        .put("onlyCircuits", client.hasOnlyCircuits())
         .put("nativeSignatures", NativeCrypto.signatures() != null);
   }
 

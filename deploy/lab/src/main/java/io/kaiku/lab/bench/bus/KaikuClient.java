@@ -53,6 +53,11 @@ final class KaikuClient implements BusClient {
   }
 
   @Override
+  public boolean hasOnlyCircuits() {
+    return Circuits.carryAllRemoteTraffic(bus.peer());
+  }
+
+  @Override
   public void close() {
     bus.close();
   }

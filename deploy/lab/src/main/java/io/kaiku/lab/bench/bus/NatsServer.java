@@ -66,8 +66,10 @@ public final class NatsServer implements AutoCloseable {
 
   /**
    * Returns the settings of a server whose gateway connects over TLS to those with a lower index.
+   *
+   * @param ports the ports at which the gateways dial each other, which may be those of proxies
    */
-  public static String gateway(int index, List<Integer> ports) {
+  public static String gateway(int index, int listenPort, List<Integer> ports) {
     String others =
         IntStream.range(0, index)
             .mapToObj(
@@ -78,11 +80,12 @@ public final class NatsServer implements AutoCloseable {
         Locale.ROOT,
         """
         gateway {
-          name: dc%d, listen: "127.0.0.1:%d", gateways: [%s]
+          name: dc%d, listen: "127.0.0.1:%d", advertise: "127.0.0.1:%d", gateways: [%s]
           tls { cert_file: "certificate.pem", key_file: "key.pem", ca_file: "certificate.pem", timeout: 30 }
         }
         """,
         index,
+        listenPort,
         ports.get(index),
         others);
   }

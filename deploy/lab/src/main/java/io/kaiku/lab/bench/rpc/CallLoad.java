@@ -51,6 +51,11 @@ final class CallLoad {
                 percentile(99)));
   }
 
+  /** Returns the number of calls so far. */
+  long calls() {
+    return started.get();
+  }
+
   private void call(long endNanos) {
     byte[] request = ByteBuffer.allocate(bytes).putLong(started.incrementAndGet()).array();
     long startNanos = nanoTime.getAsLong();

@@ -15,4 +15,9 @@ interface EchoService {
 
   /** Returns a function that calls the server at an address. */
   Function<byte[], CompletionStage<byte[]>> connect(String address) throws IOException;
+
+  /** Returns whether only circuits through border nodes connect the client to other sites. */
+  default boolean hasOnlyCircuits() {
+    return false;
+  }
 }

@@ -2,6 +2,7 @@ package io.kaiku.lab.bench.rpc;
 
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.lab.bench.bus.Circuits;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.Request;
@@ -11,22 +12,33 @@ import java.util.function.Function;
 
 /** Request/reply on an {@link EventBus} with default settings. */
 final class KaikuEcho implements EchoService {
+  private final EventBus bus;
+  private final RequestTopic<Bytes, Bytes> subject;
+
+  /** Starts a bus. The seed and the data centre may be empty. */
+  KaikuEcho(String seed, String dataCentre) {
+    var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
+    if (!dataCentre.isEmpty()) {
+      builder.dataCentre(dataCentre);
+    }
+    bus = (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
+    subject = bus.requests(NAME, Codec.bytes(), Codec.bytes());
+  }
+
   @Override
   public String serve() {
-    EventBus bus = EventBus.builder().listen(CommandPeer.LOOPBACK).startBlocking();
-    var unused = subjectOf(bus).respond(Request::value);
+    var unused = subject.respond(Request::value);
     return bus.peer().addresses().getFirst().toString();
   }
 
   @Override
   public Function<byte[], CompletionStage<byte[]>> connect(String address) {
-    RequestTopic<Bytes, Bytes> subject =
-        subjectOf(EventBus.builder().listen(CommandPeer.LOOPBACK).seeds(address).startBlocking());
     var unused = subject.ready().toCompletableFuture().join();
     return request -> subject.request(Bytes.wrap(request)).thenApply(Bytes::toArray);
   }
 
-  private static RequestTopic<Bytes, Bytes> subjectOf(EventBus bus) {
-    return bus.requests(NAME, Codec.bytes(), Codec.bytes());
+  @Override
+  public boolean hasOnlyCircuits() {
+    return Circuits.carryAllRemoteTraffic(bus.peer());
   }
 }

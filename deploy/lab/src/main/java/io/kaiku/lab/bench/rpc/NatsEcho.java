@@ -9,11 +9,13 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 
 /** Request/reply through a NATS server, over TLS. */
 final class NatsEcho implements EchoService {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
+  private static final Duration RETRY_INTERVAL = Duration.ofMillis(100);
 
   private final String url;
   private final Connection connection;
@@ -39,6 +41,10 @@ final class NatsEcho implements EchoService {
 
   @Override
   public Function<byte[], CompletionStage<byte[]>> connect(String address) {
+    // The subscription may not have reached the gateway of this site yet.
+    while (connection.request(NAME, new byte[0]).handle((reply, failure) -> reply == null).join()) {
+      LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
+    }
     return request -> connection.request(NAME, request).thenApply(Message::getData);
   }
 }

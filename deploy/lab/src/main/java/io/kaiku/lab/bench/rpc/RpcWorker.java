@@ -26,21 +26,29 @@ public final class RpcWorker {
 
   /**
    * Runs a worker. The arguments are the system, {@code server} or {@code client}, the address of
-   * the server or the broker, and the directory of the {@link TlsCredentials}.
+   * the server, border node or broker, the directory of the {@link TlsCredentials}, and the data
+   * centre or an empty string.
    */
   public static void main(String[] arguments) {
     Logging.initialize();
     int exitCode = ExitCode.OK;
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       EchoService service =
-          serviceOf(arguments[0], arguments[2], new TlsCredentials(Path.of(arguments[3])));
+          serviceOf(
+              arguments[0], arguments[2], arguments[4], new TlsCredentials(Path.of(arguments[3])));
       if (arguments[1].equals("server")) {
         respond(JsonFields.event("ready").put("address", service.serve()));
         var unused = lines.readLine();
       } else {
         Function<byte[], CompletionStage<byte[]>> echo = service.connect(arguments[2]);
         respond(JsonFields.event("ready"));
-        lines.lines().forEach(line -> respond(run(echo, List.of(line.split(" ")))));
+        lines
+            .lines()
+            .forEach(
+                line ->
+                    respond(
+                        run(echo, List.of(line.split(" ")))
+                            .put("onlyCircuits", service.hasOnlyCircuits())));
       }
     } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
       respond(JsonFields.event("error").put("message", e.toString()));
@@ -49,24 +57,26 @@ public final class RpcWorker {
     System.exit(exitCode);
   }
 
-  private static EchoService serviceOf(String system, String address, TlsCredentials credentials)
+  private static EchoService serviceOf(
+      String system, String address, String dataCentre, TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     return switch (system) {
       case "nats" -> new NatsEcho(address, credentials);
       case "grpc" -> new GrpcEcho(credentials);
-      default -> new KaikuEcho();
+      default -> new KaikuEcho(address, dataCentre);
     };
   }
 
   private static JsonFields run(
       Function<byte[], CompletionStage<byte[]>> echo, List<String> words) {
     int seconds = Integer.parseInt(words.get(2));
+    var load = new CallLoad(echo, Integer.parseInt(words.get(0)), System::nanoTime);
     CallLoad.Result result =
-        new CallLoad(echo, Integer.parseInt(words.get(0)), System::nanoTime)
-            .run(Integer.parseInt(words.get(1)), seconds)
+        load.run(Integer.parseInt(words.get(1)), seconds)
             .orTimeout(seconds + GRACE_S, TimeUnit.SECONDS)
             .join();
     return JsonFields.event("measured")
+        .put("calls", load.calls())
         .put("callsPerSecond", Math.round(result.callsPerSecond()))
         .put("p50Micros", result.p50Micros())
         .put("p99Micros", result.p99Micros());

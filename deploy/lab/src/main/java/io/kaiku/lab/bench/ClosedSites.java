@@ -1,0 +1,120 @@
+package io.kaiku.lab.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.cli.ChildJvm;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.durable.FreePorts;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
+
+/**
+ * The sites {@code dc0} and {@code dc1} of {@code --border}. Each has one border node or one NATS
+ * gateway, which announces the address of a {@link DelayProxy} to the other site. Only the link
+ * between these two processes is therefore delayed.
+ */
+final class ClosedSites implements AutoCloseable {
+  private static final String TCP = "/ip4/127.0.0.1/tcp/";
+
+  private final int roundTripMs;
+  private final LongAdder linkBytes;
+  private final List<Integer> listenPorts = new ArrayList<>();
+  private final List<Integer> proxyPorts = new ArrayList<>();
+  private final List<WorkerProcess> borders = new ArrayList<>();
+  private final List<NatsServer> gateways = new ArrayList<>();
+
+  /** Creates sites without processes, which will count the bytes between them. */
+  ClosedSites(int roundTripMs, LongAdder linkBytes) {
+    this.roundTripMs = roundTripMs;
+    this.linkBytes = linkBytes;
+  }
+
+  /**
+   * Starts {@code kaiku node --border} in each site.
+   *
+   * @param jvmOptions returns the JVM options for the role {@code border1} or {@code border2}
+   */
+  void startBorders(Function<String, List<String>> jvmOptions) throws IOException {
+    startProxies();
+    for (int site = 0; site < 2; site++) {
+      var options = new ArrayList<>(jvmOptions.apply("border" + (site + 1)));
+      options.add("-Dkaiku.border.allow-open-network=on");
+      var node = new ArrayList<>(List.of("node", "--border", "--json"));
+      node.add("--data-centre=dc" + site);
+      node.add("--listen=" + TCP + listenPorts.get(site));
+      node.add("--announce=" + TCP + proxyPorts.get(site));
+      if (site > 0) {
+        node.add("--seed=" + borderAddress(0, proxyPorts));
+      }
+      borders.add(WorkerProcess.start(List.of(), ChildJvm.command(options, node)));
+    }
+  }
+
+  /** Starts a NATS server in each site. */
+  void startGateways(TlsCredentials credentials) throws IOException {
+    startProxies();
+    for (int site = 0; site < 2; site++) {
+      gateways.add(
+          new NatsServer(credentials, NatsServer.gateway(site, listenPorts.get(site), proxyPorts)));
+      var unused = gateways.getLast().url();
+    }
+  }
+
+  /** Returns the address through which the workers of a site join. */
+  String address(int site) {
+    return borders.isEmpty() ? gateways.get(site).url() : borderAddress(site, listenPorts);
+  }
+
+  /** Returns the CPU time that the border nodes or gateways have used so far, in seconds. */
+  double cpuSeconds() {
+    return borders.stream().mapToDouble(WorkerProcess::cpuSeconds).sum()
+        + gateways.stream().mapToDouble(gateway -> gateway.child().cpuSeconds()).sum();
+  }
+
+  /**
+   * Fails the run unless its traffic has crossed the border nodes and the delayed link.
+   *
+   * @param response the last response of the worker that has sent the traffic
+   * @param leastBytes the size below which that traffic cannot be compressed
+   */
+  void requireCrossed(JsonNode response, long leastBytes) {
+    if (!borders.isEmpty() && !response.path("onlyCircuits").asBoolean()) {
+      throw new CommandException(ExitCode.FAILED, "a connection has bypassed the border nodes");
+    }
+    if (linkBytes.sum() < leastBytes) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          "the link between the sites has carried only "
+              + linkBytes.sum()
+              + " of at least "
+              + leastBytes
+              + " bytes");
+    }
+  }
+
+  @Override
+  public void close() {
+    borders.forEach(WorkerProcess::terminate);
+    borders.forEach(WorkerProcess::close);
+    gateways.forEach(NatsServer::close);
+  }
+
+  private void startProxies() throws IOException {
+    long delayNanos = TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2;
+    for (int site = 0; site < 2; site++) {
+      listenPorts.add(FreePorts.next());
+      String proxy = DelayProxy.start(listenPorts.getLast().toString(), delayNanos, linkBytes);
+      proxyPorts.add(Integer.valueOf(proxy));
+    }
+  }
+
+  private String borderAddress(int site, List<Integer> ports) {
+    return TCP + ports.get(site) + "/p2p/" + borders.get(site).ready().path("peerId").asText();
+  }
+}
