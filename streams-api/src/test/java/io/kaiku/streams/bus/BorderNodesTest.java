@@ -61,7 +61,11 @@ class BorderNodesTest {
   @AfterEach
   void stopBuses() {
     // A service would wait for acknowledgements that can no longer cross.
-    started.stream().filter(bus -> !statusOf(bus).isBorder()).map(EventBus::stop).toList().forEach(Poll::done);
+    started.stream()
+        .filter(bus -> !statusOf(bus).isBorder())
+        .map(EventBus::stop)
+        .toList()
+        .forEach(Poll::done);
     started.stream().map(EventBus::stop).toList().forEach(Poll::done);
   }
 
@@ -185,7 +189,8 @@ class BorderNodesTest {
     swarmOf(euBorder).gate(gater -> gater.deny(eu.peer().id()));
 
     Poll.done(connection.closed());
-    assertThatThrownBy(() -> Poll.done(swarmOf(us).dial(SiteAddress.of("eu").withPeerId(eu.peer().id()))))
+    assertThatThrownBy(
+            () -> Poll.done(swarmOf(us).dial(SiteAddress.of("eu").withPeerId(eu.peer().id()))))
         .hasMessageContaining("not connected to the border nodes of its site");
   }
 

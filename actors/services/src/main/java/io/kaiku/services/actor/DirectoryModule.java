@@ -1,8 +1,8 @@
 package io.kaiku.services.actor;
 
-import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.PeerQuota;
@@ -173,7 +173,8 @@ public final class DirectoryModule
     hints.stream().limit(free).forEach(hint -> offered.putIfAbsent(hint, 0));
     List<Multiaddr> current = services.isEmpty() ? List.of() : self.advertisedAddresses();
     if (!current.equals(addresses)) {
-      // A command with the old addresses may still be in the mailbox, and must not replace this one.
+      // A command with the old addresses may still be in the mailbox, and must not replace this
+      // one.
       addresses = current;
       token++;
     }

@@ -1,7 +1,5 @@
 package io.kaiku.nat.border.actor;
 
-import java.util.concurrent.CompletionStage;
-import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -9,6 +7,7 @@ import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.nat.border.core.BorderRouter;
 import io.kaiku.nat.border.core.BorderRouter.Command;
@@ -43,6 +42,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
