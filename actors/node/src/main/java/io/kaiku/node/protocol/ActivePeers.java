@@ -135,7 +135,13 @@ final class ActivePeers<C, M, T> {
 
   /** Applies the pending changes of all peers. */
   void drainChanges() {
-    for (PeerState state : feed.drain()) {
+    List<PeerState> changes = feed.drain();
+    // These can overtake a change of the local addresses that waits in the mailbox. A new peer
+    // would then be sent a record with the old ones, and would spread it.
+    if (!changes.isEmpty() && shell instanceof StateMachineAdapter<?, ?, ?, ?> adapter) {
+      adapter.applySelfChanges();
+    }
+    for (PeerState state : changes) {
       PeerId peer = state.peer();
       ActivePeer active = peers.get(peer);
       if (active != null && updateSuspension(state, active)) {

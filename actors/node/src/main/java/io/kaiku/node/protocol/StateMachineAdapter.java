@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -33,6 +34,7 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
   private final List<Runnable> startActions = new ArrayList<>(0);
   private final List<Registration> resources = new ArrayList<>(0);
   private final List<Runnable> peerDrains = new ArrayList<>(0);
+  private final List<Runnable> selfChanges = new ArrayList<>(0);
 
   /**
    * Creates the adapter for an actor that is starting or restarting; see {@link
@@ -62,14 +64,33 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
 
   /**
    * Registers a listener that runs in the actor once after the start, and after each change of the
-   * local peer's addresses or protocols. Call it in the constructor.
+   * local peer's addresses or protocols. It runs before the state machine learns of a peer that has
+   * connected since the change. Call it in the constructor.
    */
   protected final void onSelfChanged(Runnable listener) {
+    var isPending = new AtomicBoolean();
+    Runnable ifPending =
+        () -> {
+          if (isPending.getAndSet(false)) {
+            listener.run();
+          }
+        };
+    Runnable changed =
+        () -> {
+          isPending.set(true);
+          execute(ifPending);
+        };
+    selfChanges.add(ifPending);
     onStart(
         () -> {
-          onStop(context.self().onChange(() -> execute(listener)));
-          execute(listener);
+          onStop(context.self().onChange(changed));
+          changed.run();
         });
+  }
+
+  /** Delivers a pending change to the {@link #onSelfChanged} listeners immediately. */
+  final void applySelfChanges() {
+    selfChanges.forEach(Runnable::run);
   }
 
   /**
