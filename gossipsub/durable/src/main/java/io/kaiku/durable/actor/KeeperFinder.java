@@ -13,6 +13,7 @@ import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Tools;
@@ -371,8 +372,9 @@ final class KeeperFinder {
                     store.info(keeper, nowMs).map(PeerInfo::addresses).orElse(List.of()))
             .thenAccept(
                 known -> {
+                  Stream<Multiaddr> learned = known.stream().map(KnownAddress::address);
                   if (Sites.isBehindBorder(
-                      context.swarm(), known.stream().map(KnownAddress::address).toList())) {
+                      context.swarm(), Stream.concat(learned, configured.stream()).toList())) {
                     context.swarm().clearBackoff(keeper);
                     var unusedDial = context.swarm().dial(keeper);
                     return;
@@ -383,6 +385,7 @@ final class KeeperFinder {
                       .filter(entry -> !context.swarm().isProxied())
                       .filter(entry -> entry.provenance() != Provenance.PEER_EXCHANGE)
                       .forEach(entry -> addresses.add(entry.address()));
+                  addresses.removeIf(SiteAddress::is);
                   for (Multiaddr address : addresses) {
                     var unusedDial = context.swarm().dial(address.withPeerId(keeper));
                   }
