@@ -29,6 +29,9 @@ enum SiteFault {
   private static final int LINK_MEGABITS = 100;
   private static final int FLOOD_SECONDS = 20;
 
+  /** The least size of one service's half of a transfer, which may be compressed by a quarter. */
+  private static final long TRANSFER_KIB_PER_SERVICE = SiteProcess.TRANSFER_BYTES / 1024 * 3 / 8;
+
   Setup setup() {
     return switch (this) {
       case BORDER_KILLED, BORDER_SILENT, BORDERS_RESTARTED ->
@@ -132,9 +135,12 @@ enum SiteFault {
     boolean isOnPath = true;
     for (int i = 0; i < bytes.length; i++) {
       bytes[i] = (after[i] - bytes[i]) >> 10;
-      // Half of the transfer is from each service, and may be compressed to three quarters.
-      long half = SiteProcess.TRANSFER_BYTES * 3 / 8 >> 10;
-      isOnPath &= (i < 2) == isDirect ? bytes[i] >= 2 * half : bytes[i] < half;
+      boolean isDirectLink = i < 2;
+      if (isDirectLink == isDirect) {
+        isOnPath &= bytes[i] >= 2 * TRANSFER_KIB_PER_SERVICE;
+      } else {
+        isOnPath &= bytes[i] < TRANSFER_KIB_PER_SERVICE;
+      }
     }
     String text =
         String.format(

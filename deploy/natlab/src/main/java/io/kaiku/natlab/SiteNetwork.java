@@ -214,7 +214,8 @@ final class SiteNetwork {
           }
         }
         """
-            .replace("FOREIGN", foreign).replace("LIFETIME", "" + TARGET_SECONDS));
+            .replace("FOREIGN", foreign)
+            .replace("LIFETIME", "" + TARGET_SECONDS));
   }
 
   private int forwardedPortOf(Host node) {

@@ -92,6 +92,7 @@ public final class SiteProcess {
         case "found" -> found();
         case "term" -> readTerm();
         case "borders" -> readBorders();
+        case "receive" -> traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
         case "start" -> start(words);
         case "end" -> Objects.requireNonNull(round).end();
         case "bulk" -> publishBulk();
@@ -137,14 +138,13 @@ public final class SiteProcess {
 
   /** Executes {@code start ROUND RATE [SITE PEER]…}. */
   private void start(String[] words) throws MalformedException {
-    if (traffic == null) {
-      traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
-    }
     Map<String, PeerId> others = new HashMap<>();
     for (int i = 3; i < words.length; i += 2) {
       others.put(words[i], PeerId.parse(words[i + 1]));
     }
-    round = traffic.new Round(Integer.parseInt(words[1]), Integer.parseInt(words[2]), others);
+    round =
+        Objects.requireNonNull(traffic)
+        .new Round(Integer.parseInt(words[1]), Integer.parseInt(words[2]), others);
   }
 
   /** Publishes incompressible events, 100 a second. */

@@ -6,12 +6,12 @@ import io.kaiku.natlab.SiteEntry.Kind;
 import io.kaiku.natlab.SiteEntry.Message;
 import io.kaiku.natlab.SiteEntry.Mode;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
@@ -87,7 +87,7 @@ final class SiteTraffic {
     /** A publish may block, which must not delay the other modes. */
     private final ScheduledExecutorService senders = Executors.newScheduledThreadPool(4);
 
-    private final Registration watch;
+    private final List<Runnable> closers = new ArrayList<>();
 
     /**
      * Starts to send.
@@ -107,13 +107,14 @@ final class SiteTraffic {
             stream(to, id);
             sendDatagrams(to, id);
           });
-      watch = peer.overlay().watchWithReportTimes((overlay, times) -> onReports(others, times));
+      closers.add(
+          peer.overlay().watchWithReportTimes((overlay, times) -> onReports(others, times))::close);
     }
 
     /** Returns once the last message has been sent. Its responses are still recorded. */
     void end() {
       senders.close();
-      watch.close();
+      closers.forEach(Runnable::run);
     }
 
     private void publish(Mode mode, String name) {
@@ -168,6 +169,7 @@ final class SiteTraffic {
                   Sink.foreach(line -> onEcho(Mode.SUBSTREAM, to, line.utf8String())), Keep.both())
               .run(peer.system());
       BoundedSourceQueue<ByteString> lines = running.first();
+      closers.add(lines::complete);
       watch(Mode.SUBSTREAM, to, running.second());
       repeat(Mode.SUBSTREAM, to, message -> lines.offer(ByteString.fromString(message + "\n")));
     }
@@ -175,6 +177,7 @@ final class SiteTraffic {
     private void sendDatagrams(String to, PeerId id) {
       CompletionStage<PeerDatagrams> opened = peer.openDatagrams(id, DATAGRAMS);
       watch(Mode.DATAGRAM, to, opened);
+      closers.add(() -> watch(Mode.DATAGRAM, to, opened.thenAccept(PeerDatagrams::close)));
       repeat(
           Mode.DATAGRAM,
           to,

@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 
 /** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
 final class SiteTrial {
-  private static final int WARM_UP_RATE = 10;
+  private static final int WARM_UP_RATE = 5;
   private static final double MAX_COPIES = 1.2;
   private static final int ATTEMPTS = 5;
   private static final String SPLIT_WARNING =
@@ -44,6 +44,7 @@ final class SiteTrial {
       Lab.step("the services reach all sites", cluster::awaitBorders);
     }
     Lab.step("the keeper group is founded", () -> cluster.execute("eu", "found"));
+    network.sites.forEach(site -> cluster.execute(site, "receive"));
     warmUp();
   }
 
@@ -156,6 +157,7 @@ final class SiteTrial {
     cluster.follow(Duration.ofSeconds(12), () -> false);
     network.othersThan(site).forEach(other -> cluster.execute(other, "end"));
     Lab.step("the killed services of " + site + " run", () -> cluster.startServices(List.of(site)));
+    cluster.execute(site, "receive");
     warmUp();
     begin();
     end();
