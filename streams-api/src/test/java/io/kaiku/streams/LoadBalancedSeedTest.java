@@ -2,14 +2,10 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.streams.testing.LoadBalancer;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
@@ -70,63 +66,5 @@ class LoadBalancedSeedTest {
 
   private static long connected(Peer peer) {
     return Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count();
-  }
-
-  /** A TCP proxy on loopback whose backend the test chooses. */
-  private static final class LoadBalancer implements AutoCloseable {
-    final AtomicInteger accepted = new AtomicInteger();
-    final AtomicInteger open = new AtomicInteger();
-    volatile boolean firstClosed;
-
-    private final ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-    private volatile int backendPort;
-
-    LoadBalancer() throws IOException {
-      var unused = Thread.ofVirtual().start(this::acceptAll);
-    }
-
-    String address() {
-      return "127.0.0.1:" + server.getLocalPort();
-    }
-
-    void routeTo(Peer backend) {
-      backendPort = backend.addresses().getFirst().port(Protocol.TCP).orElseThrow();
-    }
-
-    private void acceptAll() {
-      try {
-        while (true) {
-          Socket client = server.accept();
-          Socket backend = new Socket(server.getInetAddress(), backendPort);
-          open.incrementAndGet();
-          boolean first = accepted.incrementAndGet() == 1;
-          Thread.startVirtualThread(() -> copy(backend, client));
-          Thread.startVirtualThread(
-              () -> {
-                copy(client, backend);
-                if (first) {
-                  firstClosed = true;
-                }
-                open.decrementAndGet();
-              });
-        }
-      } catch (IOException closed) {
-        // The test is over.
-      }
-    }
-
-    private static void copy(Socket from, Socket to) {
-      try (from;
-          to) {
-        from.getInputStream().transferTo(to.getOutputStream());
-      } catch (IOException closed) {
-        // The opposite direction has closed both sockets.
-      }
-    }
-
-    @Override
-    public void close() throws IOException {
-      server.close();
-    }
   }
 }
