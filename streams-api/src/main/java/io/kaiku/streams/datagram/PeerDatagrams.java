@@ -13,6 +13,7 @@ import io.kaiku.streams.internal.flow.PublisherSource;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.apache.pekko.Done;
@@ -158,7 +159,7 @@ public final class PeerDatagrams implements AutoCloseable {
                 done.whenComplete(
                     (result, failure) -> {
                       if (failure == null) {
-                        finish();
+                        finish(() -> {});
                       } else {
                         close();
                       }
@@ -209,20 +210,24 @@ public final class PeerDatagrams implements AutoCloseable {
   @Override
   public void close() {
     if (closed.complete(Done.getInstance())) {
-      finish();
+      // Started any earlier, a pause of this process would let the reset overtake the end.
+      Executor later = CompletableFuture.delayedExecutor(LINGER_MS, TimeUnit.MILLISECONDS);
+      finish(() -> later.execute(() -> reset(ErrorCode.NO_ERROR)));
       incoming.complete(null);
-      CompletableFuture.delayedExecutor(LINGER_MS, TimeUnit.MILLISECONDS)
-          .execute(() -> reset(ErrorCode.NO_ERROR));
     }
   }
 
   /** Closes the sending direction. */
-  private void finish() {
+  private void finish(Runnable then) {
+    Runnable finish =
+        () -> {
+          control.finish();
+          then.run();
+        };
     if (nativeDatagrams.isPresent()) {
-      CompletableFuture.delayedExecutor(FINISH_DELAY_MS, TimeUnit.MILLISECONDS)
-          .execute(control::finish);
+      CompletableFuture.delayedExecutor(FINISH_DELAY_MS, TimeUnit.MILLISECONDS).execute(finish);
     } else {
-      control.finish();
+      finish.run();
     }
   }
 
