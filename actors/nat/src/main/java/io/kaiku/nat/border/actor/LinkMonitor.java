@@ -4,6 +4,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.nat.border.core.LinkPatience;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.swarm.Sites;
 import java.util.Collection;
@@ -18,7 +19,7 @@ import java.util.Map;
  */
 final class LinkMonitor {
   /** The number of checks within the timeout. */
-  static final int CHECKS = 6;
+  static final int CHECKS = LinkPatience.CHECKS;
 
   /** The number of silent checks after which a link is pinged. */
   private static final int CHECKS_UNTIL_PING = 1;
@@ -27,6 +28,7 @@ final class LinkMonitor {
 
   private final ProtocolContext context;
   private final long timeoutMs;
+  private final LinkPatience patience = new LinkPatience();
   private Map<Connection, Progress> byConnection = Map.of();
 
   LinkMonitor(ProtocolContext context, long timeoutMs) {
@@ -38,6 +40,7 @@ final class LinkMonitor {
    * Checks the connections to the given border nodes. Call it {@link #CHECKS} times per timeout.
    */
   void check(Collection<PeerId> borders) {
+    patience.advance();
     Map<Connection, Progress> latest = new HashMap<>();
     for (PeerId border : borders) {
       for (Connection connection : context.swarm().connections(border)) {
@@ -51,8 +54,9 @@ final class LinkMonitor {
     if (latest.values().stream().anyMatch(progress -> progress.silentChecks < CHECKS / 2)) {
       latest.forEach(
           (connection, progress) -> {
-            if (progress.silentChecks >= CHECKS) {
-              close(connection);
+            if (progress.silentChecks >= patience.limitOf(connection.remotePeer())) {
+              patience.onSilence(connection.remotePeer(), progress.silentChecks);
+              close(connection, progress.silentChecks * timeoutMs / CHECKS);
             }
           });
     }
@@ -64,18 +68,20 @@ final class LinkMonitor {
     int silentChecks = before != null && before.bytesIn == bytesIn ? before.silentChecks + 1 : 0;
     if (silentChecks == CHECKS_UNTIL_PING) {
       var unused = connection.ping();
+    } else if (silentChecks == 0 && before != null) {
+      patience.onSilence(connection.remotePeer(), before.silentChecks);
     }
     return new Progress(bytesIn, silentChecks);
   }
 
-  private void close(Connection connection) {
+  private void close(Connection connection, long silentMs) {
     String detail =
         "the border node "
             + connection.remotePeer()
             + " at "
             + connection.remoteAddress()
             + " has sent nothing for "
-            + timeoutMs
+            + silentMs
             + " ms (kaiku.border.link-timeout)";
     context.tools().counters().count("link.silent");
     context.tools().log().warn("border.silent", connection.remotePeer(), () -> detail);
