@@ -199,9 +199,13 @@ class AdminServerTest {
     var ca = new CaDirectory(directory);
     ca.create(Duration.ofDays(1));
     ca.issue("billing", List.of(), Duration.ofDays(1));
+    String border = "kaiku.border { enabled = on, allow-open-network = on }";
     try (Peer service =
-        peer("eu").serviceCertificates(directory.resolve("billing")).startBlocking()) {
+            peer("eu").serviceCertificates(directory.resolve("billing")).startBlocking();
+        Peer eu = peer("eu").config(border).startBlocking();
+        Peer us = peer("us").config(border).startBlocking()) {
       assertThat(service.service(service.id())).isEqualTo("billing");
+      us.seeds(eu.addresses().getFirst().toString());
       compareMetrics();
     }
   }

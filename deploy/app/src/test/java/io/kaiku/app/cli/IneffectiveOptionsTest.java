@@ -89,18 +89,18 @@ class IneffectiveOptionsTest {
    */
   private static final String INDEPENDENT =
       """
-      add address aggregate all announce anywhere as attempts book bounds buckets caller card-name
-      channel config copies count data-centre data-centres data-dir deduplication-window dht door
-      download durable durable-channel echo epsilon event-id event-key exec explain file follow
-      force from from-kafka grant group header help helper host id input interval json kafka
-      kafka-config kafka-topic keep keeper leader limited listen literal log-format log-level
-      managers max-age max-batch max-bytes max-events-per-publisher mdns metric metrics-port
-      min-batch name nats nats-websocket network network-key not-before offline once others output
-      period periods persona policy-file port-mapping prefer profile proxy public publishers
-      purpose rate readers records relay-service relayed rendezvous rendezvous-point renew seconds
-      settings slot standby static-relay steps stun subject subscription sum telemetry to to-kafka
-      topic trusted-peer type union unlimited uplink uplink-service upload valid-days valid-for
-      verbose version via when-full without-log writer yes
+      add address aggregate all announce anywhere as as-border attempts book border bounds buckets
+      caller card-name channel config copies count data-centre data-centres data-dir
+      deduplication-window dht door download durable durable-channel echo epsilon event-id event-key
+      exec explain file follow force from from-kafka grant group header help helper host id input
+      interval json kafka kafka-config kafka-topic keep keeper leader limited listen literal
+      log-format log-level managers max-age max-batch max-bytes max-events-per-publisher mdns metric
+      metrics-port min-batch name nats nats-websocket network network-key not-before offline once
+      others output period periods persona policy-file port-mapping prefer profile proxy public
+      publishers purpose rate readers records relay-service relayed rendezvous rendezvous-point
+      renew seconds settings slot standby static-relay steps stun subject subscription sum telemetry
+      to to-kafka topic trusted-peer type union unlimited uplink uplink-service upload valid-days
+      valid-for verbose version via when-full without-log writer yes
       """;
 
   private final Logger logger = (Logger) LoggerFactory.getLogger(OptionDefaults.class);
