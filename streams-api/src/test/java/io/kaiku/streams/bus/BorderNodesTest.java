@@ -19,9 +19,11 @@ import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.testing.LoadBalancer;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.swarm.dial.DialPolicy;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -150,6 +152,52 @@ class BorderNodesTest {
     Poll.done(caller);
     assertThat(Poll.done(echoed)).isPositive();
     assertThat(connection.isClosed()).isFalse();
+  }
+
+  @Test
+  void aSiteIsReachedAgainAfterAllItsBorderNodesWereRecreatedWithNewKeysAndAddresses() {
+    EventBus euBorder = start("eu", BORDER);
+    EventBus usBorder = start("us", BORDER, euBorder);
+    EventBus eu = start("eu", "", euBorder);
+    EventBus us = start("us", "", usBorder);
+    serve(us);
+    awaitCall(eu);
+    Connection connection = swarmOf(eu).connections(us.peer().id()).getFirst();
+
+    Poll.done(usBorder.stop());
+    connection.close(ErrorCode.NO_ERROR, "the outage has outlasted the circuit");
+    Poll.until("eu has lost us", () -> statusOf(eu).paths().isEmpty());
+    us.peer().seeds(addressOf(start("us", BORDER, euBorder)).toString());
+
+    awaitCall(eu);
+    assertThat(swarmOf(eu).connections(us.peer().id()))
+        .extracting(Connection::remoteAddress)
+        .containsOnly(SiteAddress.of("us"));
+  }
+
+  @Test
+  void theBorderNodesOfASiteMayShareTheAddressOfALoadBalancer() throws IOException {
+    try (var balancer = new LoadBalancer()) {
+      String shared = "/ip4/" + balancer.address().replace(":", "/tcp/");
+      String settings = BORDER + "kaiku.node.announce = [\"" + shared + "\"]";
+      EventBus first = start("eu", settings);
+      EventBus second = start("eu", settings, first);
+      EventBus eu = start("eu", "", first);
+      serve(eu);
+      balancer.routeTo(addressOf(first));
+      EventBus usBorder = start("us", BORDER);
+      usBorder.peer().seeds(balancer.address());
+      EventBus us = start("us", "", usBorder);
+      awaitCall(us);
+      awaitLinks(eu, 2);
+      Poll.until("a dial of the second has reached the first", () -> balancer.accepted.get() > 1);
+
+      balancer.routeTo(addressOf(second));
+      awaitLinks(usBorder, 2);
+      Poll.done(first.stop());
+
+      assertThat(call(us, "second")).isEqualTo("second!");
+    }
   }
 
   @Test
@@ -310,7 +358,12 @@ class BorderNodesTest {
   }
 
   private static Multiaddr addressOf(EventBus bus) {
-    return bus.peer().addresses().getFirst();
+    return PeerAccess.runtimeOf(bus.peer())
+        .handle()
+        .self()
+        .listenAddresses()
+        .getFirst()
+        .withPeerId(bus.peer().id());
   }
 
   private static Swarm swarmOf(EventBus bus) {

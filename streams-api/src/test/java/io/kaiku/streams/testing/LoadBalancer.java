@@ -1,5 +1,6 @@
 package io.kaiku.streams.testing;
 
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
@@ -26,14 +27,24 @@ public final class LoadBalancer implements AutoCloseable {
   }
 
   public void routeTo(Peer backend) {
-    backendPort = backend.addresses().getFirst().port(Protocol.TCP).orElseThrow();
+    routeTo(backend.addresses().getFirst());
+  }
+
+  public void routeTo(Multiaddr backend) {
+    backendPort = backend.port(Protocol.TCP).orElseThrow();
   }
 
   private void acceptAll() {
     try {
       while (true) {
         Socket client = server.accept();
-        Socket backend = new Socket(server.getInetAddress(), backendPort);
+        Socket backend;
+        try {
+          backend = new Socket(server.getInetAddress(), backendPort);
+        } catch (IOException noBackend) {
+          client.close();
+          continue;
+        }
         open.incrementAndGet();
         boolean first = accepted.incrementAndGet() == 1;
         Thread.startVirtualThread(() -> copy(backend, client));
