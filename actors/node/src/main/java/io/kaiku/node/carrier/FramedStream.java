@@ -236,7 +236,11 @@ public final class FramedStream implements Substream {
       serial.execute(
           () -> {
             upstream = subscription;
-            poll();
+            if (downstream != null) {
+              start(downstream);
+            } else {
+              poll();
+            }
           });
     }
 
@@ -290,11 +294,18 @@ public final class FramedStream implements Substream {
           () -> {
             leftover = decoder.takeRest();
             downstream = subscriber;
-            subscriber.onSubscribe(this);
-            if (ended && leftover.isEmpty()) {
-              terminate(subscriber);
+            // Otherwise the substream's event loop has yet to subscribe, and demand would be lost.
+            if (upstream != null) {
+              start(subscriber);
             }
           });
+    }
+
+    private void start(Flow.Subscriber<? super Bytes> subscriber) {
+      subscriber.onSubscribe(this);
+      if (ended && leftover.isEmpty()) {
+        terminate(subscriber);
+      }
     }
 
     @Override
