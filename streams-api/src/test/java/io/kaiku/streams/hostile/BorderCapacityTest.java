@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.Test;
 @Tag("system")
 class BorderCapacityTest {
   private static final int SOURCES = 50;
-  private static final int DESTINATIONS = 58;
+  private static final int DESTINATIONS = 60;
   private static final int STALLED = 100;
   private static final int CHUNK_BYTES = 16 << 10;
   private static final String ECHO = "/echo/1.0.0";
@@ -61,7 +62,7 @@ class BorderCapacityTest {
   }
 
   @Test
-  void carries3000CircuitsOfWhich100AreStalledInAHeapOf256MiB() throws IOException {
+  void carries3000CircuitsBeside100StalledOnesInAHeapOf256MiB() throws IOException {
     List<String> command =
         Jvm.command(
             List.of(
@@ -119,16 +120,17 @@ class BorderCapacityTest {
                     Sink.fold(0L, (Long sum, ByteString chunk) -> sum + chunk.size()), system));
     assertThat(echoed).isEqualTo(2_000L * CHUNK_BYTES);
     assertThat(circuits).noneMatch(Connection::isClosed);
-    assertThat(statusOf(usBorder).circuits()).isEqualTo(3_000);
+    assertThat(statusOf(usBorder).circuits()).isGreaterThan(3_000);
   }
 
   /**
    * Floods circuits whose destinations never read them. An application that stalls would hold
-   * nothing at a border node, because its connection still reads.
+   * nothing at a border node, because its connection still reads. Those that exceed a memory budget
+   * are reset.
    */
   private void stall(List<Peer> sources, Peer usBorder, String euBorder) {
     Hop border = new Hop(statusOf(usBorder).links().getFirst().border(), "eu");
-    List<AtomicLong> written = new ArrayList<>();
+    List<BooleanSupplier> isFull = new ArrayList<>();
     for (int destination = 0; destination < STALLED / 10; destination++) {
       Peer frozen = start("eu", "kaiku.border.use = off", euBorder);
       var unused = swarmOf(frozen).handle(List.of(CircuitPath.PROTOCOL), unread -> {});
@@ -144,12 +146,13 @@ class BorderCapacityTest {
                 border,
                 new Hop(frozen.id(), "eu"));
         stream.write(new CircuitPath(hops).encode());
-        written.add(flood(stream.outbound()));
+        AtomicLong written = flood(stream.outbound());
+        // More than the windows of all three connections of a circuit, so it has reached the end.
+        isFull.add(() -> written.get() > 1 << 20 || stream.closed().toCompletableFuture().isDone());
       }
     }
-    // More than the windows of all three connections of a circuit, so it has reached the end.
     Poll.until(
-        "the windows are full", () -> written.stream().allMatch(bytes -> bytes.get() > 1 << 20));
+        "the windows are full", () -> isFull.stream().allMatch(BooleanSupplier::getAsBoolean));
   }
 
   private static AtomicLong flood(Flow.Subscriber<Bytes> sink) {
