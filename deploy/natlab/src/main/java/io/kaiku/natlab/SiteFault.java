@@ -77,7 +77,9 @@ enum SiteFault {
     trial.continueFor(2);
     Host busiest =
         before.entrySet().stream()
-            .max(Comparator.comparing(each -> network.bytesSentBy(each.getKey()) - each.getValue()))
+            .max(
+                Comparator.comparingLong(
+                    each -> network.bytesSentBy(each.getKey()) - each.getValue()))
             .orElseThrow()
             .getKey();
     if (isSilent) {
