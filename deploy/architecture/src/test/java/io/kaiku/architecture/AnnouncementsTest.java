@@ -35,6 +35,11 @@ class AnnouncementsTest {
   }
 
   @Test
+  void theTopicsOfAnOfferOnlyCauseDials() {
+    assertThat(callersOf(OfferIndex.class, "subscribers")).containsExactly("LiveView.offers");
+  }
+
+  @Test
   void theAnnouncementsOutsideTheDirectoryNeedOnlyAdmission() {
     assertThat(Role.values()).containsExactly(Role.RELAY, Role.DHT, Role.SEED);
     assertThat(PeerMetadata.class.getRecordComponents())

@@ -90,6 +90,7 @@ final class GossipsubActorAdapter
   /** The snapshot that the router has. */
   private Authorizer authorizer = Authorizer.LISTS_ONLY;
 
+  private long topicsVersion = -1;
   private long marksSavedMs;
   private boolean started;
   private boolean expectingPeers;
@@ -146,6 +147,10 @@ final class GossipsubActorAdapter
           router.handle(new In.Do<>(refreshAuthorizer()), nowMs, out);
         }
         router.handle(in, nowMs, out);
+      }
+      if (topicsVersion != router.topicsVersion()) {
+        topicsVersion = router.topicsVersion();
+        pubSub.usage().onChanged();
       }
       if (heartbeat) {
         afterHeartbeat(nowMs);
@@ -343,6 +348,15 @@ final class GossipsubActorAdapter
     }
   }
 
+  /** Returns the states of all topics in use. Thread-safe, like {@link #stateOf}. */
+  List<TopicState> usedTopics() {
+    List<String> names;
+    synchronized (router) {
+      names = router.usedTopics();
+    }
+    return names.stream().map(this::stateOf).toList();
+  }
+
   /**
    * Restores the application's state in the router. This runs through the mailbox, so that the send
    * outcomes which were left there before the actor restarted are applied before anything is
@@ -523,6 +537,11 @@ final class GossipsubActorAdapter
     @Override
     public boolean hasConnections() {
       return !context.swarm().peers().isEmpty();
+    }
+
+    @Override
+    public boolean expectsSubscriber(String topic) {
+      return pubSub.usage().expectsSubscriber(topic);
     }
 
     @Override

@@ -99,6 +99,7 @@ public final class PubSub {
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final AtomicBoolean terminated = new AtomicBoolean();
   private final AtomicReference<@Nullable GossipsubActorAdapter> router = new AtomicReference<>();
+  private final TopicUsage usage = new TopicUsage(router::get);
   private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
   private volatile @Nullable Outlet outlet;
 
@@ -457,6 +458,10 @@ public final class PubSub {
   /** Returns the number of duplicate messages received since the peer started. */
   public long duplicates() {
     return duplicates.sum();
+  }
+
+  public TopicUsage usage() {
+    return usage;
   }
 
   public TopicCounters counters() {

@@ -182,6 +182,16 @@ public final class Gossipsub
     return NeighbourTable.ids(context.peers.select(context.subscribersOf(topic), peer -> true));
   }
 
+  /** Returns the topics that are joined, or have recently been published to. */
+  public List<String> usedTopics() {
+    return context.topics.all().stream().map(topic -> topic.name).toList();
+  }
+
+  /** Returns a number that changes with the {@link #usedTopics}, their joins and subscribers. */
+  public long topicsVersion() {
+    return context.topics.version();
+  }
+
   /** Returns the subscribers of a topic that exchange partial messages with this peer. */
   public List<PeerId> partialPeersOf(String topic) {
     LocalTopic local = context.topics.get(topic);

@@ -26,6 +26,7 @@ final class LocalTopics {
   private final Map<String, TopicConfig> configured = new LinkedHashMap<>();
   private final Map<String, LocalTopic> topics = new LinkedHashMap<>();
   private final Set<LocalTopic> changed = new LinkedHashSet<>();
+  private long version;
 
   /** The state of one topic. */
   static final class LocalTopic {
@@ -147,6 +148,7 @@ final class LocalTopics {
               seen.of(name),
               remoteTopics.takeSubscribers(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
+      version++;
       if (authorizer.get().needsPolicy()) {
         excludeDenied(topic);
       }
@@ -176,6 +178,16 @@ final class LocalTopics {
     return topic != null && topic.joined ? topic : null;
   }
 
+  void setJoined(LocalTopic topic, boolean joined) {
+    topic.joined = joined;
+    version++;
+  }
+
+  /** Returns a number that changes with the topics, their joins, and each report of a change. */
+  long version() {
+    return version;
+  }
+
   Collection<LocalTopic> all() {
     return topics.values();
   }
@@ -191,6 +203,7 @@ final class LocalTopics {
       LocalTopic topic = all.next();
       if (!topic.joined && topic.held.isEmpty() && nowMs - topic.lastUsedMs > ttlMs) {
         all.remove();
+        version++;
         if (topic.released) {
           configured.remove(topic.name);
         }
@@ -231,6 +244,7 @@ final class LocalTopics {
       int count = topic.peers.cardinality();
       boolean meshChanged = !topic.mesh.equals(topic.reportedMesh);
       if (count != topic.reportedPeers || meshChanged) {
+        version++;
         topic.reportedPeers = count;
         topic.reportedMesh = List.copyOf(topic.mesh);
         out.emit(new GossipsubEvent.TopicChanged(topic.name, count, topic.mesh.size()));

@@ -62,6 +62,11 @@ public interface NetworkStatus {
     return false;
   }
 
+  /** Returns whether a subscriber of a topic is about to connect. */
+  default boolean expectsSubscriber(String topic) {
+    return false;
+  }
+
   /** Returns the other data centres of the network, and whether each has a connected peer. */
   default Map<String, Boolean> dataCentres() {
     return Collections.emptyMap();

@@ -480,6 +480,7 @@ final class Publisher {
    */
   private void completeHeld(LocalTopic topic) {
     if (expectingPeers
+        || context.network.expectsSubscriber(topic.name)
         || (hasConnections && context.nowMs - topic.createdMs < FIRST_SUBSCRIBER_MS)) {
       return;
     }

@@ -78,7 +78,7 @@ final class SubscriptionHandler {
     for (String name : names) {
       LocalTopic topic = context.topics.use(name, context.nowMs);
       if (!topic.joined) {
-        topic.joined = true;
+        context.topics.setJoined(topic, true);
         mesh.join(topic);
         ordering.join(name);
         context.topics.markChanged(topic);
@@ -95,7 +95,7 @@ final class SubscriptionHandler {
       if (topic != null) {
         ordering.leave(name);
         mesh.leave(topic);
-        topic.joined = false;
+        context.topics.setJoined(topic, false);
         topic.lastUsedMs = context.nowMs;
         left.add(topic);
       }
@@ -108,7 +108,7 @@ final class SubscriptionHandler {
     for (LocalTopic topic : joined) {
       ordering.leave(topic.name);
       List.copyOf(topic.mesh).forEach(member -> mesh.removePeer(topic, member.peer));
-      topic.joined = false;
+      context.topics.setJoined(topic, false);
       topic.lastUsedMs = context.nowMs;
     }
     announce(joined);

@@ -21,6 +21,7 @@ import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.ServiceDirectory;
 import io.kaiku.services.core.ServiceDirectory.Command;
 import io.kaiku.services.core.ServiceDirectory.Event;
+import io.kaiku.services.core.TopicFilter;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -60,6 +61,7 @@ public final class DirectoryModule
   private final Map<String, CompletableFuture<Boolean>> lookups = new ConcurrentHashMap<>();
   private final Set<String> hints = new TreeSet<>();
   private volatile @Nullable Swarm swarm;
+  private TopicFilter topics = TopicFilter.EMPTY;
   private long token;
   private List<Multiaddr> addresses = List.of();
 
@@ -119,6 +121,18 @@ public final class DirectoryModule
     }
   }
 
+  /** Returns the topics in this peer's offer. */
+  public synchronized TopicFilter topics() {
+    return topics;
+  }
+
+  /** Replaces the topics in this peer's offer. */
+  public synchronized void announceTopics(PeerHandle peer, TopicFilter joined) {
+    topics = joined;
+    token++;
+    peer.protocol(this).tell(localState(peer.self()));
+  }
+
   /**
    * Asks the neighbours for the providers of a service, and completes when they are in the {@link
    * #index}.
@@ -171,14 +185,15 @@ public final class DirectoryModule
     Map<String, Integer> offered = new TreeMap<>(services);
     int free = services.isEmpty() ? 0 : Math.max(0, Offer.MAX_SERVICES - services.size());
     hints.stream().limit(free).forEach(hint -> offered.putIfAbsent(hint, 0));
-    List<Multiaddr> current = services.isEmpty() ? List.of() : self.advertisedAddresses();
+    List<Multiaddr> current =
+        services.isEmpty() && topics.isEmpty() ? List.of() : self.advertisedAddresses();
     if (!current.equals(addresses)) {
       // A command with the old addresses may still be in the mailbox, and must not replace this
       // one.
       addresses = current;
       token++;
     }
-    return new ServiceDirectory.SetLocal(token, addresses, offered);
+    return new ServiceDirectory.SetLocal(token, addresses, offered, topics);
   }
 
   @Override

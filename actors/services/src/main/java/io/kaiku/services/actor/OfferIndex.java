@@ -34,6 +34,7 @@ public final class OfferIndex {
 
   private final Supplier<Authorizer> authorizer;
   private final List<BiConsumer<Offer, @Nullable String>> observers = new ArrayList<>();
+  private Runnable onChange = () -> {};
 
   OfferIndex(Supplier<Authorizer> authorizer) {
     this.authorizer = authorizer;
@@ -87,7 +88,21 @@ public final class OfferIndex {
     observers.add(observer);
   }
 
+  /**
+   * Returns the offers that have topics. They only show which peers are worth a dial, because the
+   * router checks the rights of each connected subscriber.
+   */
+  public synchronized List<Offer> subscribers() {
+    return byPeer.values().stream().filter(offer -> !offer.topics().isEmpty()).toList();
+  }
+
+  /** Sets the observer of changes of the offers and of the rights. It must not block. */
+  public synchronized void observeChanges(Runnable observer) {
+    onChange = observer;
+  }
+
   synchronized void onAuthorizerChanged() {
+    onChange.run();
     for (Offer offer : byPeer.values()) {
       if (identify(offer.peer())) {
         notifyObservers(offer);
@@ -128,6 +143,7 @@ public final class OfferIndex {
     if (offer == null) {
       names.remove(peer);
     }
+    onChange.run();
   }
 
   synchronized void clear() {

@@ -18,7 +18,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The signed list of the services that one peer provides.
+ * The signed list of the services that one peer provides, and of the topics that it has joined.
  *
  * @param seq increases with each version
  * @param services the minor version of each service, by protocol ID; empty once all are withdrawn
@@ -31,6 +31,7 @@ public record Offer(
     String dataCentre,
     List<Multiaddr> addresses,
     Map<String, Integer> services,
+    TopicFilter topics,
     Bytes envelope) {
   /** The most services of one peer. */
   public static final int MAX_SERVICES = 256;
@@ -51,13 +52,18 @@ public record Offer(
       long seq,
       String dataCentre,
       List<Multiaddr> addresses,
-      Map<String, Integer> services) {
+      Map<String, Integer> services,
+      TopicFilter topics) {
     List<Multiaddr> included =
         addresses.stream()
             .filter(address -> address.bytes().size() <= MAX_ADDRESS_BYTES)
             .limit(MAX_ADDRESSES)
             .toList();
-    var payload = Wire.Offer.newBuilder().setSeq(seq).setDataCentre(dataCentre);
+    var payload =
+        Wire.Offer.newBuilder()
+            .setSeq(seq)
+            .setDataCentre(dataCentre)
+            .setTopics(ProtoBytes.toByteString(topics.bits()));
     included.forEach(address -> payload.addAddresses(ProtoBytes.toByteString(address.bytes())));
     services.forEach(
         (protocol, version) ->
@@ -68,7 +74,7 @@ public record Offer(
         Varint.delimited(
                 SignedEnvelope.seal(identity, DOMAIN, PAYLOAD_TYPE, Sha256.of(body)).encoded())
             .concat(body);
-    return new Offer(identity.peerId(), seq, dataCentre, included, services, envelope);
+    return new Offer(identity.peerId(), seq, dataCentre, included, services, topics, envelope);
   }
 
   /** Identifies one version of a peer's offer. */
@@ -117,6 +123,7 @@ public record Offer(
         payload.getDataCentre(),
         addresses,
         Collections.unmodifiableMap(services),
+        new TopicFilter(ProtoBytes.fromByteString(payload.getTopics())),
         envelope);
   }
 
@@ -124,7 +131,13 @@ public record Offer(
   boolean isRenewalOf(Offer earlier) {
     return dataCentre.equals(earlier.dataCentre)
         && addresses.equals(earlier.addresses)
-        && services.equals(earlier.services);
+        && services.equals(earlier.services)
+        && topics.equals(earlier.topics);
+  }
+
+  /** Returns whether this offer only withdraws the earlier ones. */
+  boolean isEmpty() {
+    return services.isEmpty() && topics.isEmpty();
   }
 
   private static Stream<Multiaddr> decodeAddress(ByteString encoded) {

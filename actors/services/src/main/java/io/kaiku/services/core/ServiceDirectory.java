@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each change of an {@link Offer} is flooded, and a new neighbour is sent all offers. An offer
  * expires unless its peer renews it. No clocks are compared, because an offer travels with its
- * remaining lifetime. A network without services exchanges no messages.
+ * remaining lifetime. A network without services and subscribers exchanges no messages.
  *
  * <p>In a large network, offers have long {@link Leases}, so expiry no longer reveals a crash in
  * time. A peer that has reason to doubt an offer therefore shortens its lease and floods it again.
@@ -79,10 +79,15 @@ public final class ServiceDirectory
   /**
    * Sets what this peer offers.
    *
-   * @param token is reported in {@link Announced}; it increases with each change of the services
+   * @param token is reported in {@link Announced}; it increases with each change of the offer
    */
-  public record SetLocal(long token, List<Multiaddr> addresses, Map<String, Integer> services)
-      implements Command {}
+  public record SetLocal(
+      long token, List<Multiaddr> addresses, Map<String, Integer> services, TopicFilter topics)
+      implements Command {
+    private boolean isEmpty() {
+      return services.isEmpty() && topics.isEmpty();
+    }
+  }
 
   /**
    * Asks the neighbours for the offers of a service; {@link LookedUp} follows, unless all requests
@@ -179,7 +184,7 @@ public final class ServiceDirectory
 
   private final ForwardingDelay delay = new ForwardingDelay(offers);
 
-  private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap());
+  private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap(), TopicFilter.EMPTY);
   private long announced;
   private long seq;
   private long signedMs;
@@ -243,8 +248,7 @@ public final class ServiceDirectory
       return; // A command from an address change has overtaken it.
     }
     boolean changed =
-        next.token != local.token
-            || (!next.services.isEmpty() && !next.addresses.equals(local.addresses));
+        next.token != local.token || (!next.isEmpty() && !next.addresses.equals(local.addresses));
     local = next;
     if (changed) {
       signLocal();
@@ -255,10 +259,9 @@ public final class ServiceDirectory
     seq = Math.max(seq + 1, nowMs);
     signedMs = nowMs;
     long lifetimeMs =
-        local.services.isEmpty()
-            ? Leases.SHORT_MS
-            : Leases.lifetimeMs(offers.peers().size(), random);
-    Offer offer = Offer.sign(identity, seq, dataCentre, local.addresses, local.services);
+        local.isEmpty() ? Leases.SHORT_MS : Leases.lifetimeMs(offers.peers().size(), random);
+    Offer offer =
+        Offer.sign(identity, seq, dataCentre, local.addresses, local.services, local.topics);
     offers.put(new Entry(offer, nowMs + lifetimeMs));
     flood(self, self, 0);
   }
@@ -442,7 +445,7 @@ public final class ServiceDirectory
     if (offer.peer().equals(self)) {
       // An earlier process with this key has signed it, or it has outlived its withdrawal.
       // Replacing it also withdraws its services.
-      if (!offer.services().isEmpty() || !local.services.isEmpty()) {
+      if (!offer.isEmpty() || !local.isEmpty()) {
         seq = Math.max(seq, offer.seq());
         signLocal();
       }
@@ -512,7 +515,7 @@ public final class ServiceDirectory
     ticking = false;
     Entry own = offers.get(self);
     if (own != null
-        && !local.services.isEmpty()
+        && !local.isEmpty()
         && own.expiresMs - nowMs <= Leases.GRACE_MS
         && nowMs - signedMs >= Leases.MIN_RENEWAL_MS) {
       signLocal();

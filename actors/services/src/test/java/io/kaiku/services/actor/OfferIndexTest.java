@@ -9,6 +9,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.TopicFilter;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +31,9 @@ class OfferIndexTest {
       throws MalformedException {
     List<String> observed = new ArrayList<>();
     index.observeUnchecked((offer, name) -> observed.add(name));
-    index.set(PEER, new Offer(PEER, 1, "", List.of(), Map.of("/hash", 0), Bytes.EMPTY));
+    index.set(
+        PEER,
+        new Offer(PEER, 1, "", List.of(), Map.of("/hash", 0), TopicFilter.EMPTY, Bytes.EMPTY));
     assertCounts(0, 1);
 
     authorizer =

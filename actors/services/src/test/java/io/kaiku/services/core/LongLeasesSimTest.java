@@ -42,7 +42,9 @@ class LongLeasesSimTest {
   private static final Map<Bytes, LeasedOffer> ABSENT =
       IntStream.range(0, 160)
           .mapToObj(i -> Identity.ed25519(Sha256.of(Bytes.utf8("absent " + i))))
-          .map(identity -> Offer.sign(identity, 1, "", List.of(), Map.of()).envelope())
+          .map(
+              identity ->
+                  Offer.sign(identity, 1, "", List.of(), Map.of(), TopicFilter.EMPTY).envelope())
           .collect(
               Collectors.toMap(
                   envelope -> envelope, envelope -> new LeasedOffer(envelope, Leases.MAX_MS)));
@@ -140,7 +142,9 @@ class LongLeasesSimTest {
     }
 
     void offer(int index, Map<String, Integer> services) {
-      net.command(net.peer(index), new ServiceDirectory.SetLocal(++versions, List.of(), services));
+      net.command(
+          net.peer(index),
+          new ServiceDirectory.SetLocal(++versions, List.of(), services, TopicFilter.EMPTY));
     }
   }
 

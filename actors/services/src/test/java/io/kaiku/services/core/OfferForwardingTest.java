@@ -69,7 +69,9 @@ class OfferForwardingTest {
   }
 
   private static Bytes offer(int provider, long seq) {
-    return Offer.sign(PEERS.get(provider), seq, "", List.of(), Map.of("/prices", 1)).envelope();
+    return Offer.sign(
+            PEERS.get(provider), seq, "", List.of(), Map.of("/prices", 1), TopicFilter.EMPTY)
+        .envelope();
   }
 
   private void receive(int from, Bytes envelope, long remainingMs) {
@@ -158,7 +160,10 @@ class OfferForwardingTest {
     IntStream.range(30, 40).forEach(provider -> know(offer(provider, 1), LEASE_MS));
 
     for (Identity provider : PEERS.subList(40, 43)) {
-      receive(0, Offer.sign(provider, 1, "", List.of(), Map.of("/rare", 1)).envelope(), LEASE_MS);
+      receive(
+          0,
+          Offer.sign(provider, 1, "", List.of(), Map.of("/rare", 1), TopicFilter.EMPTY).envelope(),
+          LEASE_MS);
     }
 
     assertThat(pushes).hasSize(2 * (NEIGHBOURS - 1));

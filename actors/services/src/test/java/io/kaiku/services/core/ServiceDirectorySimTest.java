@@ -70,7 +70,9 @@ class ServiceDirectorySimTest {
   }
 
   private void offer(int index, Map<String, Integer> services) {
-    net.command(net.peer(index), new ServiceDirectory.SetLocal(++token, List.of(), services));
+    net.command(
+        net.peer(index),
+        new ServiceDirectory.SetLocal(++token, List.of(), services, TopicFilter.EMPTY));
     net.runForMs(2_000);
   }
 
@@ -105,7 +107,8 @@ class ServiceDirectorySimTest {
     net.disconnect(net.peer(39), net.peer(40));
     for (int index = 0; index < 80; index++) {
       net.command(
-          net.peer(index), new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1)));
+          net.peer(index),
+          new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY));
     }
     net.runForMs(10_000);
     assertThat(providersKnownTo(39)).isEqualTo(39);
@@ -122,7 +125,8 @@ class ServiceDirectorySimTest {
     net.disconnect(net.peer(0), net.peer(1));
     for (int index = 0; index < 40; index++) {
       net.command(
-          net.peer(index), new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1)));
+          net.peer(index),
+          new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY));
     }
     net.runForMs(10_000);
     List<Integer> received = new ArrayList<>();
@@ -200,13 +204,16 @@ class ServiceDirectorySimTest {
             .boxed()
             .collect(Collectors.toMap(i -> i + "x".repeat(150), i -> i));
     byte[] forged =
-        Offer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1)).envelope().toArray();
+        Offer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY)
+            .envelope()
+            .toArray();
     forged[forged.length - 1] ^= 1;
     Stream<Bytes> flood =
         Stream.concat(
                 IntStream.range(2, 220).mapToObj(ServiceDirectorySimTest::identity),
                 Stream.of(neighbour))
-            .map(signer -> Offer.sign(signer, 1, "", List.of(), many).envelope());
+            .map(
+                signer -> Offer.sign(signer, 1, "", List.of(), many, TopicFilter.EMPTY).envelope());
 
     Stream.concat(Stream.of(Bytes.wrap(forged)), flood)
         .forEach(

@@ -101,7 +101,8 @@ class WireFuzzTest {
             7,
             "eu",
             List.of(Multiaddr.parse("/ip4/10.0.0.1/tcp/1")),
-            Map.of("/a", 2));
+            Map.of("/a", 2),
+            TopicFilter.EMPTY);
     var message =
         new DirectoryMessage(
             List.of(

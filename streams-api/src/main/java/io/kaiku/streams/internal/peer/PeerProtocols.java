@@ -55,6 +55,7 @@ import org.jspecify.annotations.Nullable;
  * The protocol modules of one peer.
  *
  * @param dhts the enabled DHTs by name; the default one has the empty name
+ * @param subscriberFinder empty if the application chooses the peer's connections
  * @param overlay empty if the peer takes no part in overlay monitoring
  * @param custom the modules that the application has added
  */
@@ -69,6 +70,7 @@ public record PeerProtocols(
     NatTraversal nat,
     SelfHealingModule selfHealing,
     DirectoryModule directory,
+    Optional<SubscriberFinderModule> subscriberFinder,
     GroupModule groups,
     DurableModule durable,
     Optional<ReportRouterModule> overlay,
@@ -175,6 +177,11 @@ public record PeerProtocols(
             nat,
             selfHealing,
             directory,
+            peerExchange.enabled()
+                    && peerExchange.exchange().shapesConnections()
+                    && !uplink.isDevice()
+                ? Optional.of(new SubscriberFinderModule(directory))
+                : Optional.empty(),
             new GroupModule(),
             durable,
             streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
@@ -221,6 +228,7 @@ public record PeerProtocols(
     if (!peerExchange.isEnabled()) {
       all.remove(peerExchange);
     }
+    subscriberFinder.ifPresent(all::add);
     overlay.ifPresent(all::add);
     if (all.contains(peerExchange)) {
       all.add(selfHealing);

@@ -189,6 +189,7 @@ public final class PeerRuntime {
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
     pubSub.setDataCentres(dataCentres::remoteDataCentres);
     protocols.destinations().start(handle, pubSub);
+    protocols.subscriberFinder().ifPresent(finder -> finder.start(handle, pubSub));
     String peerTag = Metrics.peerTag(handle.id());
     this.durable = new DurableRuntime(handle, protocols, pubSub, config);
     this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"), durable::onRules);

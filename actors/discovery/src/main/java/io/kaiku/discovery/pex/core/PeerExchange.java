@@ -442,7 +442,7 @@ public final class PeerExchange
 
   /** Returns whether the peer may add connections beyond its target. */
   private boolean hasRoom() {
-    return config.targetDegree() >= 4 && neighbours.size() < 4 * config.targetDegree();
+    return config.shapesConnections() && neighbours.size() < 4 * config.targetDegree();
   }
 
   /**

@@ -78,4 +78,9 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
               + maxKnown);
     }
   }
+
+  /** Returns whether the target is high enough for connections that serve a particular purpose. */
+  public boolean shapesConnections() {
+    return targetDegree >= 4;
+  }
 }
