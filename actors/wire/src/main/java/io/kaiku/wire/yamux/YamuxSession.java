@@ -484,8 +484,8 @@ public final class YamuxSession {
   }
 
   /**
-   * Reserves memory for the payload that follows. If the payload follows a FIN or exceeds a limit,
-   * resets the substream and returns false.
+   * Reserves memory for the payload that follows. If it exceeds a limit, resets this substream if
+   * it is new, and otherwise those that hold the most. Returns false if this one was reset.
    */
   private boolean reservePayload(YamuxStream stream, int length, long nowNanos) {
     if (stream.remoteFinished) {
@@ -493,23 +493,38 @@ public final class YamuxSession {
       reset(stream, ErrorCode.PROTOCOL_VIOLATION, "the peer sent data after its FIN");
       return false;
     }
-    long unread = unreadBytes + length;
-    if (unread > config.limits().maxUnreadBytes() || !memory.tryReserve(unread, queuedBytes)) {
+    while (unreadBytes + length > config.limits().maxUnreadBytes()
+        || !memory.tryReserve(unreadBytes + length, queuedBytes)) {
       count(Violation.UNREAD_LIMIT);
       reset(
-          stream,
+          stream.acknowledged ? fullest(stream, length) : stream,
           ErrorCode.RESOURCE_LIMIT_EXCEEDED,
           "the receive buffers are full, with "
               + unreadBytes
               + " unread bytes on this connection; read faster or raise the limits");
-      return false;
+      if (stream.isEnded()) {
+        return false;
+      }
     }
     stream.window.onDataFrame(length, nowNanos);
-    unreadBytes = unread;
+    unreadBytes += length;
     if (stream.window.isBusy()) {
       rtt.refresh(nowNanos);
     }
     return true;
+  }
+
+  /**
+   * Returns the substream with the most unread bytes. A stalled one receives nothing more, so
+   * resetting the one whose data has arrived would only ever hit those that are being read.
+   */
+  private YamuxStream fullest(YamuxStream arriving, int length) {
+    return streams.values().stream()
+        .filter(other -> other.window.unread() > (long) arriving.window.unread() + length)
+        .max(
+            Comparator.comparingInt((YamuxStream other) -> other.window.unread())
+                .thenComparingLong(YamuxStream::id))
+        .orElse(arriving);
   }
 
   private void onRemoteFin(YamuxStream stream) {

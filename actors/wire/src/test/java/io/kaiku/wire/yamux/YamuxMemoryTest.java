@@ -59,6 +59,23 @@ class YamuxMemoryTest {
   }
 
   @Test
+  void aStalledSubstreamMakesRoomForOneThatIsBeingRead() {
+    pool.available = 200 * KIB;
+    YamuxStream stalled = received(200 * KIB);
+    driver.receive(ReferenceFrame.window(SessionDriver.SYN, 3, 0));
+    driver.opened().accept();
+
+    driver.receive(ReferenceFrame.data(0, 3, SessionDriver.zeros(50 * KIB)));
+
+    assertThat(stalled.isEnded()).isTrue();
+    assertThat(driver.sent())
+        .filteredOn(frame -> frame.flags() == SessionDriver.RST)
+        .extracting(ReferenceFrame::id)
+        .containsExactly(1L);
+    assertThat(driver.session.unreadBytes).isEqualTo(50 * KIB);
+  }
+
+  @Test
   void resetAndSessionEndReleaseTheReservation() {
     received(200 * KIB).reset(ErrorCode.NO_ERROR);
     assertThat(pool.reserved).isZero();
