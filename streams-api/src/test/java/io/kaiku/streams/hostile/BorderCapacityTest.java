@@ -105,7 +105,7 @@ class BorderCapacityTest {
           .forEach(dial -> circuits.add(Poll.done(dial)));
     }
 
-    stall(sources, usBorder, euBorder);
+    List<Substream> stalled = stall(sources, usBorder, euBorder);
 
     circuits.stream().map(Connection::ping).toList().forEach(Poll::done);
     Peer echo = destinations.getFirst();
@@ -120,17 +120,20 @@ class BorderCapacityTest {
                     Sink.fold(0L, (Long sum, ByteString chunk) -> sum + chunk.size()), system));
     assertThat(echoed).isEqualTo(2_000L * CHUNK_BYTES);
     assertThat(circuits).noneMatch(Connection::isClosed);
-    assertThat(statusOf(usBorder).circuits()).isGreaterThan(3_000);
+    assertThat(stalled)
+        .hasSize(STALLED)
+        .noneMatch(one -> one.closed().toCompletableFuture().isDone());
+    assertThat(statusOf(usBorder).circuits()).isGreaterThanOrEqualTo(3_000 + STALLED);
   }
 
   /**
    * Floods circuits whose destinations never read them. An application that stalls would hold
-   * nothing at a border node, because its connection still reads. Those that exceed a memory budget
-   * are reset.
+   * nothing at a border node, because its connection still reads.
    */
-  private void stall(List<Peer> sources, Peer usBorder, String euBorder) {
+  private List<Substream> stall(List<Peer> sources, Peer usBorder, String euBorder) {
     Hop border = new Hop(statusOf(usBorder).links().getFirst().border(), "eu");
     List<BooleanSupplier> isFull = new ArrayList<>();
+    List<Substream> stalled = new ArrayList<>();
     for (int destination = 0; destination < STALLED / 10; destination++) {
       Peer frozen = start("eu", "kaiku.border.use = off", euBorder);
       var unused = swarmOf(frozen).handle(List.of(CircuitPath.PROTOCOL), unread -> {});
@@ -146,6 +149,7 @@ class BorderCapacityTest {
                 border,
                 new Hop(frozen.id(), "eu"));
         stream.write(new CircuitPath(hops).encode());
+        stalled.add(stream);
         AtomicLong written = flood(stream.outbound());
         // More than the windows of all three connections of a circuit, so it has reached the end.
         isFull.add(() -> written.get() > 1 << 20 || stream.closed().toCompletableFuture().isDone());
@@ -153,6 +157,7 @@ class BorderCapacityTest {
     }
     Poll.until(
         "the windows are full", () -> isFull.stream().allMatch(BooleanSupplier::getAsBoolean));
+    return stalled;
   }
 
   private static AtomicLong flood(Flow.Subscriber<Bytes> sink) {

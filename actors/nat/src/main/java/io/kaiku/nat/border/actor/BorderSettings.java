@@ -96,7 +96,12 @@ public record BorderSettings(
     Map<String, Object> defaults = new LinkedHashMap<>();
     defaults.put("netty.yamux.max-inbound-streams", perLink);
     defaults.put("netty.yamux.max-outbound-streams", perLink);
-    defaults.put("netty.substreams.max-buffered-bytes", Runtime.getRuntime().maxMemory() / 2);
+    long heapBytes = Runtime.getRuntime().maxMemory();
+    defaults.put("netty.substreams.max-buffered-bytes", heapBytes / 2);
+    // Stalled circuits keep what their windows have grown by, in addition to the initial windows.
+    defaults.put(
+        "netty.yamux.connection-budget",
+        Math.min(all.getBytes("kaiku.netty.yamux.connection-budget"), heapBytes / 16));
     for (String count : List.of("inbound", "outbound", "total")) {
       for (String scope : List.of("connection", "peer", "protocol-peer")) {
         defaults.put("swarm.limits." + scope + ".streams." + count, perLink);
