@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 final class SiteTrial {
   private static final int WARM_UP_RATE = 5;
   private static final double MAX_COPIES = 1.2;
-  private static final int ATTEMPTS = 5;
+  private static final int GROUP_TIMEOUT_S = 3;
   private static final String SPLIT_WARNING =
       "the network is split: this peer cannot connect to running peers in data centre ";
 
@@ -76,20 +76,16 @@ final class SiteTrial {
   }
 
   /**
-   * Runs rounds without faults until one repeats no event. A queue group that is split by site
-   * repeats every event, and a whole one only some, after a stall of the machine.
+   * Runs a round without faults. A queue group that is split by site would repeat events, which a
+   * whole one may do only if the machine has stalled for as long as a member may be silent.
    */
   void checkAllModes() {
-    for (int attempt = 1; ; attempt++) {
-      begin();
-      continueFor(3);
-      long repeated = end().repeated();
-      if (repeated == 0) {
-        return;
-      }
-      System.out.println("  " + repeated + " events were repeated");
-      Lab.require(attempt < ATTEMPTS, "events are repeated without a fault");
-    }
+    begin();
+    continueFor(3);
+    SiteHistory round = end();
+    Lab.require(
+        round.repeated() == 0 || round.longestPauseSeconds() >= GROUP_TIMEOUT_S,
+        round.repeated() + " events were repeated without a fault");
   }
 
   /** Starts a cluster without border nodes, and waits until each site has logged the split. */
@@ -111,21 +107,11 @@ final class SiteTrial {
   }
 
   /**
-   * Limits the copies of a site's live events that enter each other site. A publisher sends another
-   * copy if an acknowledgement is late, as on a busy machine, so the measurement may be repeated.
+   * Limits the copies of a site's live events that enter each other site. They are measured in
+   * bytes, including all headers and the keepers' heartbeats. A hub is left out, because the copies
+   * for the branches enter it too.
    */
   void checkCopies(String from) {
-    for (int attempt = 1; mostCopies(from) > MAX_COPIES; attempt++) {
-      Lab.require(
-          attempt < ATTEMPTS, "more than " + MAX_COPIES + " copies of an event enter a site");
-    }
-  }
-
-  /**
-   * Measures the copies in bytes, including all headers and the keepers' heartbeats. A hub is left
-   * out, because the copies for the branches enter it too.
-   */
-  private double mostCopies(String from) {
     Map<String, Long> before = new LinkedHashMap<>();
     network.othersThan(from).forEach(site -> before.put(site, network.bytesInto(site)));
     before.remove(SiteLayout.HUB_SITE);
@@ -136,7 +122,6 @@ final class SiteTrial {
         () -> network.sites.stream().allMatch(site -> cluster.in(site).get("bulk") == bulkEvents));
     // Further copies could arrive after the first.
     continueFor(1);
-    double most = 0;
     for (Map.Entry<String, Long> site : before.entrySet()) {
       double copies =
           (double) (network.bytesInto(site.getKey()) - site.getValue())
@@ -144,9 +129,8 @@ final class SiteTrial {
       System.out.printf(
           Locale.ROOT, "  %.2f copies of an event of %s enter %s%n", copies, from, site.getKey());
       Lab.require(copies >= 1, "the counters have missed packets");
-      most = Math.max(most, copies);
+      Lab.require(copies <= MAX_COPIES, "more than " + MAX_COPIES + " copies enter a site");
     }
-    return most;
   }
 
   /** Kills and restarts the services of a site, which the other sites meanwhile try to dial. */
