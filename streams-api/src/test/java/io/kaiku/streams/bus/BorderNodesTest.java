@@ -62,12 +62,6 @@ class BorderNodesTest {
 
   @AfterEach
   void stopBuses() {
-    // A service would wait for acknowledgements that can no longer cross.
-    started.stream()
-        .filter(bus -> !statusOf(bus).isBorder())
-        .map(EventBus::stop)
-        .toList()
-        .forEach(Poll::done);
     started.stream().map(EventBus::stop).toList().forEach(Poll::done);
   }
 
@@ -173,6 +167,27 @@ class BorderNodesTest {
     assertThat(swarmOf(eu).connections(us.peer().id()))
         .extracting(Connection::remoteAddress)
         .containsOnly(SiteAddress.of("us"));
+  }
+
+  @Test
+  void aStoppingServiceDoesNotWaitForCircuitsWithoutAPath() {
+    String patient =
+        """
+        kaiku.border.link-timeout = 60s
+        kaiku.netty.timeouts.keep-alive = 5m
+        kaiku.node.shutdown { flush-timeout = 2m, timeout = 5m }
+        """;
+    EventBus euBorder = start("eu", BORDER);
+    EventBus eu = start("eu", patient, euBorder);
+    EventBus us = start("us", "", start("us", BORDER, euBorder));
+    var unused = eu.topic("news", Codec.utf8()).subscribe(event -> {});
+    Poll.done(us.topic("news", Codec.utf8()).ready());
+    Poll.done(euBorder.stop());
+    Connection circuit = swarmOf(eu).connections(us.peer().id()).getFirst();
+
+    Poll.done(eu.stop());
+
+    assertThat(circuit.isClosed()).isTrue();
   }
 
   @Test

@@ -139,7 +139,8 @@ public final class BorderModule implements ProtocolModule<Command> {
         .map(
             upgrader -> {
               var transport =
-                  new SiteTransport(context, upgrader, () -> view().table(), settings.resume());
+                  new SiteTransport(
+                      context, upgrader, () -> view().table(), () -> isStopping, settings.resume());
               var forwarder =
                   new CircuitForwarder(
                       context,
@@ -211,7 +212,12 @@ public final class BorderModule implements ProtocolModule<Command> {
   @Override
   public Optional<Command> farewell(Runnable flushed) {
     isStopping = true;
+    reconsiderPaths();
     return Optional.empty();
+  }
+
+  private void reconsiderPaths() {
+    Optional.ofNullable(parts).ifPresent(running -> running.transport.reconsiderPaths());
   }
 
   @Override
@@ -336,7 +342,7 @@ public final class BorderModule implements ProtocolModule<Command> {
         repeat(
             settings.linkTimeoutMs() / LinkMonitor.CHECKS,
             () -> monitor.check(protections.keySet()));
-        repeat(RECONSIDER_MS, this::reconsiderPaths);
+        repeat(RECONSIDER_MS, BorderModule.this::reconsiderPaths);
       }
     }
 
@@ -406,10 +412,6 @@ public final class BorderModule implements ProtocolModule<Command> {
                                     .anyMatch(sites::contains))
                         .forEach(info -> context.swarm().clearBackoff(info.peer())));
       }
-    }
-
-    private void reconsiderPaths() {
-      Optional.ofNullable(parts).ifPresent(running -> running.transport.reconsiderPaths());
     }
 
     private void repeat(long intervalMs, Runnable task) {

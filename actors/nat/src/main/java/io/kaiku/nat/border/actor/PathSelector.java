@@ -11,6 +11,7 @@ import io.kaiku.nat.border.core.CircuitPath;
 import io.kaiku.nat.border.core.RouteTable;
 import io.kaiku.node.resume.CarrierSelector;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,7 @@ final class PathSelector implements CarrierSelector {
   private final PathOpener opener;
   private final Supplier<RouteTable> table;
   private final LongSupplier clock;
+  private final BooleanSupplier isStopping;
   private final PeerId remote;
   private final Direction direction;
   private final Client client;
@@ -38,12 +40,14 @@ final class PathSelector implements CarrierSelector {
       PathOpener opener,
       Supplier<RouteTable> table,
       LongSupplier clock,
+      BooleanSupplier isStopping,
       PeerId remote,
       Direction direction,
       Client client) {
     this.opener = opener;
     this.table = table;
     this.clock = clock;
+    this.isStopping = isStopping;
     this.remote = remote;
     this.direction = direction;
     this.client = client;
@@ -111,6 +115,8 @@ final class PathSelector implements CarrierSelector {
     } else if (triedAll && PathOpener.RefusedException.isGone(cause)) {
       client.abandon(
           new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer has disconnected"));
+    } else if (triedAll && isStopping.getAsBoolean()) {
+      client.abandon(new End(End.By.US, ErrorCode.SHUTDOWN, "the peer is stopping"));
     }
   }
 }

@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -46,10 +47,16 @@ final class SiteTransport implements Transport {
   private final PathOpener opener;
   private final ResumableStreams circuits;
 
+  /**
+   * Creates the transport.
+   *
+   * @param isStopping whether a circuit without a path ends at once, instead of delaying the stop
+   */
   SiteTransport(
       ProtocolContext context,
       Circuits upgrader,
       Supplier<RouteTable> table,
+      BooleanSupplier isStopping,
       ResumeSettings settings) {
     this.context = context;
     this.upgrader = upgrader;
@@ -60,7 +67,13 @@ final class SiteTransport implements Transport {
             settings,
             (remote, direction, client) ->
                 new PathSelector(
-                    opener, table, context.tools().clock()::nowMs, remote, direction, client),
+                    opener,
+                    table,
+                    context.tools().clock()::nowMs,
+                    isStopping,
+                    remote,
+                    direction,
+                    client),
             context.tools(),
             (name, times) -> context.tools().counters().count("circuit." + name, times));
     var unused = circuits.handle(List.of(UPGRADE), this::upgradeInbound);
