@@ -1,5 +1,5 @@
 # Added to docker-compose.yml, this puts the topic orders on three Kafka brokers instead of the keepers. Only settings change.
-# These brokers admit every service on the internal network. In production, give them TLS, SASL and ACLs.
+# These brokers admit every service on the internal networks. In production, give them TLS, SASL and ACLs.
 
 x-broker: &broker
   build:
@@ -10,7 +10,7 @@ x-broker: &broker
   security_opt: ["no-new-privileges:true"]
   mem_limit: 768m
   tmpfs: ["/tmp:exec,size=64m"]
-  networks: [wan]
+  networks: [eu, us, ap] # clients dial every broker directly, because border nodes carry only the connections of peers
   environment: {JAVA_TOOL_OPTIONS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1}
 
 x-on-kafka: &on-kafka

@@ -1,5 +1,6 @@
-# The shop in three data centres. The services reach each other on an internal network, and only the HTTP APIs of orders and
-# audit are published. Each service has only its own certificate, and only the rights that shop.policy grants it.
+# The shop in three data centres, each with an internal network. Only their border nodes share the network wan, and only the HTTP
+# APIs of orders and audit are published.
+# Each service has only its own certificate, and only the rights that shop.policy grants it.
 
 x-service: &service
   read_only: true
@@ -8,11 +9,10 @@ x-service: &service
   mem_limit: 512m
   stop_grace_period: 30s # longer than the shutdown timeout of the bus
   tmpfs: ["/tmp:exec,size=64m"] # for native libraries
-  networks: [wan]
   depends_on: {certificates: &completed {condition: service_completed_successfully}}
 
 x-environment: &environment
-  # Eight JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
+  # Eleven JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
   JAVA_TOOL_OPTIONS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
   SERVER_ADDRESS: 0.0.0.0
   SERVER_PORT: 8080
@@ -20,6 +20,24 @@ x-environment: &environment
   KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
   KAIKU_BUS_SETTINGS_TRUST_REFUSEEXPIREDSIGNERS: "true"
+
+# A service needs only the label of its data centre, and a seed there.
+x-eu: &eu {KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "border-eu:4001"}
+x-us: &us {KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "border-us:4001"}
+x-ap: &ap {KAIKU_BUS_DATA_CENTRE: ap, KAIKU_BUS_SEEDS: "border-ap:4001"}
+
+x-node-environment: &node-environment
+  KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1 -Dkaiku.trust.refuse-expired-signers=true
+  KAIKU_NETWORK: shop
+  KAIKU_SERVICE_CERTIFICATES: /certificates
+  KAIKU_POLICY_FILE: /policy/policy.pem
+
+# One border node in each data centre saves memory on one machine. In production, run two.
+x-border: &border
+  <<: *service
+  image: kaiku:${KAIKU_VERSION}
+  command: [node, --border, --seed, "border-eu:4001", "border-us:4001", "border-ap:4001"]
+  volumes: ["certificates-border:/certificates:ro", "policy:/policy:ro"]
 
 x-billing: &billing
   <<: *service
@@ -41,7 +59,6 @@ x-keeper: &keeper
 
 x-keeper-environment: &keeper-environment
   <<: *environment
-  KAIKU_BUS_SEEDS: orders:4001
   SPRING_CONFIG_IMPORT: file:/keys/keeper.properties
   SHOP_KEYS: /keys
   SHOP_KEEPERS: eu,us,ap
@@ -55,24 +72,41 @@ x-python: &python
   depends_on: [gateway]
 
 services:
+  border-eu:
+    <<: *border
+    environment: {<<: *node-environment, KAIKU_DATA_CENTRE: eu, KAIKU_ANNOUNCE: /dns4/border-eu/tcp/4001}
+    networks: [eu, wan]
+
+  border-us:
+    <<: *border
+    environment: {<<: *node-environment, KAIKU_DATA_CENTRE: us, KAIKU_ANNOUNCE: /dns4/border-us/tcp/4001}
+    networks: [us, wan]
+
+  border-ap:
+    <<: *border
+    environment: {<<: *node-environment, KAIKU_DATA_CENTRE: ap, KAIKU_ANNOUNCE: /dns4/border-ap/tcp/4001}
+    networks: [ap, wan]
+
   orders:
     <<: *service
     build:
       context: orders
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/orders.jar"}
-    environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: eu}
+    environment: {<<: [*environment, *eu]}
     volumes: ["certificates-orders:/certificates:ro", "policy:/policy:ro"]
-    networks: [wan, public]
+    networks: [eu, public]
     ports: ["127.0.0.1:${SHOP_PORT}:8080"]
 
   billing-eu:
     <<: *billing
-    environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "orders:4001"}
+    environment: {<<: [*environment, *eu]}
+    networks: [eu]
 
   billing-us:
     <<: *billing
-    environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "orders:4001"}
+    environment: {<<: [*environment, *us]}
+    networks: [us]
 
   inventory:
     <<: *service
@@ -80,8 +114,9 @@ services:
       context: inventory
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/inventory.jar"}
-    environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: ap, KAIKU_BUS_SEEDS: "orders:4001"}
+    environment: {<<: [*environment, *ap]}
     volumes: ["certificates-inventory:/certificates:ro", "policy:/policy:ro"]
+    networks: [ap]
 
   audit:
     <<: *service
@@ -89,24 +124,27 @@ services:
       context: audit
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/audit.jar"}
-    environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "orders:4001", SHOP_DATA: /data}
+    environment: {<<: [*environment, *us], SHOP_DATA: /data}
     volumes: ["audit:/data", "certificates-audit:/certificates:ro", "policy:/policy:ro"]
-    networks: [wan, public]
+    networks: [us, public-us]
     ports: ["127.0.0.1:${AUDIT_PORT}:8080"]
 
   keeper-eu:
     <<: *keeper
-    environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: eu}
+    environment: {<<: [*keeper-environment, *eu]}
+    networks: [eu]
     volumes: ["keeper-eu:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
   keeper-us:
     <<: *keeper
-    environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: us}
+    environment: {<<: [*keeper-environment, *us]}
+    networks: [us]
     volumes: ["keeper-us:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
   keeper-ap:
     <<: *keeper
-    environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: ap}
+    environment: {<<: [*keeper-environment, *ap]}
+    networks: [ap]
     volumes: ["keeper-ap:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
   # The profile nats has a Python service and a web page, which use the bus through a gateway. They need the keepers.
@@ -115,12 +153,9 @@ services:
     profiles: [nats]
     image: kaiku:${KAIKU_VERSION}
     environment:
-      KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1 -Dkaiku.trust.refuse-expired-signers=true
-      KAIKU_NETWORK: shop
+      <<: *node-environment
       KAIKU_DATA_CENTRE: eu
-      KAIKU_SEED: orders:4001
-      KAIKU_SERVICE_CERTIFICATES: /certificates
-      KAIKU_POLICY_FILE: /policy/policy.pem
+      KAIKU_SEED: border-eu:4001
       KAIKU_NATS: 0.0.0.0:4222
       KAIKU_NATS_WEBSOCKET: 0.0.0.0:8222
       KAIKU_NATS_SERVICE_TOKEN: shipping=/tokens/shipping/token page=/tokens/page/token
@@ -129,7 +164,7 @@ services:
       - policy:/policy:ro
       - token-shipping:/tokens/shipping:ro
       - token-page:/tokens/page:ro
-    networks: [wan, public]
+    networks: [eu, public]
     ports: ["127.0.0.1:${GATEWAY_PORT}:8222"]
 
   shipping:
@@ -138,6 +173,7 @@ services:
     environment: {PYTHONPATH: /app/target/lib, NATS_URL: "nats://gateway:4222", NATS_TOKEN_FILE: /token/token}
     volumes: ["./shipping:/app:ro", "token-shipping:/token:ro"]
     command: [python3, /app/shipping.py]
+    networks: [eu]
 
   page:
     <<: *python
@@ -186,22 +222,28 @@ services:
       - certificates-audit:/pki/audit
       - certificates-keeper:/pki/keeper
       - certificates-gateway:/pki/gateway
+      - certificates-border:/pki/border
       - token-shipping:/tokens/shipping
       - token-page:/tokens/page
     entrypoint: [bash, -euc]
     command:
       - |
         [ -e /pki/ca.key ] && action=issue || action=new
-        kaiku ca $$action /pki admin orders billing inventory audit keeper gateway
-        chown 65532 /pki/{orders,billing,inventory,audit,keeper,gateway}/tls.key
+        kaiku ca $$action /pki admin orders billing inventory audit keeper gateway border
+        chown 65532 /pki/{orders,billing,inventory,audit,keeper,gateway,border}/tls.key
         for token in /tokens/{shipping,page}/token; do
           [ -s $$token ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' > $$token
         done
         kaiku policy sign /shop.policy /policy/policy.pem --network shop --service-certificates /pki/admin
 
 networks:
+  eu: {internal: true}
+  us: {internal: true}
+  ap: {internal: true}
   wan: {internal: true}
+  # Docker publishes no port of an internal network. One network for both eu and us would connect them.
   public:
+  public-us:
 
 volumes:
   ca:
@@ -211,6 +253,7 @@ volumes:
   certificates-audit:
   certificates-keeper:
   certificates-gateway:
+  certificates-border:
   token-shipping:
   token-page:
   policy:
