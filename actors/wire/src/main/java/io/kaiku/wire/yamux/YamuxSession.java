@@ -485,7 +485,8 @@ public final class YamuxSession {
 
   /**
    * Reserves memory for the payload that follows. If it exceeds a limit, resets this substream if
-   * it is new, and otherwise those that hold the most. Returns false if this one was reset.
+   * it is new, and otherwise the one that would hold the most. Any other frees more than the
+   * payload needs. Returns false if this one was reset.
    */
   private boolean reservePayload(YamuxStream stream, int length, long nowNanos) {
     if (stream.remoteFinished) {
@@ -493,7 +494,7 @@ public final class YamuxSession {
       reset(stream, ErrorCode.PROTOCOL_VIOLATION, "the peer sent data after its FIN");
       return false;
     }
-    while (unreadBytes + length > config.limits().maxUnreadBytes()
+    if (unreadBytes + length > config.limits().maxUnreadBytes()
         || !memory.tryReserve(unreadBytes + length, queuedBytes)) {
       count(Violation.UNREAD_LIMIT);
       reset(
