@@ -2,12 +2,16 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.IntStream;
@@ -75,6 +79,59 @@ class SparseTopicsTest {
 
     assertThat(result.received()).containsExactly(subscriber.peer().id().toString());
     Poll.until("the event has arrived", () -> received.contains("done"));
+  }
+
+  @Test
+  void aSubscriberThatCannotBeDialedConnectsToThePublishers() {
+    EventBusBuilder builder = EventBus.builder().dataCentre("eu").config(FEW_CONNECTIONS);
+    builder.peer().system(BUSES.system()).listen();
+    EventBus hidden = builder.startBlocking();
+    try {
+      assertThat(hidden.peer().addresses()).isEmpty();
+      Poll.done(hidden.peer().connect(SERVICES.getFirst().peer().addresses().getFirst()));
+      Queue<String> received = subscribe(hidden, "alerts");
+
+      List<String> published = publishFromAll("alerts");
+
+      Poll.until("all events have arrived", () -> received.size() >= published.size());
+      assertThat(received).containsExactlyInAnyOrderElementsOf(published);
+    } finally {
+      Poll.done(hidden.stop());
+    }
+  }
+
+  @Test
+  void aRestrictedTopicIsFoundByItsListAndNotByItsName() {
+    Identity readerKey = Identity.ed25519(Sha256.of(Bytes.utf8("reader")));
+    Identity writerKey = Identity.ed25519(Sha256.of(Bytes.utf8("writer")));
+    String lists =
+        String.format(
+            Locale.ROOT,
+            "kaiku.streams.topics.salaries { subscribers = [\"%s\"], publishers = [\"%s\"] }",
+            readerKey.peerId(),
+            writerKey.peerId());
+    try (EventBus reader = join(readerKey, lists, SERVICES.getFirst());
+        EventBus writer = join(writerKey, lists, SERVICES.getLast())) {
+      Queue<String> received = subscribe(reader, "salaries");
+
+      Poll.done(writer.topic("salaries", Codec.utf8()).publish("raised"));
+
+      Poll.until("the event has arrived", () -> received.contains("raised"));
+      var directory = PeerAccess.runtimeOf(reader.peer()).protocols().directory();
+      Poll.until("the reader has an offer", () -> !directory.topics().isEmpty());
+      assertThat(directory.topics().bits().hex())
+          .as("only the key of all restricted topics")
+          .isEqualTo("00000000000002040800500200002004");
+    }
+  }
+
+  private static EventBus join(Identity identity, String settings, EventBus neighbour) {
+    EventBusBuilder builder =
+        EventBus.builder().listen("/memory/0").config(FEW_CONNECTIONS + settings);
+    builder.peer().system(BUSES.system()).identity(identity);
+    EventBus bus = builder.startBlocking();
+    Poll.done(bus.peer().connect(neighbour.peer().addresses().getFirst()));
+    return bus;
   }
 
   private static Queue<String> subscribe(EventBus bus, String topic) {

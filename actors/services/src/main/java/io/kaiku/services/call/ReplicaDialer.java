@@ -87,8 +87,7 @@ public final class ReplicaDialer {
       return;
     }
     if (!addresses.isEmpty()) {
-      peerstore.update(
-          (store, nowMs) -> store.add(peer, addresses, Provenance.PEER_EXCHANGE, nowMs));
+      peerstore.update((store, nowMs) -> store.add(peer, addresses, Provenance.IDENTIFY, nowMs));
     }
     var unused =
         dial.apply(peer)

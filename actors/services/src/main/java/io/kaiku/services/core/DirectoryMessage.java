@@ -12,8 +12,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param lookup the protocol ID whose offers the response should have; empty for none
  * @param checksum the {@link OfferTable#checksum} of a responder; null in requests
+ * @param topicsChecksum its {@link OfferTable#topicsChecksum}; also null in releases up to 1.1
  */
-public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullable Long checksum) {
+public record DirectoryMessage(
+    List<LeasedOffer> offers,
+    String lookup,
+    @Nullable Long checksum,
+    @Nullable Long topicsChecksum) {
   /** The size limit of a message. */
   public static final int MAX_BYTES = 256 << 10;
 
@@ -27,6 +32,9 @@ public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullabl
     var message = Wire.Sync.newBuilder().setLookup(lookup);
     if (checksum != null) {
       message.setChecksum(checksum);
+    }
+    if (topicsChecksum != null) {
+      message.setTopicsChecksum(topicsChecksum);
     }
     for (LeasedOffer offer : offers) {
       message.addOffers(
@@ -49,7 +57,8 @@ public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullabl
                         ProtoBytes.fromByteString(offer.getEnvelope()), remainingMs(offer)))
             .toList(),
         message.getLookup(),
-        message.hasChecksum() ? message.getChecksum() : null);
+        message.hasChecksum() ? message.getChecksum() : null,
+        message.hasTopicsChecksum() ? message.getTopicsChecksum() : null);
   }
 
   private static long remainingMs(Wire.AgedOffer offer) {

@@ -63,7 +63,8 @@ public record Offer(
         Wire.Offer.newBuilder()
             .setSeq(seq)
             .setDataCentre(dataCentre)
-            .setTopics(ProtoBytes.toByteString(topics.bits()));
+            .setTopics(ProtoBytes.toByteString(topics.bits()))
+            .setNetwork(topics.network());
     included.forEach(address -> payload.addAddresses(ProtoBytes.toByteString(address.bytes())));
     services.forEach(
         (protocol, version) ->
@@ -123,7 +124,7 @@ public record Offer(
         payload.getDataCentre(),
         addresses,
         Collections.unmodifiableMap(services),
-        new TopicFilter(ProtoBytes.fromByteString(payload.getTopics())),
+        new TopicFilter(payload.getNetwork(), ProtoBytes.fromByteString(payload.getTopics())),
         envelope);
   }
 

@@ -21,6 +21,7 @@ final class OfferTable {
   private final Map<String, Integer> providers = new HashMap<>();
   private long bytes;
   private long checksum;
+  private long topicsChecksum;
 
   static final class Entry {
     final Offer offer;
@@ -59,6 +60,11 @@ final class OfferTable {
     return checksum;
   }
 
+  /** Returns a hash of which peer has which topics. */
+  long topicsChecksum() {
+    return topicsChecksum;
+  }
+
   /** Returns whether the table stays within its limits if an offer is put into it. */
   boolean hasRoomFor(Offer offer) {
     Entry replaced = byPeer.get(offer.peer());
@@ -68,11 +74,17 @@ final class OfferTable {
         && (growth <= 0 || bytes + growth <= MAX_BYTES);
   }
 
+  /** Returns whether some offers may have found no room. */
+  boolean isNearlyFull() {
+    return byPeer.size() > MAX_OFFERS * 9 / 10 || bytes > MAX_BYTES * 9 / 10;
+  }
+
   void put(Entry entry) {
     release(byPeer.put(entry.offer.peer(), entry));
     byEnvelope.put(entry.offer.envelope(), entry);
     bytes += entry.offer.envelope().size();
     checksum += hash(entry.offer);
+    topicsChecksum += hashTopics(entry.offer);
     count(entry.offer, 1);
   }
 
@@ -85,6 +97,7 @@ final class OfferTable {
       byEnvelope.remove(entry.offer.envelope());
       bytes -= entry.offer.envelope().size();
       checksum -= hash(entry.offer);
+      topicsChecksum -= hashTopics(entry.offer);
       count(entry.offer, -1);
     }
   }
@@ -93,6 +106,12 @@ final class OfferTable {
     for (String protocol : offer.services().keySet()) {
       providers.merge(protocol, change, (sum, added) -> sum + added == 0 ? null : sum + added);
     }
+  }
+
+  private static long hashTopics(Offer offer) {
+    return offer.topics().isEmpty()
+        ? 0
+        : Sha256.of(offer.peer().bytes().concat(offer.topics().bits())).beLong(0);
   }
 
   private static long hash(Offer offer) {

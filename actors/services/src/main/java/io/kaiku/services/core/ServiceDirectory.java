@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedSet;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -223,7 +224,9 @@ public final class ServiceDirectory
         merge(from, request);
         List<LeasedOffer> found =
             request.lookup().isEmpty() ? List.of() : providersOf(request.lookup());
-        out.reply(id, new DirectoryMessage(found, "", offers.checksum()));
+        // Full tables keep different subscribers, which no repair would change.
+        Long topics = offers.isNearlyFull() ? null : Long.valueOf(offers.topicsChecksum());
+        out.reply(id, new DirectoryMessage(found, "", offers.checksum(), topics));
       }
       case In.Answered(long id, var response) -> onResponse(id, response);
       case In.Failed(long id, var reason) -> onResponse(id, null);
@@ -311,7 +314,7 @@ public final class ServiceDirectory
 
   private void ask(Request request, List<LeasedOffer> pushed) {
     requests.put(++lastRequest, request);
-    out.ask(request.to.id, lastRequest, new DirectoryMessage(pushed, request.lookup, null));
+    out.ask(request.to.id, lastRequest, new DirectoryMessage(pushed, request.lookup, null, null));
   }
 
   /** Handles the response to a request, which is null if the request has failed. */
@@ -325,7 +328,7 @@ public final class ServiceDirectory
       merge(from.id, response);
     }
     if (request.compares) {
-      onChecksum(from, response == null ? null : response.checksum());
+      onDifference(from, response == null ? 0 : differenceTo(response));
     } else if (request.lookup.isEmpty()) {
       from.pushing = false;
       from.missedPush |= response == null;
@@ -347,12 +350,18 @@ public final class ServiceDirectory
     }
   }
 
+  private long differenceTo(DirectoryMessage response) {
+    Long services = response.checksum();
+    Long topics = response.topicsChecksum();
+    return (services == null ? 0 : services - offers.checksum())
+        + (topics == null ? 0 : topics - offers.topicsChecksum());
+  }
+
   /**
    * Sends all offers to a neighbour whose checksum has differed twice in a row by the same amount.
    * Changes in transit cause other differences each time.
    */
-  private void onChecksum(Neighbour from, @Nullable Long checksum) {
-    long difference = checksum == null ? 0 : checksum - offers.checksum();
+  private void onDifference(Neighbour from, long difference) {
     from.differences = difference == 0 ? 0 : from.differences + 1;
     if (from.differences == 1) {
       from.compareAtMs = nowMs + CONFIRM_MS;
@@ -459,22 +468,36 @@ public final class ServiceDirectory
     }
   }
 
-  /** Returns whether an offer fits. That of a neighbour displaces those of distant peers. */
+  /**
+   * Returns whether an offer fits. One with services displaces those that have only topics, and
+   * that of a neighbour displaces those of distant peers.
+   */
   private boolean makeRoom(Offer offer) {
     while (!offers.hasRoomFor(offer)) {
-      overflowed = true;
-      Optional<PeerId> victim =
-          neighbours.containsKey(offer.peer())
-              ? offers.peers().stream()
-                  .filter(peer -> !peer.equals(self) && !neighbours.containsKey(peer))
-                  .findAny()
-              : Optional.empty();
+      if (offer.services().isEmpty() && !offer.isEmpty()) {
+        return false;
+      }
+      Optional<PeerId> victim = findOffer(other -> other.services().isEmpty() && !other.isEmpty());
+      if (victim.isEmpty()) {
+        overflowed = true;
+        if (neighbours.containsKey(offer.peer())) {
+          victim = findOffer(other -> !neighbours.containsKey(other.peer()));
+        }
+      }
       if (victim.isEmpty()) {
         return false;
       }
       remove(victim.get());
     }
     return true;
+  }
+
+  private Optional<PeerId> findOffer(Predicate<Offer> condition) {
+    return offers.entries().stream()
+        .map(entry -> entry.offer)
+        .filter(offer -> !offer.peer().equals(self) && condition.test(offer))
+        .map(Offer::peer)
+        .findFirst();
   }
 
   private void flood(PeerId provider, PeerId except, long delayMs) {

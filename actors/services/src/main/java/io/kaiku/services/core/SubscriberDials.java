@@ -3,12 +3,9 @@ package io.kaiku.services.core;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.limit.TokenBucket;
-import java.util.Collection;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The connections, dials and back-offs of a {@link SubscriberFinder}. */
@@ -50,6 +47,7 @@ final class SubscriberDials {
     long firstFailedSeq = Long.MAX_VALUE;
     @Nullable String lastingFailure;
     boolean isReported;
+    boolean wasConnected;
 
     void enter(State next, long nowMs) {
       state = next;
@@ -81,6 +79,14 @@ final class SubscriberDials {
     return entry == null || entry.state == State.GREETING ? 0 : entry.failures;
   }
 
+  /** Returns whether dials of a peer have failed, other than because it may have stopped. */
+  boolean isUndialable(PeerId peer) {
+    Entry entry = entries.get(peer);
+    return entry != null
+        && entry.state == State.BACKING_OFF
+        && (!entry.wasConnected || entry.lastingFailure != null);
+  }
+
   /** Returns whether to dial a peer now, and if so records the dial. */
   boolean begin(Offer offer, long nowMs) {
     PeerId peer = offer.peer();
@@ -98,6 +104,7 @@ final class SubscriberDials {
   void onConnected(PeerId peer, long nowMs) {
     var entry = new Entry();
     entry.failures = failuresOf(peer);
+    entry.wasConnected = true;
     entry.enter(State.GREETING, nowMs);
     entries.put(peer, entry);
   }
@@ -133,9 +140,7 @@ final class SubscriberDials {
   }
 
   /** Forgets the peers that have no offer, and are neither connected nor being dialed. */
-  void retain(Collection<Offer> offers, long nowMs) {
-    Set<PeerId> known =
-        offers.stream().map(Offer::peer).collect(Collectors.toCollection(LinkedHashSet::new));
+  void retain(Set<PeerId> known, long nowMs) {
     entries
         .keySet()
         .removeIf(peer -> !known.contains(peer) && stateOf(peer, nowMs).compareTo(State.IDLE) >= 0);

@@ -18,6 +18,7 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -28,13 +29,14 @@ import java.util.stream.Stream;
  * <p>Each peer announces its topics in its {@link Offer}. Within a data centre, each subscriber
  * connects to the next one in the order of PeerIds, which forms a ring. Publishers and subscribers
  * also keep a few connections to subscribers there, and one to a subscriber in each other data
- * centre. Existing connections count, so a topic with many subscribers adds only the ring.
+ * centre. Existing connections count, so a topic with many subscribers adds only the ring. A
+ * subscriber that cannot be dialed is asked, in the offer, to dial this peer.
  */
 public final class SubscriberFinder
     implements Machine<
         SubscriberFinder.Changed, Void, SubscriberFinder.Timer, SubscriberFinder.Event> {
-  /** The connections to subscribers of the local data centre that each user of a topic wants. */
-  private static final int LOCAL_LINKS = 3;
+  /** The most subscribers that a peer asks to dial it. */
+  private static final int MAX_INVITED = 256;
 
   /** Beyond this number, a peer leaves the other data centres to those that it is connected to. */
   private static final int MAX_OTHER_DATA_CENTRES = 16;
@@ -61,7 +63,7 @@ public final class SubscriberFinder
 
   private static final int MIN_ANNOUNCE_MS = 1_000;
   private static final int MAX_ANNOUNCE_MS = 30_000;
-  private static final int ANNOUNCE_BURST_MS = 60_000;
+  private static final int ANNOUNCE_BURST_MS = 8 * MAX_ANNOUNCE_MS;
 
   /**
    * A topic that this peer has joined, or has recently published to.
@@ -69,6 +71,13 @@ public final class SubscriberFinder
    * @param subscribers the connected peers that subscribe, and have the right to
    */
   public record Topic(String name, TopicFilter.Key key, boolean joined, Set<PeerId> subscribers) {}
+
+  /**
+   * What stays the same for a peer.
+   *
+   * @param localLinks the connections to subscribers of its data centre that it wants for a topic
+   */
+  public record Local(PeerId id, String network, String dataCentre, int localLinks) {}
 
   /** The state of the local peer, which is read for each plan. */
   public interface View {
@@ -104,16 +113,21 @@ public final class SubscriberFinder
   /** Reports the topics that have no connected subscriber yet, but are about to have one. */
   public record Expecting(Set<String> topics) implements Event {}
 
+  /** Reports the neighbours that are the only connected subscriber of a topic in a data centre. */
+  public record Needed(Set<PeerId> peers) implements Event {}
+
   /** Reports once that a topic has no connected subscriber, and a running one cannot be dialed. */
   public record Unreachable(String topic, PeerId subscriber, String failure) implements Event {}
 
-  private final PeerId self;
-  private final String dataCentre;
+  private final Local self;
+  private final TopicFilter.Key invitation;
   private final View view;
   private final Comparator<Offer> preference;
   private final SubscriberDials dials = new SubscriberDials();
   private final TokenBucket announcements = new TokenBucket(ANNOUNCE_BURST_MS, 1_000, 0);
+  private final Set<PeerId> invited = new LinkedHashSet<>();
   private TopicFilter announced;
+  private Set<PeerId> needed = Collections.emptySet();
   private Set<String> expected = Collections.emptySet();
   private Map<PeerId, Long> chosenSinceMs = Collections.emptyMap();
   private long nextPlanMs;
@@ -125,9 +139,9 @@ public final class SubscriberFinder
    *
    * @param announced the topics in the peer's current offer
    */
-  public SubscriberFinder(PeerId self, String dataCentre, TopicFilter announced, View view) {
+  public SubscriberFinder(Local self, TopicFilter announced, View view) {
     this.self = self;
-    this.dataCentre = dataCentre;
+    this.invitation = TopicFilter.Key.toBeDialedBy(self.id);
     this.announced = announced;
     this.view = view;
     // The order is the same for all topics, so that they share connections, and differs between
@@ -135,7 +149,7 @@ public final class SubscriberFinder
     this.preference =
         Comparator.comparingLong(
             offer ->
-                new SplittableRandom(((long) self.hashCode() << 32) ^ offer.peer().hashCode())
+                new SplittableRandom(((long) self.id.hashCode() << 32) ^ offer.peer().hashCode())
                     .nextLong());
   }
 
@@ -165,6 +179,8 @@ public final class SubscriberFinder
     private final long nowMs;
     private final Outbox<Void, Timer, Event> out;
     private final Set<String> expecting = new LinkedHashSet<>();
+    private final Set<PeerId> onlyLinks = new LinkedHashSet<>();
+    private final Set<PeerId> candidates = new LinkedHashSet<>();
     private final Map<PeerId, Long> chosen = new HashMap<>();
     private boolean isWaiting;
 
@@ -175,18 +191,22 @@ public final class SubscriberFinder
 
     void run() {
       List<Topic> topics = view.topics();
-      Collection<Offer> offers = view.offers();
-      announce(topics, offers.size());
-      dials.retain(offers, nowMs);
-      List<Offer> announcers =
-          topics.isEmpty() ? List.of() : offers.stream().sorted(preference).toList();
-      topics.forEach(topic -> connect(topic, announcers));
-      chosenSinceMs = chosen;
-      if (!expecting.equals(expected)) {
-        expected = expecting;
-        out.emit(new Expecting(Collections.unmodifiableSet(expecting)));
+      List<Offer> offers =
+          view.offers().stream()
+              .filter(offer -> !topics.isEmpty() && offer.topics().isOf(self.network))
+              .sorted(preference)
+              .toList();
+      dials.retain(
+          offers.stream().map(Offer::peer).collect(Collectors.toCollection(LinkedHashSet::new)),
+          nowMs);
+      topics.forEach(topic -> connect(topic, offers));
+      if (topics.stream().anyMatch(Topic::joined)) {
+        offers.forEach(this::acceptInvitation);
       }
-      long matches = (topics.size() + 10L) * (announcers.size() + 10L);
+      invited.retainAll(candidates);
+      announce(topics, offers.size());
+      report();
+      long matches = (topics.size() + 10L) * (offers.size() + 10L);
       nextPlanMs = nowMs + MIN_PLAN_INTERVAL_MS + matches / MATCHES_PER_MS;
       if (isWaiting && !isPollScheduled) {
         isPollScheduled = true;
@@ -194,35 +214,63 @@ public final class SubscriberFinder
       }
     }
 
+    private void report() {
+      chosenSinceMs = chosen;
+      if (!expecting.equals(expected)) {
+        expected = expecting;
+        out.emit(new Expecting(Collections.unmodifiableSet(expecting)));
+      }
+      if (!onlyLinks.equals(needed)) {
+        needed = onlyLinks;
+        out.emit(new Needed(Collections.unmodifiableSet(onlyLinks)));
+      }
+    }
+
     private void announce(List<Topic> topics, int offers) {
-      TopicFilter joined =
-          TopicFilter.of(topics.stream().filter(Topic::joined).map(Topic::key).toList());
-      if (joined.equals(announced)) {
+      TopicFilter filter =
+          TopicFilter.of(
+              self.network,
+              Stream.concat(
+                      topics.stream().filter(Topic::joined).map(Topic::key).distinct(),
+                      invited.stream().map(TopicFilter.Key::toBeDialedBy))
+                  .toList());
+      if (filter.equals(announced)) {
         return;
       }
       int costMs = Math.clamp(ANNOUNCE_MS_PER_OFFER * offers, MIN_ANNOUNCE_MS, MAX_ANNOUNCE_MS);
       if (announcements.take(costMs, nowMs)) {
-        announced = joined;
-        out.emit(new Announce(joined));
+        announced = filter;
+        out.emit(new Announce(filter));
       } else {
         isWaiting = true;
       }
     }
 
-    private void connect(Topic topic, List<Offer> announcers) {
+    private void acceptInvitation(Offer offer) {
+      if (offer.topics().mayContain(invitation)
+          && dials.stateOf(offer.peer(), nowMs).compareTo(State.GREETING) > 0
+          && offer.topics().isSelective()) {
+        isWaiting = true;
+        dial(offer);
+      }
+    }
+
+    private void connect(Topic topic, List<Offer> offers) {
       NavigableMap<String, List<Offer>> byDataCentre = new TreeMap<>();
-      for (Offer offer : announcers) {
+      for (Offer offer : offers) {
         if (offer.topics().mayContain(topic.key) && isCandidate(topic, offer.peer())) {
           byDataCentre.computeIfAbsent(offer.dataCentre(), first -> new ArrayList<>()).add(offer);
+          candidates.add(offer.peer());
         }
       }
-      List<Offer> local = byDataCentre.getOrDefault(dataCentre, List.of());
+      String home = self.dataCentre;
+      List<Offer> local = byDataCentre.getOrDefault(home, List.of());
       if (topic.joined) {
         closeRing(topic, local);
       }
-      fill(topic, local, LOCAL_LINKS);
+      fill(topic, local, self.localLinks);
       // Taking the labels that follow the local one makes a ring of the data centres too.
-      Stream.of(byDataCentre.tailMap(dataCentre, false), byDataCentre.headMap(dataCentre))
+      Stream.of(byDataCentre.tailMap(home, false), byDataCentre.headMap(home))
           .map(Map::values)
           .flatMap(Collection::stream)
           .limit(MAX_OTHER_DATA_CENTRES)
@@ -236,11 +284,11 @@ public final class SubscriberFinder
     }
 
     /** Connects to the next subscriber, and to those after it while it cannot be dialed. */
-    private void closeRing(Topic topic, List<Offer> candidates) {
+    private void closeRing(Topic topic, List<Offer> offers) {
       Comparator<Offer> afterSelf =
-          Comparator.comparing((Offer offer) -> offer.peer().compareTo(self) < 0)
+          Comparator.comparing((Offer offer) -> offer.peer().compareTo(self.id) < 0)
               .thenComparing(Offer::peer);
-      for (Offer next : candidates.stream().sorted(afterSelf).toList()) {
+      for (Offer next : offers.stream().sorted(afterSelf).toList()) {
         if (topic.subscribers.contains(next.peer())) {
           return;
         }
@@ -252,16 +300,19 @@ public final class SubscriberFinder
     }
 
     /** Connects to a number of candidates, beginning with those that are already under way. */
-    private void fill(Topic topic, List<Offer> candidates, int wanted) {
-      List<Offer> others =
-          candidates.stream().filter(offer -> !topic.subscribers.contains(offer.peer())).toList();
-      int missing = wanted - (candidates.size() - others.size());
-      if (missing > 0) {
-        others.stream()
+    private void fill(Topic topic, List<Offer> offers, int wanted) {
+      List<PeerId> linked =
+          offers.stream().map(Offer::peer).filter(topic.subscribers::contains).toList();
+      if (linked.size() == 1) {
+        onlyLinks.addAll(linked);
+      }
+      if (linked.size() < wanted) {
+        offers.stream()
+            .filter(offer -> !linked.contains(offer.peer()))
             .sorted(
                 Comparator.comparingInt((Offer offer) -> dials.failuresOf(offer.peer()))
                     .thenComparing(offer -> dials.stateOf(offer.peer(), nowMs)))
-            .limit(missing)
+            .limit(wanted - linked.size())
             .forEach(offer -> pursue(topic, offer));
       }
     }
@@ -271,20 +322,30 @@ public final class SubscriberFinder
       isWaiting = true;
       long sinceMs = chosenSinceMs.getOrDefault(peer, nowMs);
       chosen.put(peer, sinceMs);
-      if ((topic.subscribers.isEmpty() || nowMs - sinceMs >= SETTLE_MS)
-          && dials.begin(offer, nowMs)) {
-        out.emit(new Dialing(offer));
-        out.dial(peer);
+      if (dials.isUndialable(peer) && invited.size() < MAX_INVITED) {
+        invited.add(peer);
+      }
+      if (topic.subscribers.isEmpty() || nowMs - sinceMs >= SETTLE_MS) {
+        dial(offer);
       }
       if (!topic.subscribers.isEmpty()) {
         return;
       }
-      if (dials.failuresOf(peer) == 0) {
+      if (dials.failuresOf(peer) == 0
+          && dials.stateOf(peer, nowMs) != State.IDLE
+          && offer.topics().isSelective()) {
         expecting.add(topic.name);
       }
       String failure = dials.pollLastingFailure(peer);
       if (failure != null) {
         out.emit(new Unreachable(topic.name, peer, failure));
+      }
+    }
+
+    private void dial(Offer offer) {
+      if (dials.begin(offer, nowMs)) {
+        out.emit(new Dialing(offer));
+        out.dial(offer.peer());
       }
     }
   }

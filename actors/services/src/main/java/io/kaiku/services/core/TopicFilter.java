@@ -3,38 +3,40 @@ package io.kaiku.services.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
+import java.util.BitSet;
 import java.util.Collection;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The topics to which a peer subscribes, as a Bloom filter. Its size is bounded, because every peer
  * holds the filters of all others. A false match costs only a dial.
+ *
+ * @param network the name of the peer's network, or empty
  */
-public record TopicFilter(Bytes bits) {
+public record TopicFilter(String network, Bytes bits) {
   /** The filter of a peer without subscriptions. */
-  public static final TopicFilter EMPTY = new TopicFilter(Bytes.EMPTY);
+  public static final TopicFilter EMPTY = new TopicFilter("", Bytes.EMPTY);
 
-  static final int MAX_BYTES = 4_096;
+  /** Release 1.1 rejects an offer whose unknown fields exceed 4 KiB together. */
+  static final int MAX_BYTES = 3_072;
 
   private static final int MIN_BYTES = 16;
 
   /** With eight positions, this gives six false matches in a million. */
   private static final int BYTES_PER_TOPIC = 4;
 
-  /** The hash of a topic. Each of its eight words selects a bit of a filter. */
+  /** The hash of an entry. Each of its eight words selects a bit of a filter. */
   public record Key(Bytes digest) {
-    /**
-     * Hashes a topic. The list of a restricted topic is included, so that only a peer which has the
-     * same list can tell who subscribes.
-     */
-    public static Key of(String topic, @Nullable Collection<PeerId> allowedSubscribers) {
-      Bytes digest = Sha256.of(Bytes.utf8(topic));
-      if (allowedSubscribers != null) {
-        for (PeerId peer : allowedSubscribers.stream().sorted().toList()) {
-          digest = Sha256.of(digest.concat(peer.bytes()));
-        }
-      }
-      return new Key(digest);
+    /** Stands for all topics with a list of subscribers, whose names must not be announced. */
+    public static final Key RESTRICTED = new Key(Sha256.of(Bytes.utf8("restricted")));
+
+    /** Returns the key of a topic without such a list. */
+    public static Key of(String topic) {
+      return new Key(Sha256.of(Bytes.utf8("topic " + topic)));
+    }
+
+    /** Returns the key that asks a subscriber to dial the peer of the filter. */
+    static Key toBeDialedBy(PeerId subscriber) {
+      return new Key(Sha256.of(Bytes.utf8("dial ").concat(subscriber.bytes())));
     }
 
     private int position(int offset, int filterBytes) {
@@ -42,7 +44,7 @@ public record TopicFilter(Bytes bits) {
     }
   }
 
-  static TopicFilter of(Collection<Key> topics) {
+  static TopicFilter of(String network, Collection<Key> topics) {
     if (topics.isEmpty()) {
       return EMPTY;
     }
@@ -54,11 +56,21 @@ public record TopicFilter(Bytes bits) {
         bits[position / Byte.SIZE] |= (byte) (1 << (position % Byte.SIZE));
       }
     }
-    return new TopicFilter(Bytes.wrap(bits));
+    return new TopicFilter(network, Bytes.wrap(bits));
   }
 
   public boolean isEmpty() {
     return bits.isEmpty();
+  }
+
+  /** Returns whether a peer of a network can connect to the peer of this filter. */
+  boolean isOf(String otherNetwork) {
+    return network.isEmpty() || otherNetwork.isEmpty() || network.equals(otherNetwork);
+  }
+
+  /** Returns whether at most half of the bits are set, so that a match is rarely false. */
+  boolean isSelective() {
+    return BitSet.valueOf(bits.toArray()).cardinality() <= bits.size() * Byte.SIZE / 2;
   }
 
   boolean mayContain(Key topic) {

@@ -99,7 +99,7 @@ class LongLeasesSimTest {
               case Out.Emit(ServiceDirectory.Updated(Offer offer)) -> {
                 updates++;
                 providers.remove(offer.peer());
-                if (!offer.services().isEmpty()) {
+                if (!offer.isEmpty()) {
                   providers.add(offer.peer());
                 }
               }
@@ -170,7 +170,7 @@ class LongLeasesSimTest {
     world
         .net
         .child(world.net.peer(1), sender, event -> true)
-        .accept(new DirectoryMessage(List.copyOf(ABSENT.values()), "", null));
+        .accept(new DirectoryMessage(List.copyOf(ABSENT.values()), "", null, null));
     world.net.runForMs(100);
     world.offer(0, SERVICE);
     world.net.runForMs(Leases.SHORT_MS + 5_000);
@@ -180,7 +180,8 @@ class LongLeasesSimTest {
   }
 
   private static DirectoryMessage withOffers(DirectoryMessage message, Stream<LeasedOffer> offers) {
-    return new DirectoryMessage(offers.toList(), message.lookup(), message.checksum());
+    return new DirectoryMessage(
+        offers.toList(), message.lookup(), message.checksum(), message.topicsChecksum());
   }
 
   /** Returns the bytes that a peer sends per second in a steady network where all are providers. */
@@ -291,6 +292,21 @@ class LongLeasesSimTest {
   @Test
   void aRestartedDirectoryIsRefilledLongBeforeTheNextRenewal() {
     World world = lineInALargeNetwork();
+
+    world.members.get(3).restartActor();
+    world.net.runForMs(27_000);
+
+    assertThat(world.knownTo(3)).isOne();
+  }
+
+  @Test
+  void aRestartedDirectoryAlsoRegainsAnOfferThatHasOnlyTopics() {
+    World world = lineInALargeNetwork();
+    var topics = TopicFilter.of("", List.of(TopicFilter.Key.of("invoices")));
+    world.net.command(
+        world.net.peer(0),
+        new ServiceDirectory.SetLocal(++world.versions, List.of(), Map.of(), topics));
+    world.net.runForMs(1_000);
 
     world.members.get(3).restartActor();
     world.net.runForMs(27_000);

@@ -61,7 +61,7 @@ class OfferForwardingTest {
             if (!request.offers().isEmpty()) {
               pushes.add(new Push(to, request.offers()));
             }
-            handle(new In.Answered<>(id, new DirectoryMessage(List.of(), "", checksum)));
+            handle(new In.Answered<>(id, new DirectoryMessage(List.of(), "", checksum, null)));
           } else if (effect instanceof Out.Emit(Event event)) {
             events.add(event);
           }
@@ -75,7 +75,8 @@ class OfferForwardingTest {
   }
 
   private void receive(int from, Bytes envelope, long remainingMs) {
-    var message = new DirectoryMessage(List.of(new LeasedOffer(envelope, remainingMs)), "", null);
+    var message =
+        new DirectoryMessage(List.of(new LeasedOffer(envelope, remainingMs)), "", null, null);
     handle(new In.Asked<>(PEERS.get(from).peerId(), 1, message));
   }
 

@@ -225,6 +225,7 @@ class ServiceDirectorySimTest {
                         new DirectoryMessage(
                             List.of(new DirectoryMessage.LeasedOffer(envelope, Leases.SHORT_MS)),
                             "",
+                            null,
                             null)),
                     0,
                     out));
@@ -243,5 +244,38 @@ class ServiceDirectorySimTest {
             event ->
                 event instanceof ServiceDirectory.Updated(Offer offer)
                     && offer.peer().equals(neighbour.peerId()));
+  }
+
+  @Test
+  void aProviderDisplacesASubscriberFromAFullTable() throws MalformedException {
+    PeerId neighbour = identity(1).peerId();
+    var directory = new ServiceDirectory(identity(0), "", new SplittableRandom(1));
+    var out = new Outbox<DirectoryMessage, Timer, Event>();
+    directory.handle(
+        new In.PeerUp<>(
+            neighbour,
+            new PeerLink(
+                Direction.INBOUND, ServiceDirectory.PROTOCOL, false, Multiaddr.parse("/memory/1"))),
+        0,
+        out);
+    var topics = new TopicFilter("", Bytes.wrap(new byte[TopicFilter.MAX_BYTES]));
+    Offer provider = Offer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), topics);
+
+    Stream.concat(
+            IntStream.range(3, 2_700)
+                .mapToObj(i -> Offer.sign(identity(i), 1, "", List.of(), Map.of(), topics)),
+            Stream.of(provider))
+        .map(offer -> new DirectoryMessage.LeasedOffer(offer.envelope(), Leases.SHORT_MS))
+        .map(offer -> new DirectoryMessage(List.of(offer), "", null, null))
+        .forEach(message -> directory.handle(new In.Asked<>(neighbour, 1, message), 0, out));
+    out.drain(
+        effect -> {
+          if (effect instanceof Out.Emit(Event event)) {
+            events.add(event);
+          }
+        });
+
+    assertThat(events).contains(new ServiceDirectory.Ignored(neighbour, "full"));
+    assertThat(events.getLast()).isEqualTo(new ServiceDirectory.Updated(provider));
   }
 }

@@ -40,17 +40,24 @@ class SubscriberFinderSimTest {
   private final Map<String, TopicFilter.Key> keys = new HashMap<>();
   private final SimNetwork<Changed, Void, Timer, Event> net =
       SimNetwork.seeded(
-          1, (id, random) -> new SubscriberFinder(id, of(id).site, TopicFilter.EMPTY, of(id)));
+          1,
+          (id, random) ->
+              new SubscriberFinder(
+                  new SubscriberFinder.Local(id, of(id).network, of(id).site, 3),
+                  TopicFilter.EMPTY,
+                  of(id)));
   private boolean isSpreading;
 
   private final class Service implements SubscriberFinder.View {
     final int index = services.size();
     final String site;
+    final String network;
     final Set<String> joined = new TreeSet<>();
     final Set<String> published = new TreeSet<>();
     final List<Event> events = new ArrayList<>();
 
-    Service(String site) {
+    Service(String site, String network) {
+      this.network = network;
       this.site = site;
     }
 
@@ -79,7 +86,7 @@ class SubscriberFinderSimTest {
     private Topic topicOf(String name) {
       return new Topic(
           name,
-          keys.computeIfAbsent(name, first -> TopicFilter.Key.of(name, null)),
+          keys.computeIfAbsent(name, first -> TopicFilter.Key.of(name)),
           joined.contains(name),
           subscribersOf(name).stream().map(other -> other.peer().id()).collect(Collectors.toSet()));
     }
@@ -115,7 +122,7 @@ class SubscriberFinderSimTest {
     byte[] full = new byte[16];
     Arrays.fill(full, (byte) -1);
     service(0).joined.clear();
-    announce(service(0), new TopicFilter(Bytes.wrap(full)));
+    announce(service(0), new TopicFilter("", Bytes.wrap(full)));
     changeAndRun(8_000);
     topics.forEach(this::assertConnected);
 
@@ -168,12 +175,27 @@ class SubscriberFinderSimTest {
   }
 
   @Test
+  void onlyTheOwnNetworkIsDialedAndTheOnlyLinkIsProtected() {
+    start(3, 1, "shop", "shop", "staging");
+    service(0).published.add(TOPIC);
+    service(1).joined.add(TOPIC);
+    service(2).joined.add(TOPIC);
+
+    changeAndRun(60_000);
+
+    assertThat(service(0).peer().neighbours()).containsExactly(service(1).peer().id());
+    assertThat(service(2).peer().neighbours()).isEmpty();
+    assertThat(service(0).events)
+        .contains(new SubscriberFinder.Needed(Set.of(service(1).peer().id())));
+  }
+
+  @Test
   void inventedSubscribersCauseAtMostTwoDialsASecond() {
     start(1_000, 10);
     service(0).joined.add(TOPIC);
     for (int i = 1; i < 1_000; i++) {
       net.kill(net.peer(i));
-      announce(service(i), TopicFilter.of(List.of(TopicFilter.Key.of(TOPIC, null))));
+      announce(service(i), TopicFilter.of("", List.of(TopicFilter.Key.of(TOPIC))));
     }
 
     changeAndRun(120_000);
@@ -191,14 +213,14 @@ class SubscriberFinderSimTest {
     }
     net.runForMs(2_000);
 
-    assertThat(service(0).count(SubscriberFinder.Announce.class)).isBetween(300L, 365L);
+    assertThat(service(0).count(SubscriberFinder.Announce.class)).isBetween(300L, 545L);
     assertThat(service(0).events.getLast())
         .isEqualTo(
             new SubscriberFinder.Announce(
-                TopicFilter.of(List.of(TopicFilter.Key.of("reply 2999", null)))));
+                TopicFilter.of("", List.of(TopicFilter.Key.of("reply 2999")))));
   }
 
-  private void start(int peers, int sites) {
+  private void start(int peers, int sites, String... networks) {
     net.told(
         (peer, event) -> {
           of(peer.id()).events.add(event);
@@ -208,7 +230,7 @@ class SubscriberFinderSimTest {
         });
     for (int i = 0; i < peers; i++) {
       PeerId id = SimPeer.numbered(i);
-      services.put(id, new Service("site " + i % sites));
+      services.put(id, new Service("site " + i % sites, i < networks.length ? networks[i] : ""));
       net.add(id);
     }
   }

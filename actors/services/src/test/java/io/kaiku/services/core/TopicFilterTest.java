@@ -6,7 +6,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -16,11 +15,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class TopicFilterTest {
   @ParameterizedTest
-  @CsvSource({"1, 0", "20, 2", "1000, 2", "4000, 600", "10000, 10500"})
+  @CsvSource({"1, 0", "20, 2", "700, 2", "2000, 90", "10000, 15500"})
   void aSignedFilterHasAllItsTopicsAndFewOthers(int topics, int maxFalseMatches)
       throws MalformedException {
     List<TopicFilter.Key> joined = keys("joined.", topics);
-    Offer signed = Offer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.of(joined));
+    Offer signed = Offer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.of("", joined));
 
     TopicFilter filter = Offer.open(signed.envelope()).topics();
 
@@ -31,25 +30,24 @@ class TopicFilterTest {
   }
 
   @Test
-  void onlyAPeerWithTheSameListFindsARestrictedTopic() {
-    PeerId one = identity(1).peerId();
-    PeerId two = identity(2).peerId();
+  void theLargestFilterFitsIntoTheUnknownFieldsThatRelease11Allows() {
+    var filter = TopicFilter.of("n".repeat(64), keys("joined.", 10_000));
 
-    var filter = TopicFilter.of(List.of(TopicFilter.Key.of("salaries", List.of(one, two))));
+    Offer with = Offer.sign(identity(0), 1, "", List.of(), Map.of(), filter);
+    Offer without = Offer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.EMPTY);
 
-    assertThat(filter.mayContain(TopicFilter.Key.of("salaries", List.of(two, one)))).isTrue();
-    assertThat(filter.mayContain(TopicFilter.Key.of("salaries", List.of(one)))).isFalse();
-    assertThat(filter.mayContain(TopicFilter.Key.of("salaries", null))).isFalse();
+    assertThat(with.envelope().size() - without.envelope().size()).isBetween(3_072, 4_096);
+    assertThat(filter.isSelective()).isFalse();
   }
 
   @Test
   void theBitsAreThoseOfTheSpecification() {
-    assertThat(TopicFilter.of(List.of(TopicFilter.Key.of("orders", null))).bits().hex())
-        .isEqualTo("00000012000a00002000000818000000");
+    assertThat(TopicFilter.of("", List.of(TopicFilter.Key.of("orders"))).bits().hex())
+        .isEqualTo("00000000008001108000050000002000");
   }
 
   private static List<TopicFilter.Key> keys(String prefix, int count) {
-    return IntStream.range(0, count).mapToObj(i -> TopicFilter.Key.of(prefix + i, null)).toList();
+    return IntStream.range(0, count).mapToObj(i -> TopicFilter.Key.of(prefix + i)).toList();
   }
 
   private static Identity identity(int number) {

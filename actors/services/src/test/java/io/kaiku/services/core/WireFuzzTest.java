@@ -109,7 +109,8 @@ class WireFuzzTest {
                 new DirectoryMessage.LeasedOffer(offer.envelope(), 5),
                 new DirectoryMessage.LeasedOffer(Bytes.EMPTY, Leases.MAX_MS)),
             "/a",
-            0L);
+            0L,
+            null);
 
     assertThat(Offer.open(offer.envelope())).isEqualTo(offer);
     assertThat(Offer.claimedVersion(offer.envelope()))

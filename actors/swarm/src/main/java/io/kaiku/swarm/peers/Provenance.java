@@ -4,7 +4,7 @@ package io.kaiku.swarm.peers;
 public enum Provenance {
   /** A third party reported the address, without the peer's signature. */
   PEER_EXCHANGE,
-  /** The peer reported the address through identify. */
+  /** The peer reported the address through identify, or in an offer that it has signed. */
   IDENTIFY,
   /**
    * The address is in a peer record that the peer signed (libp2p RFC 0003), whichever peer

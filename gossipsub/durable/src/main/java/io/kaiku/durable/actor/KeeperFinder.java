@@ -101,7 +101,10 @@ final class KeeperFinder {
   }
 
   private List<PeerId> listed(ManifestSettings manifest, ProtocolContext context) {
-    manifest.addresses().forEach((keeper, addresses) -> introduce(keeper, addresses, context));
+    manifest
+        .addresses()
+        .forEach(
+            (keeper, addresses) -> introduce(keeper, addresses, Provenance.PEER_EXCHANGE, context));
     for (PeerId keeper : manifest.keepers().keySet()) {
       if (isAbsent(keeper, context) && takeTurn(keeper, REDIAL_NANOS)) {
         redial(keeper, manifest.addresses().getOrDefault(keeper, List.of()), context);
@@ -122,7 +125,9 @@ final class KeeperFinder {
       Map<PeerId, List<Multiaddr>> announced, String topic, int limit, ProtocolContext context) {
     List<PeerId> peers =
         announced.keySet().stream().filter(peer -> isListed(topic, peer)).limit(limit).toList();
-    peers.forEach(peer -> introduce(peer, announced.getOrDefault(peer, List.of()), context));
+    peers.forEach(
+        peer ->
+            introduce(peer, announced.getOrDefault(peer, List.of()), Provenance.IDENTIFY, context));
     return peers;
   }
 
@@ -150,7 +155,7 @@ final class KeeperFinder {
                   announced.stream().filter(address -> !context.swarm().isProxied()))
               .distinct()
               .toList();
-      introduce(member, announced, context);
+      introduce(member, announced, Provenance.IDENTIFY, context);
       redial(member, addresses, context);
     }
   }
@@ -396,11 +401,10 @@ final class KeeperFinder {
     return !peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty();
   }
 
-  private static void introduce(PeerId peer, List<Multiaddr> addresses, ProtocolContext context) {
+  private static void introduce(
+      PeerId peer, List<Multiaddr> addresses, Provenance source, ProtocolContext context) {
     if (isAbsent(peer, context)) {
-      context
-          .peerstore()
-          .update((store, nowMs) -> store.add(peer, addresses, Provenance.PEER_EXCHANGE, nowMs));
+      context.peerstore().update((store, nowMs) -> store.add(peer, addresses, source, nowMs));
     }
   }
 }

@@ -180,7 +180,8 @@ public record PeerProtocols(
             peerExchange.enabled()
                     && peerExchange.exchange().shapesConnections()
                     && !uplink.isDevice()
-                ? Optional.of(new SubscriberFinderModule(directory))
+                ? Optional.of(
+                    new SubscriberFinderModule(directory, peerExchange.exchange().targetDegree()))
                 : Optional.empty(),
             new GroupModule(),
             durable,

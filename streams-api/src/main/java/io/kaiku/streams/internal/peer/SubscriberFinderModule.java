@@ -10,6 +10,7 @@ import io.kaiku.node.Slot;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Registration;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.SubscriberFinder;
@@ -19,7 +20,9 @@ import io.kaiku.services.core.SubscriberFinder.Topic;
 import io.kaiku.services.core.TopicFilter;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -33,6 +36,10 @@ public final class SubscriberFinderModule
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
   private final DirectoryModule directory;
+  private final int localLinks;
+
+  /** Keeps the connection manager from pruning. Only the actor uses it. */
+  private final Map<PeerId, Registration> protections = new HashMap<>();
 
   /** Whether the actor has been told of a change, and has not read the view since. */
   private final AtomicBoolean isNotified = new AtomicBoolean();
@@ -41,10 +48,11 @@ public final class SubscriberFinderModule
 
   private record Running(PeerHandle peer, PubSub pubSub) {}
 
-  SubscriberFinderModule(DirectoryModule directory) {
+  SubscriberFinderModule(DirectoryModule directory, int targetDegree) {
     // The name of an application's module cannot contain an underscore.
     super("subscriber_finder", Changed.class, List.of());
     this.directory = directory;
+    this.localLinks = Math.clamp(targetDegree / 2 - 1, 1, 3);
   }
 
   /** Begins to follow the topics and the offers. */
@@ -68,8 +76,11 @@ public final class SubscriberFinderModule
     if (current != null) {
       current.pubSub.usage().expectSubscribers(Set.of());
     }
-    return new SubscriberFinder(
-        context.localPeer(), directory.dataCentre(), directory.topics(), new LiveView());
+    protect(Set.of(), context);
+    var local =
+        new SubscriberFinder.Local(
+            context.localPeer(), context.self().network(), directory.dataCentre(), localLinks);
+    return new SubscriberFinder(local, directory.topics(), new LiveView());
   }
 
   @Override
@@ -102,23 +113,34 @@ public final class SubscriberFinderModule
             .peerstore()
             .update(
                 (store, nowMs) ->
-                    store.add(offer.peer(), offer.addresses(), Provenance.PEER_EXCHANGE, nowMs));
+                    store.add(offer.peer(), offer.addresses(), Provenance.IDENTIFY, nowMs));
       }
       case SubscriberFinder.Expecting(Set<String> topics) ->
           current.pubSub.usage().expectSubscribers(topics);
+      case SubscriberFinder.Needed(Set<PeerId> peers) -> protect(peers, context);
       case SubscriberFinder.Unreachable(String topic, PeerId subscriber, String failure) -> {
         context.tools().counters().count("subscriber.unreachable");
         LOG.atWarn()
             .addKeyValue("topic", topic)
             .log(
                 "events of topic {} cannot pass between this peer and its subscriber {}, which runs"
-                    + " but cannot be dialed; open the firewall, or run `kaiku node --border` in"
+                    + " but cannot be dialed and has not dialed this peer; let one of them listen, open the"
+                    + " firewall, or run `kaiku node --border` in"
                     + " each data centre. The last dial: {}",
                 topic,
                 subscriber,
                 failure);
       }
     }
+  }
+
+  private void protect(Set<PeerId> peers, ProtocolContext context) {
+    for (PeerId peer : List.copyOf(protections.keySet())) {
+      if (!peers.contains(peer)) {
+        Objects.requireNonNull(protections.remove(peer)).close();
+      }
+    }
+    peers.forEach(peer -> protections.computeIfAbsent(peer, context.swarm()::protect));
   }
 
   private final class LiveView implements SubscriberFinder.View {
@@ -135,9 +157,10 @@ public final class SubscriberFinderModule
 
     private static Topic topicOf(TopicState state, PubSub pubSub) {
       String name = state.topic();
+      boolean isRestricted = pubSub.topicConfig(name).access().subscribers() != null;
       return new Topic(
           name,
-          TopicFilter.Key.of(name, pubSub.topicConfig(name).access().subscribers()),
+          isRestricted ? TopicFilter.Key.RESTRICTED : TopicFilter.Key.of(name),
           state.joined(),
           Set.copyOf(state.peers()));
     }
@@ -149,8 +172,9 @@ public final class SubscriberFinderModule
 
     @Override
     public boolean maySubscribe(PeerId peer, String topic) {
-      return directory.authorizer().ruleOut(peer, null, new Permission(Right.SUBSCRIBE, topic))
-          == null;
+      return Objects.requireNonNull(running).pubSub.topicConfig(topic).access().maySubscribe(peer)
+          && directory.authorizer().ruleOut(peer, null, new Permission(Right.SUBSCRIBE, topic))
+              == null;
     }
   }
 }
