@@ -169,9 +169,17 @@ final class SiteTraffic {
                   Sink.foreach(line -> onEcho(Mode.SUBSTREAM, to, line.utf8String())), Keep.both())
               .run(peer.system());
       BoundedSourceQueue<ByteString> lines = running.first();
-      closers.add(lines::complete);
+      closers.add(() -> complete(lines));
       watch(Mode.SUBSTREAM, to, running.second());
       repeat(Mode.SUBSTREAM, to, message -> lines.offer(ByteString.fromString(message + "\n")));
+    }
+
+    private static void complete(BoundedSourceQueue<?> queue) {
+      try {
+        queue.complete();
+      } catch (IllegalStateException ended) {
+        return; // The substream has failed, which the history already shows.
+      }
     }
 
     private void sendDatagrams(String to, PeerId id) {
