@@ -252,7 +252,9 @@ public final class ConnectionAdmission implements Inbound {
       return Optional.of(new ScopePermit(limits.openInbound(remote.ip(), onEvicted, nowMs())));
     } catch (RefusedException e) {
       tools.counters().count("gate.refused." + e.rule());
-      tools.log().warn("gate.refused", remote, () -> refusal("a connection from " + remote, e));
+      if (!closed) {
+        tools.log().warn("gate.refused", remote, () -> refusal("a connection from " + remote, e));
+      }
       return Optional.empty();
     }
   }
@@ -439,7 +441,10 @@ public final class ConnectionAdmission implements Inbound {
     String remote = peer + " at " + connection.remoteAddress();
     tools.counters().count("connection.refused." + cause.rule());
     // A peer that dials a load-balanced seed address may reach itself repeatedly, so warn once.
-    if (peer.equals(self.id()) && warnedOfOwnIdentity.getAndSet(true)) {
+    // A dialer closes a relayed connection in its handshake when a direct one was faster.
+    if (closed
+        || (connection.relayed() && connection.isClosed())
+        || (peer.equals(self.id()) && warnedOfOwnIdentity.getAndSet(true))) {
       tools.log().note("connection.refused", peer, () -> refusal(remote, cause));
     } else {
       tools.log().warn("connection.refused", peer, () -> refusal(remote, cause));
