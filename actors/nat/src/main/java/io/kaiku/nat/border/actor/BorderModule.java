@@ -311,6 +311,20 @@ public final class BorderModule implements ProtocolModule<Command> {
                   .dial(peer, addresses)
                   .whenComplete((done, failure) -> submit(new BorderRouter.DialEnded(peer)));
         }
+        case BorderRouter.ForeignBorder(String site) ->
+            LOG.warn(
+                "this peer has the data centre label {}, which no border node has, and is connected"
+                    + " to a border node of {}. It will not reach the services behind border nodes."
+                    + " Correct the label, which is case-sensitive, or run border nodes in its site",
+                settings.label(),
+                site);
+        case BorderRouter.UnreachableBorder(PeerId peer) ->
+            LOG.warn(
+                "this peer cannot connect to the running border node {} of its own site {}. Either"
+                    + " two sites have the same data centre label, which cuts them off from each"
+                    + " other, or a firewall within the site blocks that node",
+                peer,
+                view().table().self().site());
         case BorderRouter.Denied(PeerId peer) -> {
           String text =
               Authorizers.of(context.swarm()).describe(peer)
@@ -379,7 +393,9 @@ public final class BorderModule implements ProtocolModule<Command> {
       for (BorderStatus.SitePath path : before.paths()) {
         if (latest.paths().stream().noneMatch(other -> other.site().equals(path.site()))) {
           LOG.warn(
-              "peer {} has lost its last path to the site {}", context.localPeer(), path.site());
+              "this peer ({}) has lost its last path to the site {}",
+              context.localPeer(),
+              path.site());
         }
       }
     }

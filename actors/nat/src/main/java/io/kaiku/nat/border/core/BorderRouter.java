@@ -76,6 +76,12 @@ public final class BorderRouter
   /** A neighbour, or the local peer, wants to be a border node but lacks the right. */
   public record Denied(PeerId peer) implements Event {}
 
+  /** Reports once that a service has dialed a border node, and that none has its own label. */
+  public record ForeignBorder(String site) implements Event {}
+
+  /** Reports once that a service cannot connect to a running border node with its own label. */
+  public record UnreachableBorder(PeerId peer) implements Event {}
+
   /**
    * The result of the machine, which is emitted whenever it changes.
    *
@@ -145,6 +151,7 @@ public final class BorderRouter
   private @Nullable SetAddresses addresses;
   private View view;
   private boolean isDenied;
+  private boolean hasReportedLabel;
   private @Nullable Timer timer;
   private long lastRequest;
 
@@ -252,6 +259,9 @@ public final class BorderRouter
         known.takeDue(neighbours::containsKey, route -> !addressesOf(route).isEmpty(), nowMs)) {
       out.emit(new DialBorder(due.target().peer(), addressesOf(due)));
     }
+    if (!wantsToBeBorder) {
+      reportLabels(borders, hasHint, out);
+    }
     List<Route> routes = usable.stream().flatMap(this::routesOf).toList();
     List<Route> advertised = isBorder ? bestRoutes(routes) : homeBorders();
     View latest = viewOf(isBorder, borders, routes, advertised, nowMs);
@@ -306,6 +316,21 @@ public final class BorderRouter
       neighbour.isDenied = neighbour.claimsToBeBorder() && isRuledOut(neighbour.peer);
       if (neighbour.isDenied && !wasDenied) {
         out.emit(new Denied(neighbour.peer));
+      }
+    }
+  }
+
+  /** Reports the signs of a misspelt label, and of two sites that have the same. */
+  private void reportLabels(
+      List<Neighbour> borders, boolean hasHint, Outbox<RouteAdvert, Timer, Event> out) {
+    known.takeUnreachable().forEach(peer -> out.emit(new UnreachableBorder(peer)));
+    if (hasHint || home.name().isEmpty() || home.state() != HomeSite.State.DIRECT) {
+      return;
+    }
+    for (Neighbour border : borders) {
+      if (border.wasDialed && !hasReportedLabel) {
+        hasReportedLabel = true;
+        out.emit(new ForeignBorder(border.site()));
       }
     }
   }

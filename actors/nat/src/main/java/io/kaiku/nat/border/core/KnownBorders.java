@@ -30,6 +30,9 @@ final class KnownBorders {
 
   private static final Backoff WITHOUT_LINK = new Backoff(1_000, 60_000);
 
+  /** The failed dials, over at least 7 s, after which a border node counts as unreachable. */
+  private static final int UNREACHABLE_FAILURES = 4;
+
   private static final class Entry {
     Route route;
 
@@ -42,6 +45,7 @@ final class KnownBorders {
     long expiryMs;
 
     boolean wasLinked;
+    boolean isReported;
     boolean isDialing;
     long nextDialMs;
     int failures;
@@ -133,6 +137,23 @@ final class KnownBorders {
           }
         });
     return due;
+  }
+
+  /** Returns, once each, the running border nodes that have never been reached. */
+  List<PeerId> takeUnreachable() {
+    List<PeerId> found = new ArrayList<>();
+    entries.forEach(
+        (peer, entry) -> {
+          boolean isRunning = entry.isConfirmed && entry.isListed;
+          if (isRunning
+              && !entry.wasLinked
+              && !entry.isReported
+              && entry.failures >= UNREACHABLE_FAILURES) {
+            entry.isReported = true;
+            found.add(peer);
+          }
+        });
+    return found;
   }
 
   /** Returns the times at which a back-off ends or an entry expires. Some may have passed. */

@@ -53,6 +53,31 @@ class BorderRouterSimTest {
   }
 
   @Test
+  void aMisspeltLabelIsReportedOnceByItsService() {
+    List<Node> eu = addSite(sites, "eu", 2);
+    addSite(sites, "us", 2, eu.getFirst());
+    Node misspelt = sites.mislabelled("eu", "EU", false, eu.getFirst(), eu.get(1));
+
+    sites.network.runForMs(300_000);
+
+    assertThat(misspelt.warnings).containsExactly(new BorderRouter.ForeignBorder("eu"));
+    assertThat(sites.nodes).filteredOn(node -> !node.warnings.isEmpty()).containsExactly(misspelt);
+  }
+
+  @Test
+  void twoSitesWithOneLabelAreReportedByTheServicesOfBoth() {
+    Node euBorder = sites.border("eu");
+    Node usBorder = sites.mislabelled("us", "eu", true, euBorder);
+    Node eu = sites.service("eu", euBorder);
+    Node us = sites.mislabelled("us", "eu", false, usBorder);
+
+    sites.network.runForMs(300_000);
+
+    assertThat(eu.warnings).containsExactly(new BorderRouter.UnreachableBorder(usBorder.id));
+    assertThat(us.warnings).containsExactly(new BorderRouter.UnreachableBorder(euBorder.id));
+  }
+
+  @Test
   void circuitsSpreadOverAllLinksAndASettledNetworkIsSilent() {
     List<Node> eu = addSite(sites, "eu", 20);
     List<Node> us = addSite(sites, "us", 20, eu.getFirst());

@@ -41,12 +41,19 @@ final class SimulatedSites {
     final PeerId id = SimPeer.numbered(nodes.size());
     final List<Node> seeds = new ArrayList<>();
     final String site;
+    final List<Event> warnings = new ArrayList<>();
+    final String label;
     final boolean isBorder;
     final boolean isAnnounced;
     View view = View.empty(id);
     private final int index = nodes.size();
 
     Node(String site, boolean isBorder, boolean isAnnounced) {
+      this(site, site, isBorder, isAnnounced);
+    }
+
+    Node(String site, String label, boolean isBorder, boolean isAnnounced) {
+      this.label = label;
       this.site = site;
       this.isBorder = isBorder;
       this.isAnnounced = isAnnounced;
@@ -86,7 +93,7 @@ final class SimulatedSites {
   private Machine<Command, RouteAdvert, Timer, Event> spawn(PeerId self) {
     Node node = nodeOf(self);
     var router =
-        new BorderRouter(self, node.site, node.isBorder, HomeSite.Memory.NONE, network.nowMs());
+        new BorderRouter(self, node.label, node.isBorder, HomeSite.Memory.NONE, network.nowMs());
     var effects = new Outbox<RouteAdvert, Timer, Event>();
     return (in, nowMs, out) -> {
       router.handle(in, nowMs, effects);
@@ -121,6 +128,10 @@ final class SimulatedSites {
 
   Node service(String site, Node... seeds) {
     return add(new Node(site, false, false), seeds);
+  }
+
+  Node mislabelled(String site, String label, boolean isBorder, Node... seeds) {
+    return add(new Node(site, label, isBorder, isBorder), seeds);
   }
 
   private Node add(Node node, Node... seeds) {
@@ -186,6 +197,8 @@ final class SimulatedSites {
               network.after(
                   target != null && connect(node, target) ? 0 : DIAL_TIMEOUT_MS,
                   () -> network.command(node.peer(), new BorderRouter.DialEnded(peer))));
+    } else {
+      node.warnings.add(event);
     }
   }
 
