@@ -95,7 +95,7 @@ public final class SiteProcess {
         case "receive" -> traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
         case "start" -> start(words);
         case "end" -> Objects.requireNonNull(round).end();
-        case "bulk" -> publishBulk();
+        case "bulk" -> publishBulk(Integer.parseInt(words[1]));
         case "transfer" -> transfer(words[1]);
         case "receive-flood" -> receiveFlood();
         case "flood" -> startFlood();
@@ -147,14 +147,14 @@ public final class SiteProcess {
         .new Round(Integer.parseInt(words[1]), Integer.parseInt(words[2]), others);
   }
 
-  /** Publishes incompressible events, 100 a second. */
-  private void publishBulk() {
+  /** Publishes incompressible events. */
+  private void publishBulk(int intervalMs) {
     var topic = buses.getFirst().topic("bulk", Codec.bytes());
     var random = new SplittableRandom();
     try (var timer = Executors.newSingleThreadScheduledExecutor()) {
       for (int i = 0; i < BULK_EVENTS; i++) {
         Runnable publish = () -> watch(topic.publish(Bytes.wrap(noise(random, BULK_BYTES))));
-        var unused = timer.schedule(publish, 10L * i, TimeUnit.MILLISECONDS);
+        var unused = timer.schedule(publish, (long) intervalMs * i, TimeUnit.MILLISECONDS);
       }
     }
   }

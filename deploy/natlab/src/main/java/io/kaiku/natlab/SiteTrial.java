@@ -12,6 +12,7 @@ import java.util.function.Supplier;
 /** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
 final class SiteTrial {
   private static final int WARM_UP_RATE = 5;
+  private static final int BULK_INTERVAL_MS = 10;
   private static final double MAX_COPIES = 1.2;
   private static final int GROUP_TIMEOUT_S = 3;
   private static final String SPLIT_WARNING =
@@ -20,15 +21,20 @@ final class SiteTrial {
   final SiteCluster cluster;
   final SiteNetwork network;
 
+  private final int otherSites;
   private final int rate;
   private final HistoryFile.Reader file;
   private SiteHistory history;
   private long bulkEvents;
 
-  /** Creates a trial, in which each site sends this many messages a second in each mode. */
+  /**
+   * Creates a trial, in which each site sends this many messages a second in each mode, divided by
+   * the number of other sites. More sites would otherwise overload the machine.
+   */
   SiteTrial(SiteCluster cluster, int rate) {
     this.cluster = cluster;
     this.network = cluster.network;
+    this.otherSites = network.sites.size() - 1;
     this.rate = rate;
     this.file = new HistoryFile.Reader(cluster.history());
     this.history = new SiteHistory(0, network.sites);
@@ -116,7 +122,7 @@ final class SiteTrial {
     network.othersThan(from).forEach(site -> before.put(site, network.bytesInto(site)));
     before.remove(SiteLayout.HUB_SITE);
     bulkEvents += SiteProcess.BULK_EVENTS;
-    cluster.execute(from, "bulk");
+    cluster.execute(from, "bulk " + BULK_INTERVAL_MS * otherSites);
     cluster.await(
         "all subscribers have the events of " + from,
         () -> network.sites.stream().allMatch(site -> cluster.in(site).get("bulk") == bulkEvents));
@@ -175,7 +181,9 @@ final class SiteTrial {
   private void begin(int messagesPerSecond) {
     history = new SiteHistory(history.round + 1, network.sites);
     for (String site : network.sites) {
-      var command = new StringBuilder("start " + history.round + " " + messagesPerSecond);
+      var command =
+          new StringBuilder(
+              "start " + history.round + " " + Math.ceilDiv(messagesPerSecond, otherSites));
       for (String other : network.othersThan(site)) {
         command.append(" " + other + " " + cluster.in(other).ready().required("peerId").asText());
       }

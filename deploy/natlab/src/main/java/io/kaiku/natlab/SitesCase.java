@@ -56,7 +56,8 @@ final class SitesCase implements Callable<Integer> {
   @Option(
       names = "--rate",
       paramLabel = "N",
-      description = "Messages a second from each site in each mode (default: ${DEFAULT-VALUE}).")
+      description =
+          "Messages a second from each site in each mode, divided by the other sites (default: ${DEFAULT-VALUE}).")
   private int rate = 10;
 
   @Option(
