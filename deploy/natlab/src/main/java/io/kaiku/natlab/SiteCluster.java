@@ -71,9 +71,9 @@ final class SiteCluster implements AutoCloseable {
   /**
    * What a cluster consists of.
    *
-   * @param isFast whether its JVMs have the optimising compiler and larger heaps
+   * @param hasLargeHeaps whether its JVMs have room for a flood
    */
-  record Setup(SiteLayout layout, List<String> sites, Nodes nodes, boolean isFast) {}
+  record Setup(SiteLayout layout, List<String> sites, Nodes nodes, boolean hasLargeHeaps) {}
 
   /** Creates the network and the certificates. All files and logs go to a directory. */
   SiteCluster(Setup setup, int firstSiteNumber, Path directory)
@@ -253,8 +253,10 @@ final class SiteCluster implements AutoCloseable {
   }
 
   private List<String> options() {
-    List<String> options =
-        new ArrayList<>(setup.isFast ? List.of("-XX:+UseSerialGC", "-Xmx512m") : Lab.SMALL_JVM);
+    List<String> options = new ArrayList<>(Lab.SMALL_JVM);
+    if (setup.hasLargeHeaps) {
+      options.add("-Xmx512m");
+    }
     options.add("-XX:+ExitOnOutOfMemoryError");
     return options;
   }

@@ -198,10 +198,12 @@ public final class SiteProcess {
     Thread.ofPlatform()
         .start(
             () -> {
-              var random = new SplittableRandom();
+              // Larger than a batch, so that compression finds no repetition.
+              Bytes noise = Bytes.wrap(noise(new SplittableRandom(), 1 << 20));
               long number = 0;
               for (; isFlooding; number++) {
-                byte[] payload = noise(random, FloodPublisher.EVENT_BYTES);
+                int at = (int) (number * FloodPublisher.EVENT_BYTES % (noise.size() / 2));
+                byte[] payload = noise.slice(at, at + FloodPublisher.EVENT_BYTES).toArray();
                 ByteBuffer.wrap(payload).putLong(number);
                 watch(topic.publish(Bytes.wrap(payload)));
               }
