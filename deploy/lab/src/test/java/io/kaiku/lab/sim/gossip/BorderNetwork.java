@@ -193,7 +193,7 @@ final class BorderNetwork {
       case BorderRouter.DialBorder(PeerId id, List<Multiaddr> addresses) ->
           network.after(
               2 * latencyMs(peer.index(), numberOf(id)), () -> dial(peer, numberOf(id), addresses));
-      case BorderRouter.Denied denied -> throw new AssertionError(denied);
+      default -> throw new AssertionError(event);
     }
   }
 
