@@ -57,7 +57,8 @@ final class SitesCase implements Callable<Integer> {
       names = "--rate",
       paramLabel = "N",
       description =
-          "Messages a second from each site in each mode, divided by the other sites (default: ${DEFAULT-VALUE}).")
+          "Messages a second from each site in each mode, divided by the other sites (default:"
+              + " ${DEFAULT-VALUE}).")
   private int rate = 10;
 
   @Option(

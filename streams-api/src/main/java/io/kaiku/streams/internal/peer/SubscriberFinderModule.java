@@ -124,9 +124,9 @@ public final class SubscriberFinderModule
             .addKeyValue("topic", topic)
             .log(
                 "events of topic {} cannot pass between this peer and its subscriber {}, which runs"
-                    + " but cannot be dialed and has not dialed this peer; let one of them listen, open the"
-                    + " firewall, or run `kaiku node --border` in"
-                    + " each data centre. The last dial: {}",
+                    + " but cannot be dialed and has not dialed this peer; let one of them listen,"
+                    + " open the firewall, or run `kaiku node --border` in each data centre. The"
+                    + " last dial: {}",
                 topic,
                 subscriber,
                 failure);

@@ -315,7 +315,8 @@ public final class BorderModule implements ProtocolModule<Command> {
             LOG.warn(
                 "this peer has the data centre label {}, which no border node has, and is connected"
                     + " to a border node of {}. It will not reach the services behind border nodes."
-                    + " Correct the label, which is case-sensitive, or run border nodes in its site",
+                    + " Correct the label, which is case-sensitive, or run border nodes in its"
+                    + " site",
                 settings.label(),
                 site);
         case BorderRouter.UnreachableBorder(PeerId peer) ->
