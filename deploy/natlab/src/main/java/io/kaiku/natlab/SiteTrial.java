@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Supplier;
 
 /** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
@@ -115,15 +114,13 @@ final class SiteTrial {
 
   /**
    * Limits the copies of a site's live events that enter each other site. They are measured in
-   * bytes, including all headers, less the traffic of the idle network. A hub is left out, because
-   * the copies for the branches enter it too.
+   * bytes, including all headers and the keepers' heartbeats. A hub is left out, because the copies
+   * for the branches enter it too.
    */
   void checkCopies(String from) {
-    Map<String, Long> idle = bytesIntoOthers(from);
-    long idleNanos = System.nanoTime();
-    continueFor(2);
-    Map<String, Long> before = bytesIntoOthers(from);
-    long startNanos = System.nanoTime();
+    Map<String, Long> before = new LinkedHashMap<>();
+    network.othersThan(from).forEach(site -> before.put(site, network.bytesInto(site)));
+    before.remove(SiteLayout.HUB_SITE);
     bulkEvents += SiteProcess.BULK_EVENTS;
     cluster.execute(from, "bulk " + BULK_INTERVAL_MS * otherSites);
     cluster.await(
@@ -131,24 +128,15 @@ final class SiteTrial {
         () -> network.sites.stream().allMatch(site -> cluster.in(site).get("bulk") == bulkEvents));
     // Further copies could arrive after the first.
     continueFor(1);
-    double idlePeriods = (double) (System.nanoTime() - startNanos) / (startNanos - idleNanos);
     for (Map.Entry<String, Long> site : before.entrySet()) {
-      long bytes = network.bytesInto(site.getKey()) - site.getValue();
-      long idleBytes = site.getValue() - Objects.requireNonNull(idle.get(site.getKey()));
-      long eventBytes = (long) SiteProcess.BULK_EVENTS * SiteProcess.BULK_BYTES;
-      double copies = (bytes - idleBytes * idlePeriods) / eventBytes;
+      double copies =
+          (double) (network.bytesInto(site.getKey()) - site.getValue())
+              / (SiteProcess.BULK_EVENTS * SiteProcess.BULK_BYTES);
       System.out.printf(
           Locale.ROOT, "  %.2f copies of an event of %s enter %s%n", copies, from, site.getKey());
-      Lab.require(bytes >= eventBytes, "the counters have missed packets");
+      Lab.require(copies >= 1, "the counters have missed packets");
       Lab.require(copies <= MAX_COPIES, "more than " + MAX_COPIES + " copies enter a site");
     }
-  }
-
-  private Map<String, Long> bytesIntoOthers(String from) {
-    Map<String, Long> bytes = new LinkedHashMap<>();
-    network.othersThan(from).forEach(site -> bytes.put(site, network.bytesInto(site)));
-    bytes.remove(SiteLayout.HUB_SITE);
-    return bytes;
   }
 
   /** Kills and restarts the services of a site, which the other sites meanwhile try to dial. */
