@@ -42,6 +42,8 @@ compare() {
   diff <(jq -r '"\(.id) \(.cents)"' "$work/orders.json" | sort) \
     <(jq -r '.[] | "\(.orderId) \(.cents)"' "$work/invoices.json" | sort) >&2 \
     || fail_with_logs "orders (<) and invoices (>) differ; see $work"
+  # The shop would survive a repeat, but no replica has crashed.
+  get /invoices/repeated | jq -e '. == []' > /dev/null || fail_with_logs "these invoices were repeated: $(get /invoices/repeated)"
   diff <(jq -cS . "$work/orders.json" | sort) <(jq -cS '.[]' "$work/audit.json" | sort) >&2 \
     || fail_with_logs "orders (<) and the audit log (>) differ; see $work"
   sold=$(jq -s 'map(.quantity) | add' "$work/orders.json")
