@@ -310,7 +310,7 @@ final class SiteCluster implements AutoCloseable {
     Lab.require(!release.isEmpty(), "release 1.1.0 is not built; start with deploy/natlab/run");
     return Stream.concat(
             Stream.of(release + "/classes", release + "/lib/*"),
-            Stream.of(SiteProcess.class, HistoryFile.class)
+            Stream.of(SiteProcess.class, HistoryFile.class, PeerProcess.class)
                 .map(type -> type.getProtectionDomain().getCodeSource().getLocation().getPath()))
         .collect(Collectors.joining(File.pathSeparator));
   }
