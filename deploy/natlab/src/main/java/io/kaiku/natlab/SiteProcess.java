@@ -41,11 +41,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SiteProcess {
   static final int SERVICES = 2;
-  static final int BULK_EVENTS = 300;
-  static final int BULK_BYTES = 16 << 10;
+  static final int BULK_EVENTS = 150;
+  static final int BULK_BYTES = 32 << 10;
   static final int TRANSFER_BYTES = 2 << 20;
 
   private static final int TRANSFER_CALLS = 32;
+
+  /** A higher rate overloads two cores if there are four sites. */
+  private static final long BULK_INTERVAL_MS = 40;
 
   private final String site;
   private final HistoryFile.Writer history;
@@ -95,7 +98,7 @@ public final class SiteProcess {
         case "receive" -> traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
         case "start" -> start(words);
         case "end" -> Objects.requireNonNull(round).end();
-        case "bulk" -> publishBulk(Integer.parseInt(words[1]));
+        case "bulk" -> publishBulk();
         case "transfer" -> transfer(words[1]);
         case "receive-flood" -> receiveFlood();
         case "flood" -> startFlood();
@@ -148,13 +151,13 @@ public final class SiteProcess {
   }
 
   /** Publishes incompressible events. */
-  private void publishBulk(int intervalMs) {
+  private void publishBulk() {
     var topic = buses.getFirst().topic("bulk", Codec.bytes());
     var random = new SplittableRandom();
     try (var timer = Executors.newSingleThreadScheduledExecutor()) {
       for (int i = 0; i < BULK_EVENTS; i++) {
         Runnable publish = () -> watch(topic.publish(Bytes.wrap(noise(random, BULK_BYTES))));
-        var unused = timer.schedule(publish, (long) intervalMs * i, TimeUnit.MILLISECONDS);
+        var unused = timer.schedule(publish, BULK_INTERVAL_MS * i, TimeUnit.MILLISECONDS);
       }
     }
   }

@@ -3,6 +3,7 @@ package io.kaiku.natlab;
 import io.kaiku.harness.HistoryFile;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -12,9 +13,10 @@ import java.util.function.Supplier;
 /** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
 final class SiteTrial {
   private static final int WARM_UP_RATE = 5;
-  private static final int BULK_INTERVAL_MS = 10;
   private static final double MAX_COPIES = 1.2;
   private static final int GROUP_TIMEOUT_S = 3;
+  private static final int QUIET_SECONDS = 3;
+  private static final int QUIET_BYTES_PER_SECOND = 32_000;
   private static final String SPLIT_WARNING =
       "the network is split: this peer cannot connect to running peers in data centre ";
 
@@ -114,15 +116,16 @@ final class SiteTrial {
 
   /**
    * Limits the copies of a site's live events that enter each other site. They are measured in
-   * bytes, including all headers and the keepers' heartbeats. A hub is left out, because the copies
-   * for the branches enter it too.
+   * bytes, including all headers and all other traffic of that time. A hub is left out, because the
+   * copies for the branches enter it too.
    */
   void checkCopies(String from) {
-    Map<String, Long> before = new LinkedHashMap<>();
-    network.othersThan(from).forEach(site -> before.put(site, network.bytesInto(site)));
-    before.remove(SiteLayout.HUB_SITE);
+    Lab.step(
+        "the links are quiet", () -> cluster.awaitNone("the links are quiet", this::busySites));
+    Map<String, Long> before = bytesIntoBranches();
+    before.remove(from);
     bulkEvents += SiteProcess.BULK_EVENTS;
-    cluster.execute(from, "bulk " + BULK_INTERVAL_MS * otherSites);
+    cluster.execute(from, "bulk");
     cluster.await(
         "all subscribers have the events of " + from,
         () -> network.sites.stream().allMatch(site -> cluster.in(site).get("bulk") == bulkEvents));
@@ -137,6 +140,33 @@ final class SiteTrial {
       Lab.require(copies >= 1, "the counters have missed packets");
       Lab.require(copies <= MAX_COPIES, "more than " + MAX_COPIES + " copies enter a site");
     }
+  }
+
+  /**
+   * Returns the sites into which much traffic still flows. Peers report to the watchers of a round
+   * for another 30 s, which keeps two cores so busy that late events are fetched a second time.
+   */
+  private List<String> busySites() {
+    Map<String, Long> before = bytesIntoBranches();
+    continueFor(QUIET_SECONDS);
+    List<String> busy = new ArrayList<>();
+    bytesIntoBranches()
+        .forEach(
+            (site, bytes) -> {
+              long perSecond = (bytes - before.getOrDefault(site, 0L)) / QUIET_SECONDS;
+              if (perSecond > QUIET_BYTES_PER_SECOND) {
+                busy.add(site + " receives " + perSecond + " bytes a second");
+              }
+            });
+    return busy;
+  }
+
+  private Map<String, Long> bytesIntoBranches() {
+    Map<String, Long> bytes = new LinkedHashMap<>();
+    network
+        .othersThan(SiteLayout.HUB_SITE)
+        .forEach(site -> bytes.put(site, network.bytesInto(site)));
+    return bytes;
   }
 
   /** Kills and restarts the services of a site, which the other sites meanwhile try to dial. */
