@@ -52,7 +52,7 @@ abstract class LongLinkCases implements Runnable {
     public void run() {
       createSites(2);
       // A faster link would measure the lab's forwarding and Linux's limit on send buffers.
-      limitRate("router1", 200);
+      limitRate("router1", 200, ROUND_TRIP_MS);
       Rates tcp;
       try (PeerProcess sender = Lab.java(SENDER.namespace(), TcpFloodProcess.class)) {
         sender.await("ready", PeerProcess.is("ready"));
@@ -99,7 +99,7 @@ abstract class LongLinkCases implements Runnable {
     @Override
     public void run() {
       createSites(2);
-      limitRate("router1", 100);
+      limitRate("router1", 100, ROUND_TRIP_MS);
       Flood flood = Flood.start(LARGE_HEAP, 1, 1);
       megabits(flood.subscriber(), 1);
       int probes = (warmUpSeconds + seconds) * FloodPublisher.PROBES_PER_SECOND;
@@ -223,10 +223,10 @@ abstract class LongLinkCases implements Runnable {
   }
 
   /** Gives a router a bottleneck, whose tail-drop buffer holds one round trip. */
-  static void limitRate(String router, int megabits) {
-    int bufferBytes = megabits * 125 * ROUND_TRIP_MS;
+  static void limitRate(String router, int megabits, int roundTripMs) {
+    int bufferBytes = megabits * 125 * roundTripMs;
     String shaper = "tbf rate " + megabits + "mbit burst 64k limit " + bufferBytes;
-    Lab.sh("tc -n " + router + " qdisc add dev wan root " + shaper);
+    Lab.sh("tc -n " + router + " qdisc replace dev wan root " + shaper);
     System.out.println(
         "the link has " + megabits + " Mbit/s and buffers " + bufferBytes + " bytes");
   }

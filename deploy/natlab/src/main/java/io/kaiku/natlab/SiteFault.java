@@ -27,6 +27,7 @@ enum SiteFault {
   private static final List<String> TWO_SITES = List.of("eu", "us");
   private static final List<String> THREE_SITES = List.of("eu", "ap", "us");
   private static final int LINK_MEGABITS = 100;
+  private static final int ROUND_TRIP_MS = 80;
   private static final int FLOOD_SECONDS = 20;
 
   /** The least size of one service's half of a transfer, which may be compressed by a quarter. */
@@ -168,32 +169,48 @@ enum SiteFault {
     };
   }
 
-  /** The flood and the calls share one circuit, and the keepers have others. */
+  /**
+   * The flood and the calls share one circuit, and the keepers have others. Two cores may be too
+   * few to fill the link, so it is then stretched to a quarter of the rate and four times the round
+   * trip. It holds the same bytes, and its queues are as many round trips long.
+   */
   private static void floodLink(SiteTrial trial) {
     SiteCluster cluster = trial.cluster;
-    trial.network.limitRate("eu", LINK_MEGABITS);
     cluster.execute("us", "receive-flood");
     cluster.execute("eu", "flood");
-    trial.continueFor(FLOOD_SECONDS);
-    long startNanos = System.nanoTime();
-    long bytes = trial.network.bytes("eu", "us");
-    trial.continueFor(FLOOD_SECONDS);
-    bytes = trial.network.bytes("eu", "us") - bytes;
-    long endNanos = System.nanoTime();
+    List<Flood> floods = List.of(measureFlood(trial, 1), measureFlood(trial, 4));
     cluster.execute("eu", "end-flood");
     cluster.await(
         "the flood has arrived",
         () ->
             cluster.in("eu").get("floodTotal") > 0
                 && cluster.in("us").get("flooded") == cluster.in("eu").get("floodTotal"));
-    long[] ms = trial.end().callLatencies(startNanos, endNanos);
-    System.out.printf(
-        Locale.ROOT,
-        "  the link carried %.1f Mbit/s; %d calls: p50 %d ms, p99 %d ms (the target is 160 ms)%n",
-        8_000.0 * (double) bytes / (double) (endNanos - startNanos),
-        ms.length,
-        ms[ms.length / 2],
-        ms[ms.length * 99 / 100]);
+    SiteHistory history = trial.end();
+    trial.network.shapeLink("eu", LINK_MEGABITS, ROUND_TRIP_MS);
+    for (Flood flood : floods) {
+      long[] ms = history.callLatencies(flood.startNanos, flood.endNanos);
+      System.out.printf(
+          Locale.ROOT,
+          "  %.1f of %d Mbit/s; %d calls: p50 %d ms, p99 %d ms (the target is %d ms)%n",
+          8_000.0 * (double) flood.bytes / (double) (flood.endNanos - flood.startNanos),
+          LINK_MEGABITS / flood.stretch,
+          ms.length,
+          ms[ms.length / 2],
+          ms[ms.length * 99 / 100],
+          2 * ROUND_TRIP_MS * flood.stretch);
+    }
+  }
+
+  private record Flood(int stretch, long startNanos, long endNanos, long bytes) {}
+
+  private static Flood measureFlood(SiteTrial trial, int stretch) {
+    trial.network.shapeLink("eu", LINK_MEGABITS / stretch, ROUND_TRIP_MS * stretch);
+    trial.continueFor(FLOOD_SECONDS);
+    long startNanos = System.nanoTime();
+    long before = trial.network.bytes("eu", "us");
+    trial.continueFor(FLOOD_SECONDS);
+    long bytes = trial.network.bytes("eu", "us") - before;
+    return new Flood(stretch, startNanos, System.nanoTime(), bytes);
   }
 
   private static void addBorders(SiteTrial trial) {

@@ -114,9 +114,13 @@ final class SiteNetwork {
             : "delete table silence");
   }
 
-  /** Limits what leaves a site. The tail-drop buffer holds one round trip. */
-  void limitRate(String site, int megabits) {
-    LongLinkCases.limitRate(routerOf(site), megabits);
+  /**
+   * Limits what leaves a site, and sets the round trip between all sites. The tail-drop buffer
+   * holds one round trip.
+   */
+  void shapeLink(String site, int megabits, int roundTripMs) {
+    LongLinkCases.limitRate(routerOf(site), megabits, roundTripMs);
+    Lab.sh("\"$LAB\" delay " + roundTripMs / 2);
   }
 
   List<String> othersThan(String site) {
@@ -130,11 +134,11 @@ final class SiteNetwork {
   private Host addHost(String site, String role, int index) {
     int octet = 10 * (1 + sites.indexOf(site)) + index;
     Lab.sh("\"$LAB\" host " + numberOf(site) + " " + octet);
-    return new Host(
-        site + "-" + role,
-        site,
-        "host" + numberOf(site) + "-" + octet,
-        rangeOf(site) + "." + octet);
+    String namespace = "host" + numberOf(site) + "-" + octet;
+    // Otherwise the results would depend on the machine's congestion control.
+    Lab.sh(
+        "ip -n " + namespace + " route change default via " + rangeOf(site) + ".1 congctl cubic");
+    return new Host(site + "-" + role, site, namespace, rangeOf(site) + "." + octet);
   }
 
   private void configureRouter(String site) {
