@@ -110,7 +110,7 @@ final class ListenerStarter {
     if (options.maxUnacknowledged() != 0) {
       consumer.maxUnacknowledged(options.maxUnacknowledged());
     } else if (listener.isAsync()) {
-      // Further messages would use up their deadlines in the queue of the executor.
+      // The executor would otherwise run more calls at a time than the concurrency.
       consumer.maxUnacknowledged(options.concurrency());
     }
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);

@@ -88,6 +88,7 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
   @Override
   public void onStart(HandlerRunner<MemberJob> started) {
     started.requireDemand();
+    started.excuseOutages();
     long requested;
     synchronized (this) {
       runner = started;

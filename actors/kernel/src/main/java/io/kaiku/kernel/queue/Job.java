@@ -29,6 +29,12 @@ public abstract class Job<J extends Job<J>> {
   /** The size of the largest batch that it may be part of. */
   int maxBatch = Integer.MAX_VALUE;
 
+  /**
+   * The number of its first task, or of the newest task when its last timeout was counted. A task
+   * with a higher number that succeeds has overtaken it.
+   */
+  long overtakenAfter;
+
   @Nullable Task<J> task;
   @Nullable J previousOfKey;
   @Nullable J nextOfKey;

@@ -36,9 +36,12 @@ public final class KeyedQueue<J extends Job<J>> {
    */
   private static final long MIN_REPEAT_MS = 1_000;
 
+  private static final String UNACKNOWLEDGED = "it was not acknowledged before its deadline";
+
   private final QueuePolicy policy;
   private final ProgressTracker<J> progress;
   private final JobIndex<J> index = new JobIndex<>();
+  private final Backlog<J> backlog;
   private final OpenTasks<J> tasks;
   private final NavigableSet<J> ready = new TreeSet<>(KeyedQueue::byArrival);
   private final NavigableSet<J> retrying = new TreeSet<>(KeyedQueue::byDueTime);
@@ -50,17 +53,24 @@ public final class KeyedQueue<J extends Job<J>> {
   private int running;
   private long demand = Long.MAX_VALUE;
   private long noDemandSinceMs;
+  private long lastTask;
+  private long lastSucceededTask;
+  private boolean excusesOutages;
 
   /** A time up to which {@link #expire} has nothing to do. */
   private long expiryMs = Long.MAX_VALUE;
 
-  /** Retries and first attempts take turns, so that neither can starve the other. */
-  private boolean hasJustRetried;
+  /**
+   * Retries and first attempts take turns, so that neither can starve the other. A first attempt
+   * begins, because it shows whether the handler works at all.
+   */
+  private boolean hasJustRetried = true;
 
   public KeyedQueue(QueuePolicy policy, ProgressTracker<J> progress) {
     this.policy = policy;
     this.progress = progress;
-    this.tasks = new OpenTasks<>(policy);
+    this.backlog = new Backlog<>(policy);
+    this.tasks = new OpenTasks<>(policy, backlog);
   }
 
   /** Adds a job behind all others. */
@@ -130,6 +140,14 @@ public final class KeyedQueue<J extends Job<J>> {
     noDemandSinceMs = nowMs;
   }
 
+  /**
+   * From now on, a missing acknowledgement counts as an attempt only if a later task has succeeded
+   * since the job's previous one. The application may otherwise be waiting for its database.
+   */
+  public void excuseOutages() {
+    excusesOutages = true;
+  }
+
   public void request(long calls) {
     demand = Saturating.add(demand, calls);
   }
@@ -141,7 +159,7 @@ public final class KeyedQueue<J extends Job<J>> {
   public @Nullable Task<J> poll(long nowMs) {
     if (isDue(dead, nowMs) && tasks.mayStore()) {
       return progress.admit(dead.first(), nowMs)
-          ? start(new Task<>(List.of(dead.first()), true))
+          ? start(new Task<>(List.of(dead.first()), true), nowMs)
           : null;
     }
     if (!hasCapacity()) {
@@ -160,9 +178,9 @@ public final class KeyedQueue<J extends Job<J>> {
       noDemandSinceMs = nowMs;
     }
     if (policy.timeoutMs() > 0) {
-      extend(task, nowMs + policy.timeoutMs());
+      setDeadline(task, nowMs + policy.timeoutMs());
     }
-    return start(task);
+    return start(task, nowMs);
   }
 
   /** Collects a batch in the order of arrival. It may have several jobs of one key. */
@@ -189,9 +207,12 @@ public final class KeyedQueue<J extends Job<J>> {
     return batch;
   }
 
-  private Task<J> start(Task<J> task) {
+  private Task<J> start(Task<J> task, long nowMs) {
+    task.number = ++lastTask;
+    task.startMs = nowMs;
     tasks.add(task);
     for (J job : task.jobs) {
+      job.overtakenAfter = job.overtakenAfter == 0 ? task.number : job.overtakenAfter;
       unschedule(job);
       job.state = Job.State.RUNNING;
       job.task = task;
@@ -201,13 +222,21 @@ public final class KeyedQueue<J extends Job<J>> {
   }
 
   /** Moves the deadline of a task. Returns false if the task is already settled or overdue. */
-  public boolean extend(Task<J> task, long deadlineMs) {
+  public boolean extend(Task<J> task, long deadlineMs, long nowMs) {
     if (task.settled || task.overdue) {
       return false;
     }
+    if (tasks.needsAcknowledgement(task)) {
+      backlog.onResponse(task, nowMs);
+    }
+    task.isExtended = true;
+    setDeadline(task, deadlineMs);
+    return true;
+  }
+
+  private void setDeadline(Task<J> task, long deadlineMs) {
     task.deadlineMs = deadlineMs;
     expiryMs = Math.min(expiryMs, deadlineMs);
-    return true;
   }
 
   /** Records that the call of a task has returned, so that another may start. */
@@ -218,6 +247,22 @@ public final class KeyedQueue<J extends Job<J>> {
 
   /** Applies the result of a task. Returns false if it already has one. */
   public boolean settle(Task<J> task, Outcome outcome, long nowMs) {
+    if (tasks.needsAcknowledgement(task)) {
+      backlog.onResponse(task, nowMs);
+      if (!task.settled) {
+        backlog.onResult(task, nowMs);
+      }
+    }
+    boolean isEvent = !task.storesDeadLetter && !task.jobs.getFirst().isNotice();
+    // A success that comes too late also shows that the application works.
+    if (isEvent && outcome instanceof Outcome.Succeeded) {
+      lastSucceededTask = Math.max(lastSucceededTask, task.number);
+    }
+    return apply(task, outcome, nowMs);
+  }
+
+  /** Settles a task, which is no sign of the application's progress. */
+  private boolean apply(Task<J> task, Outcome outcome, long nowMs) {
     if (task.settled) {
       return false;
     }
@@ -267,7 +312,7 @@ public final class KeyedQueue<J extends Job<J>> {
     tasks.all().stream()
         .filter(task -> task.returned)
         .toList()
-        .forEach(task -> settle(task, Outcome.RELEASED, nowMs));
+        .forEach(task -> apply(task, Outcome.RELEASED, nowMs));
   }
 
   /**
@@ -280,6 +325,7 @@ public final class KeyedQueue<J extends Job<J>> {
       return List.of();
     }
     expiryMs = Long.MAX_VALUE;
+    backlog.moveDeadlines();
     List<Task<J>> late = new ArrayList<>();
     for (Task<J> task : List.copyOf(tasks.all())) {
       if (nowMs >= expiryOf(task)) {
@@ -304,7 +350,7 @@ public final class KeyedQueue<J extends Job<J>> {
 
   private void onExpired(Task<J> task, long nowMs) {
     if (task.returned) {
-      settle(task, new Outcome.Failed("it was not acknowledged before its deadline"), nowMs);
+      onUnacknowledged(task, nowMs);
     } else if (task.overdue) {
       abandon(task, nowMs);
     } else {
@@ -316,13 +362,26 @@ public final class KeyedQueue<J extends Job<J>> {
     }
   }
 
+  private void onUnacknowledged(Task<J> task, long nowMs) {
+    J job = task.jobs.getFirst();
+    if (!excusesOutages || lastSucceededTask > job.overtakenAfter) {
+      job.overtakenAfter = lastTask;
+      apply(task, new Outcome.Failed(UNACKNOWLEDGED), nowMs);
+    } else {
+      job.error = UNACKNOWLEDGED;
+      job.dueMs = nowMs + policy.backoffMs();
+      apply(task, Outcome.RELEASED, nowMs);
+      progress.onFailed(job, nowMs);
+    }
+  }
+
   /**
    * Stops waiting for a call. It still counts towards the concurrency, because the handler may not
    * be thread-safe.
    */
   private void abandon(Task<J> task, long nowMs) {
     task.jobs.forEach(job -> job.maxBatch = 1);
-    settle(
+    apply(
         task,
         new Outcome.Rejected(policy.timeoutCause() + ", and has ignored its interrupt"),
         nowMs);

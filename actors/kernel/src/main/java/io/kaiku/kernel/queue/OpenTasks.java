@@ -13,12 +13,13 @@ final class OpenTasks<J extends Job<J>> {
 
   private final QueuePolicy policy;
   private final List<Task<J>> tasks = new ArrayList<>();
+  private final Backlog<J> backlog;
   private int calls;
-  private int unsettled;
   private int storing;
 
-  OpenTasks(QueuePolicy policy) {
+  OpenTasks(QueuePolicy policy, Backlog<J> backlog) {
     this.policy = policy;
+    this.backlog = backlog;
   }
 
   List<Task<J>> all() {
@@ -26,8 +27,7 @@ final class OpenTasks<J extends Job<J>> {
   }
 
   boolean mayCall() {
-    return calls < policy.concurrency()
-        && (!policy.acknowledgesExplicitly() || unsettled < policy.maxUnacknowledged());
+    return calls < policy.concurrency() && (!policy.acknowledgesExplicitly() || backlog.hasRoom());
   }
 
   boolean mayStore() {
@@ -49,14 +49,22 @@ final class OpenTasks<J extends Job<J>> {
       storing++;
     } else {
       calls++;
-      unsettled++;
+    }
+    if (needsAcknowledgement(task)) {
+      backlog.add(task);
     }
   }
 
   void onSettled(Task<J> task) {
     task.settled = true;
-    unsettled -= task.storesDeadLetter ? 0 : 1;
+    if (needsAcknowledgement(task)) {
+      backlog.remove(task);
+    }
     removeIfOver(task);
+  }
+
+  boolean needsAcknowledgement(Task<J> task) {
+    return policy.acknowledgesExplicitly() && !task.storesDeadLetter;
   }
 
   void onReturned(Task<J> task) {

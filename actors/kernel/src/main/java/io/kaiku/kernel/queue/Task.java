@@ -1,6 +1,7 @@
 package io.kaiku.kernel.queue;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One call of a handler, or the storing of one dead letter. Its keys wait until it is
@@ -10,13 +11,26 @@ public final class Task<J extends Job<J>> {
   final List<J> jobs;
   final boolean storesDeadLetter;
 
+  /** Counts the tasks of its queue, from 1. */
+  long number;
+
+  long startMs;
   long deadlineMs = Long.MAX_VALUE;
+  boolean isExtended;
   boolean overdue;
   boolean settled;
   boolean returned;
 
   /** Its index among the open tasks of the queue. */
   int slot;
+
+  /** Its neighbours in the {@link Backlog}. */
+  @Nullable Task<J> previous;
+
+  @Nullable Task<J> next;
+
+  /** When the application has last responded to an earlier task. It applies to later ones too. */
+  long progressMs = Long.MIN_VALUE;
 
   Task(List<J> jobs, boolean storesDeadLetter) {
     this.jobs = jobs;

@@ -82,7 +82,7 @@ class KeyedQueueTest {
     queue.onReturned(task);
 
     assertThat(queue.poll(0)).isNull();
-    assertThat(queue.extend(task, 300)).isTrue();
+    assertThat(queue.extend(task, 300, 0)).isTrue();
     assertThat(queue.expire(299)).isEmpty();
     assertThat(queue.expire(300)).containsExactly(task);
     assertThat(queue.settle(task, Outcome.SUCCEEDED, 300)).isFalse();

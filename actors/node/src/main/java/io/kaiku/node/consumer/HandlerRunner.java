@@ -130,12 +130,21 @@ public final class HandlerRunner<J extends Job<J>> {
    * overdue, or the runner is closed.
    */
   public boolean extend(Task<J> task, long durationMs) {
-    return updateIfOpen(() -> queue.extend(task, clock.getAsLong() + durationMs));
+    return updateIfOpen(
+        () -> {
+          long nowMs = clock.getAsLong();
+          return queue.extend(task, nowMs + durationMs, nowMs);
+        });
   }
 
   /** See {@link KeyedQueue#requireDemand}. */
   public void requireDemand() {
     update(() -> queue.requireDemand(clock.getAsLong()));
+  }
+
+  /** See {@link KeyedQueue#excuseOutages}. */
+  public void excuseOutages() {
+    update(queue::excuseOutages);
   }
 
   /** Adds demand for some calls. */
@@ -345,7 +354,7 @@ public final class HandlerRunner<J extends Job<J>> {
     private void pause() {
       long delayMs;
       synchronized (lock) {
-        queue.extend(task, Long.MAX_VALUE);
+        queue.extend(task, Long.MAX_VALUE, clock.getAsLong());
         delayMs = pauseMs;
         pauseMs = OUTAGE_PAUSE.nextMs(pauseMs);
       }
