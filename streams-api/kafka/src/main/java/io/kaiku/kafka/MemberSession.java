@@ -208,7 +208,8 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
       releaseMs = Math.min(releaseMs, member.nowMs() + host.acknowledgementGraceMs());
     }
     if (member.nowMs() >= releaseMs) {
-      host.releaseUnacknowledged(() -> member.runner.update(member.dispatcher::abandon));
+      host.releaseUnacknowledged(
+          () -> member.runner.update(() -> member.dispatcher.abandon(member.nowMs())));
     }
     return member.update(dispatcher -> dispatcher.drain(indexes));
   }

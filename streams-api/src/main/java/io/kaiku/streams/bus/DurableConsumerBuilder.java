@@ -123,7 +123,9 @@ public final class DurableConsumerBuilder<T> {
    * attempts together, its event becomes a dead letter. A consumer whose calls all hang passes its
    * keys on to the others, except those that share a bucket with a hanging call.
    *
-   * <p>This is also the time in which an {@link AcknowledgeableMessage} must be settled.
+   * <p>This is also the time in which an {@link AcknowledgeableMessage} must be settled. It begins
+   * anew whenever the application settles or extends an earlier message, so it does not include the
+   * wait in a buffer that keeps their order.
    */
   public DurableConsumerBuilder<T> timeout(Duration limit) {
     options.setTimeout(limit);
@@ -132,8 +134,8 @@ public final class DurableConsumerBuilder<T> {
 
   /**
    * Sets how many {@link AcknowledgeableMessage}s may be unsettled at a time. The default is 256,
-   * or the concurrency if that is higher. Choose no more than the application can handle within the
-   * {@link #timeout}.
+   * or the concurrency if that is higher. A consumer whose messages wait for longer than the {@link
+   * #timeout} gets fewer.
    *
    * @param messages 1 to 4,096
    */
@@ -205,13 +207,13 @@ public final class DurableConsumerBuilder<T> {
 
   /**
    * Returns a publisher that starts a consumer with the current options for each subscriber, and
-   * stops it when that cancels. The deadline of a message begins when it is signalled, so request
-   * no more than can be settled in time. A consumer that has had no demand for longer than the
-   * timeout passes its keys on until it has demand again.
+   * stops it when that cancels. A consumer that has had no demand for longer than the timeout
+   * passes its keys on until it has demand again.
    *
-   * <p>A subscriber that cancels and leaves messages unsettled counts as {@linkplain #retry
-   * crashed}, so an event that fails each restart of a stream becomes a dead letter. The stream
-   * completes when the bus stops, and fails as {@link DurableConsumer#ended} does.
+   * <p>A message has failed if it passes its deadline, or if the subscriber cancels and leaves it
+   * unsettled. Either counts as an {@linkplain #retry attempt} only while other events succeed, so
+   * a stream that is restarted throughout an outage of its database makes no dead letters. The
+   * stream completes when the bus stops, and fails as {@link DurableConsumer#ended} does.
    */
   public Flow.Publisher<AcknowledgeableMessage<T>> publisher() {
     ConsumerOptions fixed = currentOptions();

@@ -128,7 +128,8 @@ class AcknowledgementTest {
             .retry(1, Duration.ZERO)
             .source()
             .map(message -> 1 / (message.value() - 8) < 2 && message.acknowledge());
-    for (int restarts = 0; restarts < 4; restarts++) {
+    // Two failures lead to its trial, the third might be an outage, and two more count.
+    for (int restarts = 0; restarts < 5; restarts++) {
       assertThat(Orders.failureOf(stream.run(BUSES.system())))
           .isInstanceOf(ArithmeticException.class);
     }

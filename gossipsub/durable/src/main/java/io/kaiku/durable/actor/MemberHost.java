@@ -122,6 +122,10 @@ public final class MemberHost {
     return stopping;
   }
 
+  boolean isBroken() {
+    return application.isBroken();
+  }
+
   public boolean hasEnded() {
     return ended.isDone();
   }

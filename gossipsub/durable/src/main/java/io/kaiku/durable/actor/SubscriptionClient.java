@@ -42,8 +42,12 @@ final class SubscriptionClient
         .execute(
             () -> {
               schedule(host.acknowledgementGraceMs(), this::releaseUnacknowledged);
-              command(new SubscriptionMember.Stop());
+              command(stopCommand());
             });
+  }
+
+  private SubscriptionMember.Command stopCommand() {
+    return host.isBroken() ? new SubscriptionMember.StopBroken() : new SubscriptionMember.Stop();
   }
 
   /** Commits now. The future stays incomplete if the member fails first. */
@@ -94,7 +98,7 @@ final class SubscriptionClient
   void onStart() {
     command(new SubscriptionMember.Start());
     if (host.isStopping()) {
-      command(new SubscriptionMember.Stop());
+      command(stopCommand());
     }
   }
 

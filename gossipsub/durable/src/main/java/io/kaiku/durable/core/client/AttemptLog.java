@@ -109,21 +109,61 @@ final class AttemptLog {
   }
 
   /**
-   * Counts a crash during a trial, and the crashes that have led to it. The first trial leaves at
-   * least one attempt, because another part of the process may have caused its crash.
+   * Counts a failed trial, and the crashes that have led to it. The first leaves at least one
+   * attempt, because another part of the process, or the start of an outage, may have caused it.
    */
-  private FailedEvent afterCrash(FailedEvent failure) {
-    int crashes = failure.crashes() + 1;
+  private int attemptsAfter(FailedEvent failure, int crashes) {
     int count = Math.max(failure.attempts().count() + 1, crashes + CRASHES_BEFORE_TRIAL);
+    return crashes == 1 ? Math.min(count, policy.maxAttempts() - 1) : count;
+  }
+
+  private FailedEvent afterCrash(FailedEvent failure) {
+    int crashes = countedCrashes(failure) + 1;
     return failure
         .withTrial(crashes, false)
         .withAttempts(
             new Attempts(
-                crashes == 1 ? Math.min(count, policy.maxAttempts() - 1) : count,
-                "the consumer has crashed, or its stream has ended, while handling it",
+                attemptsAfter(failure, crashes),
+                "the consumer has crashed while handling it",
                 0,
                 0,
                 failure.attempts().givenUp()));
+  }
+
+  /**
+   * Records that the application's stream has ended during the trial of a job. Its due time shows
+   * when that happened, and one further crash keeps it a suspect, also for earlier releases.
+   *
+   * @param counts whether it is an attempt, which is then counted like a crash
+   */
+  void onStreamEnded(MemberJob job, boolean counts, long nowMs) {
+    FailedEvent failure = recordOrNew(job, nowMs);
+    int crashes = countedCrashes(failure) + (counts ? 1 : 0);
+    int count = counts ? attemptsAfter(failure, crashes) : failure.attempts().count();
+    String error =
+        "the consumer's stream has ended while handling it"
+            + (counts ? "" : "; that is no attempt until another event succeeds");
+    put(
+        job.bucket(),
+        failure
+            .withTrial(crashes + 1, false)
+            .withAttempts(
+                new Attempts(
+                    count, error, clock.applyAsLong(nowMs), 0, failure.attempts().givenUp())));
+  }
+
+  /** Returns whether the last trial of a job has ended a stream, as opposed to a process. */
+  boolean hasEndedStream(MemberJob job) {
+    FailedEvent failure = recordOf(job);
+    return failure != null && hasEndedStream(failure);
+  }
+
+  private static boolean hasEndedStream(FailedEvent failure) {
+    return failure.crashes() > 0 && failure.attempts().dueMs() > 0;
+  }
+
+  private static int countedCrashes(FailedEvent failure) {
+    return failure.crashes() - (hasEndedStream(failure) ? 1 : 0);
   }
 
   /**
@@ -169,11 +209,10 @@ final class AttemptLog {
     FailedEvent failure = recordOf(job);
     if (failure != null && failure.hasFailed()) {
       Attempts attempts = failure.attempts();
-      job.restore(
-          attempts.count(),
-          attempts.error(),
-          nowMs + Math.clamp(attempts.dueMs() - clock.applyAsLong(nowMs), 0, attempts.delayMs()),
-          attempts.givenUp());
+      long delayMs = Math.min(attempts.dueMs() - clock.applyAsLong(nowMs), attempts.delayMs());
+      // A time in the past lets the suspects take turns, so that a valid one is not starved.
+      long dueMs = nowMs + (hasEndedStream(failure) ? delayMs : Math.max(0, delayMs));
+      job.restore(attempts.count(), attempts.error(), dueMs, attempts.givenUp());
     }
   }
 

@@ -155,6 +155,11 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     queue.add(job);
   }
 
+  /** Records that a running job may have ended the application's stream. */
+  void abandon(long nowMs) {
+    attempts.abandon(probation.onStreamEnded(nowMs));
+  }
+
   void beginStep(long nowMs) {
     stepMs = nowMs;
   }
@@ -238,6 +243,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   @Override
   public void onFinished(MemberJob job, long nowMs) {
     position.onFinished(job);
+    probation.onFinished(job);
     attempts.onFinished(job);
     retries.onFinished(job);
   }

@@ -222,11 +222,12 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
         .noneMatch(MemberJob::isRunning);
   }
 
-  /** Leaves the partitions with running jobs as a crash would. */
-  public void abandon() {
+  /** Records that a running job may have ended the application's stream. */
+  public void abandon(long nowMs) {
     collectBuckets();
-    abandoned |= queue.busy();
-    attempts.abandon(queue.busy());
+    long crashed = probation.onStreamEnded(nowMs);
+    abandoned |= crashed;
+    attempts.abandon(crashed);
   }
 
   /** Gives some partitions up, and returns their last states. Running jobs count as unfinished. */
@@ -382,6 +383,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
       return;
     }
     progressMs[job.bucket()] = clock.applyAsLong(nowMs);
+    probation.onFinished(job);
     attempts.onFinished(job);
     if (job.letter() != null) {
       resolved.add(job.letter());

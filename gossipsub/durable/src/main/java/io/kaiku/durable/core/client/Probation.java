@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The crashes may have had another cause, so the trials are limited in number and time. The
  * round size then doubles with each round. A culprit that the trials have not reached crashes the
  * consumer again, and is closer to the start of the next search.
+ *
+ * <p>A stream that ends with unsettled messages is treated like a crash. Streams also end while
+ * their database is down, so that counts against an event only if another has just succeeded.
  */
 final class Probation {
   private static final int FULL_ROUND = 256;
@@ -33,6 +36,9 @@ final class Probation {
    * How long after the takeover, or after the last small round, a crash counts as a repeated one.
    */
   private static final long DURATION_MS = 60_000;
+
+  /** How long an event that has ended a stream waits for another to be read and tried first. */
+  private static final long OTHER_EVENT_WAIT_MS = 1_000;
 
   private final KeyedQueue<MemberJob> queue;
   private final AttemptLog attempts;
@@ -55,11 +61,16 @@ final class Probation {
   private long untilMs = Long.MAX_VALUE;
   private boolean awaitsCommit;
   private boolean awaitsLock;
+  private boolean hasSucceeded;
+  private long suspectsFromMs = Long.MAX_VALUE;
 
   /** The job that was last refused. */
   private @Nullable MemberJob next;
 
   private @Nullable MemberJob trial;
+
+  /** The job during whose trial the stream has ended. */
+  private @Nullable MemberJob ended;
 
   Probation(KeyedQueue<MemberJob> queue, AttemptLog attempts, TrialLock lock) {
     this.queue = queue;
@@ -74,6 +85,8 @@ final class Probation {
           roundSize == 1 || predecessor == AttemptLog.Predecessor.CRASHED_AGAIN ? 1 : FULL_ROUND;
       permits = 0;
       started = 0;
+      hasSucceeded = false;
+      suspectsFromMs = Long.MAX_VALUE;
       roundMs = nowMs;
       trialsUntilMs = Long.MAX_VALUE;
       untilMs = nowMs + DURATION_MS;
@@ -84,6 +97,12 @@ final class Probation {
   boolean admit(MemberJob job, long nowMs) {
     if (roundSize == 0 || job.isGivenUp() || job.isNotice()) {
       return true;
+    }
+    if (!hasSucceeded && attempts.hasEndedStream(job)) {
+      suspectsFromMs = Math.min(suspectsFromMs, nowMs + OTHER_EVENT_WAIT_MS);
+      if (nowMs < suspectsFromMs) {
+        return false;
+      }
     }
     if (awaitsCommit
         || permits == 0
@@ -97,6 +116,25 @@ final class Probation {
     started++;
     running.add(job);
     return true;
+  }
+
+  void onFinished(MemberJob job) {
+    hasSucceeded |= !job.isGivenUp() && !job.isNotice();
+  }
+
+  /**
+   * Handles the end of the application's stream, and may be called again until no job runs. Returns
+   * the buckets that must be left as a crash would leave them.
+   */
+  long onStreamEnded(long nowMs) {
+    if (trial != null && trial.isRunning()) {
+      if (!trial.equals(ended)) {
+        attempts.onStreamEnded(trial, hasSucceeded, nowMs);
+        ended = trial;
+      }
+      return queue.busy() & ~(1L << trial.bucket());
+    }
+    return queue.busy();
   }
 
   void onDropped(MemberJob job) {

@@ -122,6 +122,7 @@ public final class SubscriptionMember
   private boolean hasCaughtUp;
 
   private boolean stopping;
+  private long holdsAllUntilMs = Long.MIN_VALUE;
   private boolean ended;
 
   /**
@@ -196,6 +197,12 @@ public final class SubscriptionMember
   public record Stop() implements Command {}
 
   /**
+   * Stops like {@link Stop}, but gives up all buckets at once. The successor would otherwise finish
+   * the other events first, and have none left to tell an invalid one from an outage.
+   */
+  public record StopBroken() implements Command {}
+
+  /**
    * Stops the member once it owns all buckets and has handled the events that a majority of the
    * keepers has announced. That does not happen while the subscription has another member.
    */
@@ -259,10 +266,18 @@ public final class SubscriptionMember
               new SubscriptionChange.Request(
                   SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start));
 
-      case In.Do(Abandon abandon) -> dispatcher.attempts.abandon(dispatcher.queue.busy());
+      case In.Do(Abandon abandon) -> {
+        dispatcher.abandon(nowMs);
+        // A call that blocks must not hold the other buckets for long.
+        holdsAllUntilMs = Math.min(holdsAllUntilMs, nowMs + MAX_RELEASE_DELAY_MS);
+      }
       case In.Do(Commit(long token)) -> requestedCommits.put(lastRequest + 1, token);
       case In.Do(Pause(boolean pauses)) -> pause(pauses, nowMs);
       case In.Do(Stop stop) -> stopping = true;
+      case In.Do(StopBroken stop) -> {
+        stopping = true;
+        holdsAllUntilMs = Long.MAX_VALUE;
+      }
       case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
       case In.PeerDown(PeerId peer) -> {
@@ -536,7 +551,9 @@ public final class SubscriptionMember
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
     dispatcher.deactivate(leaving);
-    leases.release(releasable(nowMs) | (leases.claimed() & ~leases.owned() & ~wanted));
+    long done = releasable(nowMs);
+    long unowned = leases.claimed() & ~leases.owned() & ~wanted;
+    leases.release((nowMs < holdsAllUntilMs && done != leaving ? 0 : done) | unowned);
     leaving &= leases.owned();
     boolean released = leases.claimed() != claimedBefore;
     long missing = wanted & ~leases.claimed() & ~dispatcher.draining();
