@@ -24,9 +24,12 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.Done;
-import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.japi.Pair;
+import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.jspecify.annotations.Nullable;
 
@@ -175,9 +178,29 @@ public final class DurableTopic<T> extends EventLog<T> {
    * fails with the first event that is not acknowledged.
    */
   public Sink<T, CompletionStage<Done>> sink() {
-    return org.apache.pekko.stream.javadsl.Flow.<T>create()
-        .mapAsync(EventTopic.SINK_MAX_IN_FLIGHT, event -> publishInTurn(event, Meta.none()))
-        .toMat(Sink.ignore(), Keep.right());
+    return sink(event -> Meta.none());
+  }
+
+  /** Returns a sink like {@link #sink()} that gives each event its key, ID, subject or headers. */
+  public Sink<T, CompletionStage<Done>> sink(Function<? super T, Meta> meta) {
+    return new PublishFlows<T, Stored>(this::publishInTurn).sink(meta);
+  }
+
+  /**
+   * Returns a flow that publishes an event for each element, and then emits the element with the
+   * result. It keeps their order, and applies back-pressure at 1,024 events in flight. It fails as
+   * soon as an event is not acknowledged, by which time later ones may have been published.
+   *
+   * <p>A stream that consumes another topic should acknowledge each message after this flow. A
+   * crash then loses nothing, and an ordered topic stores an event with an ID only once.
+   *
+   * @param <E> the type of the elements
+   * @param event returns the event of an element
+   * @param meta returns the key, ID, subject or headers of that event
+   */
+  public <E> Flow<E, Pair<E, Stored>, NotUsed> flow(
+      Function<? super E, ? extends T> event, Function<? super E, Meta> meta) {
+    return new PublishFlows<T, Stored>(this::publishInTurn).flow(event, meta);
   }
 
   /**

@@ -29,9 +29,10 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
-import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -61,8 +62,6 @@ import org.apache.pekko.stream.javadsl.Source;
 public final class EventTopic<T> {
   /** The number of events that a source prefetches from its buffer. */
   static final int PREFETCH = 4;
-
-  static final int SINK_MAX_IN_FLIGHT = 1_024;
 
   private static final Duration DEFAULT_READY_TIMEOUT = Duration.ofMinutes(1);
 
@@ -150,9 +149,26 @@ public final class EventTopic<T> {
    * fails with the first event that cannot be published.
    */
   public Sink<T, CompletionStage<Done>> sink() {
-    return org.apache.pekko.stream.javadsl.Flow.<T>create()
-        .mapAsync(SINK_MAX_IN_FLIGHT, event -> publishInTurn(event, Meta.none()))
-        .toMat(Sink.ignore(), Keep.right());
+    return sink(event -> Meta.none());
+  }
+
+  /** Returns a sink like {@link #sink()} that gives each event its key, ID, subject or headers. */
+  public Sink<T, CompletionStage<Done>> sink(Function<? super T, Meta> meta) {
+    return new PublishFlows<T, Published>(this::publishInTurn).sink(meta);
+  }
+
+  /**
+   * Returns a flow that publishes an event for each element, and then emits the element with the
+   * result. It keeps their order, and applies back-pressure at 1,024 events in flight. It fails as
+   * soon as an event cannot be published, by which time later ones may have been published.
+   *
+   * @param <E> the type of the elements
+   * @param event returns the event of an element
+   * @param meta returns the key, ID, subject or headers of that event
+   */
+  public <E> org.apache.pekko.stream.javadsl.Flow<E, Pair<E, Published>, NotUsed> flow(
+      Function<? super E, ? extends T> event, Function<? super E, Meta> meta) {
+    return new PublishFlows<T, Published>(this::publishInTurn).flow(event, meta);
   }
 
   private CompletionStage<Published> publish(T event, Meta meta, boolean blocking) {

@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import org.apache.pekko.Done;
 import org.apache.pekko.stream.javadsl.Sink;
 
 /**
@@ -43,7 +44,9 @@ final class ConsumerProgram {
     /** Settles each message as its key says. */
     SETTLES,
     /** Takes {@link #DEMAND} messages from a source, and acknowledges them after the repair. */
-    SOURCE
+    SOURCE,
+    /** Publishes each event with an ID to the topic that is named like the subscription. */
+    PIPELINE
   }
 
   private final EventBus bus;
@@ -134,7 +137,32 @@ final class ConsumerProgram {
                         return acknowledgeLater(name, message);
                       })
                   .runWith(Sink.ignore(), bus.peer().system());
+          case PIPELINE -> transform(consumer, bus.topic(name, Codec.utf8()).durable());
         };
+  }
+
+  /** Stops acknowledging at a bad key, so that a kill finds events that are only published. */
+  private CompletionStage<Done> transform(
+      DurableConsumerBuilder<String> input, DurableTopic<String> output) {
+    return input
+        .source()
+        .via(
+            output.<AcknowledgeableMessage<String>>flow(
+                message -> message.value() + "!",
+                message -> Meta.key(message.key()).eventId(message.value())))
+        .mapAsync(
+            1,
+            stored -> {
+              AcknowledgeableMessage<String> message = stored.first();
+              print(
+                  stored.second().duplicate() ? "skipped" : "called",
+                  output.name(),
+                  eventOf(message));
+              return fails(message)
+                  ? acknowledgeLater(output.name(), message)
+                  : CompletableFuture.runAsync(message::acknowledge);
+            })
+        .run(bus.peer().system());
   }
 
   private MessageHandler<String> failing(String name, MessageHandler<String> fault) {

@@ -1,0 +1,48 @@
+package io.kaiku.streams.bus;
+
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import org.apache.pekko.Done;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.japi.Pair;
+import org.apache.pekko.stream.javadsl.Flow;
+import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.stream.javadsl.Sink;
+
+/**
+ * The stream stages that publish to a live or a durable topic.
+ *
+ * @param <T> the event type
+ * @param <R> the result of a publish
+ * @param publish must not block
+ */
+record PublishFlows<T, R>(BiFunction<T, Meta, CompletionStage<R>> publish) {
+  private static final int MAX_IN_FLIGHT = 1_024;
+
+  Sink<T, CompletionStage<Done>> sink(Function<? super T, Meta> meta) {
+    Objects.requireNonNull(meta, "meta");
+    return Flow.<T>create()
+        .mapAsync(MAX_IN_FLIGHT, event -> publish.apply(event, metaOf(event, meta)))
+        .toMat(Sink.ignore(), Keep.right());
+  }
+
+  <E> Flow<E, Pair<E, R>, NotUsed> flow(
+      Function<? super E, ? extends T> event, Function<? super E, Meta> meta) {
+    Objects.requireNonNull(event, "event");
+    Objects.requireNonNull(meta, "meta");
+    return Flow.<E>create()
+        .mapAsync(
+            MAX_IN_FLIGHT,
+            element ->
+                publish
+                    .apply(event.apply(element), metaOf(element, meta))
+                    .thenApply(result -> Pair.create(element, result)));
+  }
+
+  private static <E> Meta metaOf(E element, Function<? super E, Meta> meta) {
+    return Objects.requireNonNull(
+        meta.apply(element), "the function for the metadata has returned null; use Meta.none()");
+  }
+}
