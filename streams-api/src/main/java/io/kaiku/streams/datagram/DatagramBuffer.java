@@ -87,7 +87,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
     subscriber.onSubscribe(first ? new Demand() : new EmptySubscription());
     if (first) {
       synchronized (this) {
-        target = subscriber;
+        target = terminated ? null : subscriber;
       }
       serial.wake();
     } else {
@@ -112,6 +112,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
           demand -= demand == Long.MAX_VALUE ? 0 : 1;
         }
         terminated = next == null && ending && queue.isEmpty();
+        target = terminated ? null : subscriber;
       }
       more = next != null;
       if (next != null) {
@@ -140,6 +141,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
           return;
         }
         terminated = true;
+        target = null;
         queue.clear();
       }
       onCancel.run();

@@ -8,12 +8,16 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.AsyncPublisher;
 import io.kaiku.streams.internal.flow.ByteStrings;
 import io.kaiku.streams.internal.flow.PublisherSource;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Flow.Publisher;
+import java.util.concurrent.Flow.Subscriber;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.apache.pekko.Done;
@@ -127,11 +131,14 @@ public final class PeerDatagrams implements AutoCloseable {
    * @throws KaikuException.DatagramTooLarge if it is larger than 64 KiB
    */
   public void send(ByteString datagram) {
+    sendBytes(ByteStrings.toBytes(datagram));
+  }
+
+  void sendBytes(Bytes data) {
     int maxBytes = ControlStream.MAX_FRAME_BYTES;
-    if (datagram.size() > maxBytes) {
-      throw new KaikuException.DatagramTooLarge(datagram.size(), maxBytes);
+    if (data.size() > maxBytes) {
+      throw new KaikuException.DatagramTooLarge(data.size(), maxBytes);
     }
-    Bytes data = ByteStrings.toBytes(datagram);
     sent.increment();
     if (closed.isDone()) {
       onUnsent();
@@ -193,6 +200,35 @@ public final class PeerDatagrams implements AutoCloseable {
     return Flow.fromSinkAndSource(sink(), source());
   }
 
+  /** Returns {@link #publisher(Excess)} with {@link Excess#DROP_OLDEST}. */
+  public Publisher<Bytes> publisher() {
+    return publisher(Excess.DROP_OLDEST);
+  }
+
+  /**
+   * Returns the received datagrams like {@link #source(Excess)}, as a publisher for a single
+   * subscriber. Signals are delivered one at a time on virtual threads, so the subscriber may
+   * block.
+   */
+  public Publisher<Bytes> publisher(Excess excess) {
+    Objects.requireNonNull(excess, "excess");
+    return new AsyncPublisher<Bytes>(
+        subscriber -> {
+          incoming.dropOldest(excess == Excess.DROP_OLDEST);
+          incoming.subscribe(subscriber);
+        },
+        READ_AHEAD);
+  }
+
+  /**
+   * Returns a subscriber that sends each element as a datagram, without back-pressure. {@code
+   * onComplete} completes the remote peer's source. {@code onError}, or an element larger than 64
+   * KiB, is logged and closes the flow. The subscriber cancels when the flow is closed.
+   */
+  public Subscriber<Bytes> subscriber() {
+    return new DatagramSubscriber(this);
+  }
+
   /** Returns a snapshot of the counters. */
   public Counts counts() {
     long dropped = unsent.sum();
@@ -217,8 +253,12 @@ public final class PeerDatagrams implements AutoCloseable {
     }
   }
 
+  boolean isClosed() {
+    return closed.isDone();
+  }
+
   /** Closes the sending direction. */
-  private void finish(Runnable then) {
+  void finish(Runnable then) {
     Runnable finish =
         () -> {
           control.finish();
