@@ -508,6 +508,10 @@ public final class PeerBuilder {
   /**
    * Runs the peer in an existing ActorSystem, which it does not terminate. Peers in the same system
    * also share their event loops. By default, each peer creates its own system.
+   *
+   * <p>The system's {@code CoordinatedShutdown} stops the peer. Its handlers finish in the phases
+   * {@code service-requests-done} and {@code service-stop}, and it can publish and call until
+   * {@code before-actor-system-terminate}.
    */
   public PeerBuilder system(ActorSystem<?> existing) {
     system = Optional.of(existing);

@@ -66,6 +66,9 @@ public final class PeerRuntime {
   /** The time allowed for the accounting hook to take its final reports. */
   private static final long FINAL_REPORTS_MS = 5_000;
 
+  /** Leaves time to close the connections within a phase of Pekko's shutdown, which has 5 s. */
+  private static final long LAST_PUBLISHES_MS = 2_000;
+
   private static final long POLICY_WAIT_MS = 15_000;
   private static final long NEWER_POLICY_WAIT_MS = 5_000;
 
@@ -152,6 +155,9 @@ public final class PeerRuntime {
         .thenCompose(
             runtime -> {
               T started = facade.apply(runtime);
+              if (!shared.ownsSystem()) {
+                var unused = runtime.stopped.thenRun(new ShutdownPhases(runtime)::cancel);
+              }
               return runtime.awaitPolicy(options).thenApply(done -> started);
             })
         .exceptionallyCompose(
@@ -394,11 +400,20 @@ public final class PeerRuntime {
    * @param callerBlocks whether the calling thread will wait for the result
    */
   public CompletionStage<Done> stop(boolean callerBlocks) {
+    return stop(callerBlocks, closeTimeoutMs);
+  }
+
+  /** Stops a peer whose handlers have had their time, and waits only for the last publishes. */
+  CompletionStage<Done> stopDrained() {
+    return stop(false, Math.min(closeTimeoutMs, LAST_PUBLISHES_MS));
+  }
+
+  private CompletionStage<Done> stop(boolean callerBlocks, long drainTimeoutMs) {
     if (stopping.compareAndSet(false, true)) {
       overlay.stop();
       Services calls = services();
       var unused =
-          drainHandlers(callerBlocks)
+          drainHandlers(callerBlocks, drainTimeoutMs)
               .thenCompose(
                   drained -> {
                     calls.stop();
@@ -445,8 +460,12 @@ public final class PeerRuntime {
    * pending publishes. The peer can still publish and call afterwards. It may be called again.
    */
   public CompletableFuture<Void> drainHandlers(boolean callerBlocks) {
+    return drainHandlers(callerBlocks, closeTimeoutMs);
+  }
+
+  private CompletableFuture<Void> drainHandlers(boolean callerBlocks, long timeoutMs) {
     Thread caller = Thread.currentThread();
-    Deadline deadline = Deadline.inMs(closeTimeoutMs);
+    Deadline deadline = Deadline.inMs(timeoutMs);
     LongSupplier remainingMs =
         () -> Math.max(0, Math.ceilDiv(deadline.remainingNanos(), 1_000_000));
     // Calls and durable consumers end first, because their handlers may publish. They get half of
@@ -455,7 +474,7 @@ public final class PeerRuntime {
     return CompletableFuture.allOf(
             services().drain(), durable.module().stopMembers(callerBlocks ? caller : null))
         .thenCompose(ended -> durable.module().whenIdle())
-        .completeOnTimeout(null, closeTimeoutMs / 2, TimeUnit.MILLISECONDS)
+        .completeOnTimeout(null, timeoutMs / 2, TimeUnit.MILLISECONDS)
         .thenCompose(served -> topics.drain(caller, callerBlocks, remainingMs.getAsLong()))
         .thenCompose(
             drained ->

@@ -1,0 +1,89 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+import org.apache.pekko.Done;
+import org.apache.pekko.actor.CoordinatedShutdown;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+/** A bus in an actor system that the application ends without closing the bus. */
+class CoordinatedShutdownTest {
+  @AutoClose private final MemoryBuses fleet = new MemoryBuses();
+  @AutoClose private final MemoryBuses replica = new MemoryBuses();
+
+  private static CompletionStage<String> call(EventBus bus, String name) {
+    return bus.requests(name, Codec.utf8(), Codec.utf8()).request("tea");
+  }
+
+  private static void respond(EventBus bus, String name, Runnable work) {
+    var unused =
+        bus.requests(name, Codec.utf8(), Codec.utf8())
+            .respond(
+                request -> {
+                  work.run();
+                  return request.value();
+                });
+  }
+
+  private void addTask(String phase, Runnable task) {
+    CoordinatedShutdown.get(replica.system())
+        .addTask(
+            phase, "test", () -> CompletableFuture.runAsync(task).thenApply(any -> Done.done()));
+  }
+
+  @Test
+  void runningCallsFinishAndNewOnesGoToAnotherReplica() {
+    EventBus caller = fleet.start("eu", "");
+    EventBus leaving = replica.start("eu", "", caller);
+    var running = new Semaphore(0);
+    var finish = new CompletableFuture<Boolean>();
+    respond(
+        leaving,
+        "prices",
+        () -> {
+          running.release();
+          finish.join();
+        });
+    List<CompletionStage<String>> calls = new ArrayList<>();
+    for (int i = 0; i < 10; i++) {
+      calls.add(call(caller, "prices"));
+    }
+    running.acquireUninterruptibly(10);
+    respond(fleet.start("eu", "", caller, leaving), "prices", () -> {});
+    addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), () -> finish.complete(true));
+
+    replica.system().terminate();
+    while (!replica.system().getWhenTerminated().toCompletableFuture().isDone()) {
+      assertThat(Poll.done(call(caller, "prices"))).isEqualTo("tea");
+    }
+
+    assertThat(calls).allMatch(response -> Poll.done(response).equals("tea"));
+    assertThat(Poll.done(leaving.peer().stopped())).isEqualTo(Done.done());
+  }
+
+  @Test
+  void theTasksOfLaterPhasesCanStillCall() {
+    EventBus server = fleet.start("eu", "");
+    respond(server, "prices", () -> {});
+    EventBus leaving = replica.start("eu", "", server);
+    Poll.done(call(leaving, "prices"));
+    var response = new CompletableFuture<String>();
+    addTask(
+        CoordinatedShutdown.PhaseClusterShutdown(),
+        () -> response.complete(Poll.done(call(leaving, "prices"))));
+
+    replica.system().terminate();
+
+    Poll.done(replica.system().getWhenTerminated());
+    assertThat(response).isCompletedWithValue("tea");
+  }
+}
