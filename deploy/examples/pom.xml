@@ -65,6 +65,12 @@
       <scope>runtime</scope>
     </dependency>
     <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-harness</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>axe-core</artifactId>
       <version>4.6.3</version>
