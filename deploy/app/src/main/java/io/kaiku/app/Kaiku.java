@@ -177,6 +177,7 @@ public final class Kaiku {
       commands.forEach(commandLine::addSubcommand);
     }
     DeprecatedNames.addAliases(commandLine);
+    CommandList.install(commandLine);
     return commandLine.setExpandAtFiles(false).setCaseInsensitiveEnumValuesAllowed(true);
   }
 

@@ -25,8 +25,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "key",
     description = {
-      "Create and inspect the key file that determines a PeerId,",
-      "or create the pre-shared key of a private network."
+      "Create and inspect the key file that determines a PeerId,"
+          + " or create the pre-shared key of a private network."
     },
     footer = {"", "Examples: kaiku key new eu-1.key", "          kaiku key network swarm.key"})
 public final class KeyCommand implements Runnable {
