@@ -16,6 +16,9 @@ class DemoConsoleTest {
   /** An input line that is so large that only a few fit into the pipe's buffer. */
   private static final byte[] EVENT = ("x".repeat(4_000) + "\n").getBytes(UTF_8);
 
+  private static final String ALL_CONNECTED =
+      "peers.every(({ reports, connections }) => reports && connections.length === 5)";
+
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // includes starting and restarting JVMs
   void theDurableTopicIsShownWithItsSubscriptionsAndItsStuckEvent() throws Exception {
@@ -61,14 +64,16 @@ class DemoConsoleTest {
 
       console.click("eu-2", "Disconnect from", "eu-1"); // its only border node
       console.awaitText("Disconnected. Events take another path.");
+      console.awaitOverlay("peers.find(({ name }) => name === 'eu-1').connections.length < 5");
+      // A killed peer is not shown as gone while the last report of a cut-off one still names it.
+      console.awaitOverlay(ALL_CONNECTED);
 
       console.click("us-2", "Kill", "eu-1");
       console.awaitText("Killed. The mesh will recover.");
       console.awaitText("us-2 is gone");
       console.awaitOverlay("!peers.some(({ name }) => name === 'us-2')");
       console.awaitText("us-2 joined");
-      // The disconnections have ended in the meantime.
-      console.awaitOverlay("peers.every(({ connections }) => connections.length === 5)");
+      console.awaitOverlay(ALL_CONNECTED);
 
       console.click("eu-1", "Kill", "us-2"); // eu-1 serves the web console
       console.awaitText("Connection to the node lost.");
