@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.junit.jupiter.api.AutoClose;
@@ -34,6 +34,15 @@ class CoordinatedShutdownTest {
                 });
   }
 
+  /** Waits until a caller knows all that a server has offered so far. */
+  private static void awaitOffers(EventBus caller, EventBus server) {
+    String name = "ready-" + server.id();
+    respond(server, name, () -> {});
+    Poll.until(
+        "the offer has arrived",
+        () -> Poll.done(call(caller, name).handle((response, failure) -> failure == null)));
+  }
+
   private void addTask(String phase, Runnable task) {
     CoordinatedShutdown.get(replica.system())
         .addTask(
@@ -44,21 +53,24 @@ class CoordinatedShutdownTest {
   void runningCallsFinishAndNewOnesGoToAnotherReplica() {
     EventBus caller = fleet.start("eu", "");
     EventBus leaving = replica.start("eu", "", caller);
-    var running = new Semaphore(0);
+    EventBus staying = fleet.start("eu", "", caller, leaving);
+    var running = new AtomicInteger();
     var finish = new CompletableFuture<Boolean>();
     respond(
         leaving,
         "prices",
         () -> {
-          running.release();
+          running.incrementAndGet();
           finish.join();
         });
+    awaitOffers(caller, leaving);
     List<CompletionStage<String>> calls = new ArrayList<>();
     for (int i = 0; i < 10; i++) {
       calls.add(call(caller, "prices"));
     }
-    running.acquireUninterruptibly(10);
-    respond(fleet.start("eu", "", caller, leaving), "prices", () -> {});
+    Poll.until("all calls run", () -> running.get() == calls.size());
+    respond(staying, "prices", () -> {});
+    awaitOffers(caller, staying);
     addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), () -> finish.complete(true));
 
     replica.system().terminate();
@@ -75,7 +87,7 @@ class CoordinatedShutdownTest {
     EventBus server = fleet.start("eu", "");
     respond(server, "prices", () -> {});
     EventBus leaving = replica.start("eu", "", server);
-    Poll.done(call(leaving, "prices"));
+    awaitOffers(leaving, server);
     var response = new CompletableFuture<String>();
     addTask(
         CoordinatedShutdown.PhaseClusterShutdown(),
