@@ -14,6 +14,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
@@ -95,6 +97,7 @@ class StreamRecipesTest {
   private void awaitCaughtUp(String subscription) {
     Wait.until(
         subscription + " has caught up",
+        Duration.ofMinutes(3), // A dozen restarts take more than half a minute on an idle machine.
         () ->
             orders.status().toCompletableFuture().join().subscriptions().stream()
                 .anyMatch(each -> each.name().equals(subscription) && each.lag() == 0));
@@ -123,6 +126,7 @@ class StreamRecipesTest {
 
   @Test
   @Tag("system")
+  @Timeout(400)
   void onlyTheInvalidOrderBecomesADeadLetterAfterAnOutage() {
     StreamRecipes.publish(system, Source.from(ORDERS), orders).toCompletableFuture().join();
     var archive = new Database(7);
