@@ -1,5 +1,6 @@
 package io.kaiku.harness;
 
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
@@ -14,6 +15,7 @@ import java.util.function.BooleanSupplier;
 public final class Wait {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final long MAX_PAUSE_MS = 20;
+  private static final long ASSERTION_PAUSE_MS = 250;
 
   private Wait() {}
 
@@ -59,6 +61,32 @@ public final class Wait {
       }
       pause(Math.min(polls, MAX_PAUSE_MS));
     }
+  }
+
+  /** Polls until an assertion holds, and otherwise fails with its last error. */
+  public static void untilAsserted(Runnable assertion) {
+    long startNanos = System.nanoTime();
+    while (true) {
+      try {
+        assertion.run();
+        return;
+      } catch (AssertionError e) {
+        if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
+          throw e;
+        }
+        pause(ASSERTION_PAUSE_MS);
+      }
+    }
+  }
+
+  /** Collects garbage until an object is gone. */
+  public static void untilCollected(String what, Reference<?> reference) {
+    until(
+        what + " is collected",
+        () -> {
+          System.gc();
+          return reference.refersTo(null);
+        });
   }
 
   /** Pauses between two polls. Pauses grow, so that a long wait costs little CPU time. */

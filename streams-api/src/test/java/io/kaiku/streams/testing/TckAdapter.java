@@ -1,6 +1,9 @@
 package io.kaiku.streams.testing;
 
+import io.kaiku.harness.Wait;
 import java.lang.annotation.Annotation;
+import java.lang.ref.Reference;
+import java.lang.ref.WeakReference;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.util.Arrays;
@@ -8,6 +11,9 @@ import java.util.Comparator;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.reactivestreams.Publisher;
+import org.reactivestreams.tck.PublisherVerification;
+import org.reactivestreams.tck.TestEnvironment;
 import org.testng.annotations.AfterClass;
 import org.testng.annotations.BeforeClass;
 import org.testng.annotations.BeforeMethod;
@@ -36,12 +42,39 @@ public final class TckAdapter {
     callAll(verification, BeforeClass.class);
     callAll(verification, BeforeMethod.class);
     try {
-      rule.invoke(verification);
+      if (rule.getName().startsWith("required_spec313_")) {
+        dropsCancelledSubscriber((PublisherVerification<?>) verification);
+      } else {
+        rule.invoke(verification);
+      }
     } catch (InvocationTargetException e) {
       throw e.getCause();
     } finally {
       callAll(verification, AfterClass.class);
     }
+  }
+
+  /** Tests rule 3.13. The TCK's own test allows only 100 ms for one collection of garbage. */
+  private static <T> void dropsCancelledSubscriber(PublisherVerification<T> verification)
+      throws Throwable {
+    verification.activePublisherTest(
+        3,
+        false,
+        publisher -> {
+          var environment = new TestEnvironment(10_000);
+          Reference<?> subscriber = subscribeAndCancel(environment, publisher);
+          Wait.untilCollected("the cancelled subscriber", subscriber);
+          Reference.reachabilityFence(publisher);
+          environment.verifyNoAsyncErrorsNoDelay();
+        });
+  }
+
+  private static Reference<?> subscribeAndCancel(
+      TestEnvironment environment, Publisher<?> publisher) throws InterruptedException {
+    var subscriber = environment.newManualSubscriber(publisher);
+    var unused = subscriber.requestNextElement();
+    subscriber.cancel();
+    return new WeakReference<>(subscriber);
   }
 
   private static void callAll(Object verification, Class<? extends Annotation> annotation)
