@@ -85,6 +85,7 @@ final class LogServer implements LogStateMachine.Observer {
   private final AtomicBoolean roleCheckDue = new AtomicBoolean();
   private volatile long nextNoticeNanos = System.nanoTime();
   private long purgedIndex = -1;
+  private Runnable stopEvictor = () -> {};
 
   LogServer(
       LogStorage storage,
@@ -133,6 +134,7 @@ final class LogServer implements LogStateMachine.Observer {
     }
     long closedIndex = storage.lastClosedIndex();
     server.start();
+    stopEvictor = SegmentCache.adoptEvictor(division.getRaftLog());
     SegmentCache.allowEviction(division.getRaftLog(), closedIndex);
     division.getRaftLog().updateCommitIndex(storage.watermark.bound().committed(), 0, false);
     inbound.open();
@@ -338,6 +340,7 @@ final class LogServer implements LogStateMachine.Observer {
 
   /** Returns when Ratis has released the files. The server must have been told to stop. */
   void close() throws IOException {
+    stopEvictor.run();
     events.reset();
     commands.shutdown();
     inbound.drain();

@@ -14,8 +14,11 @@ import java.lang.ref.WeakReference;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.locks.Lock;
 import java.util.stream.Stream;
+import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.FileUtils;
+import org.apache.ratis.util.LifeCycle;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -111,6 +114,36 @@ class GroupLogTest {
           System.gc();
           return repeated.stream().anyMatch(entry -> entry.refersTo(null));
         });
+  }
+
+  @Test
+  void closesWhileTheThreadThatEvictsSegmentsIsBlocked() throws ReflectiveOperationException {
+    Member follower = group.without(group.leader()).getFirst();
+    follower.awaitEntry(group.commit("first"));
+    var division =
+        (RaftServer.Division)
+            SegmentCache.read(SegmentCache.read(follower.log, "server"), "division");
+    Object eviction = SegmentCache.read(division.getRaftLog(), "cacheEviction");
+    var lock = (Lock) SegmentCache.read(SegmentCache.read(eviction, "awaitForSignal"), "lock");
+    String thread = eviction.toString();
+    assertThat(isRunning(thread)).isTrue();
+
+    lock.lock();
+    try {
+      follower.log.close();
+      assertThat(division.getInfo().getLifeCycleState()).isEqualTo(LifeCycle.State.CLOSED);
+    } finally {
+      lock.unlock();
+    }
+
+    Wait.until("the thread has ended", () -> !isRunning(thread));
+    follower.open(false);
+    follower.awaitEntry(group.commit("second"));
+  }
+
+  private static boolean isRunning(String thread) {
+    return Thread.getAllStackTraces().keySet().stream()
+        .anyMatch(any -> any.getName().equals(thread));
   }
 
   @Test
