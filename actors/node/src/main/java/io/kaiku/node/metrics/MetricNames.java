@@ -154,6 +154,15 @@ public final class MetricNames {
    */
   public static final String ORDERING_USAGE = "kaiku.ordering.usage";
 
+  /**
+   * Histogram of the durations of publishes, handlers and calls; tags {@code peer, operation,
+   * destination} and {@code name}, which is the subscription, the queue group or the method.
+   */
+  public static final String OPERATION = "kaiku.operation";
+
+  /** Counter of the failures among those operations, with the same tags. */
+  public static final String OPERATION_ERRORS = "kaiku.operation.errors";
+
   /** Gauge of events that are buffered for local subscribers; tags {@code peer, topic}. */
   public static final String TOPIC_WAITING = "kaiku.topic.waiting";
 

@@ -1,44 +1,50 @@
 package io.kaiku.node.metrics;
 
 import io.kaiku.kernel.id.PeerId;
-import java.lang.invoke.MethodHandle;
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.MethodType;
-import java.time.Duration;
-import java.util.List;
+import io.kaiku.node.metrics.Series.Kind;
+import io.kaiku.node.metrics.Series.Unit;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
-import kamon.Kamon;
-import kamon.metric.Counter;
-import kamon.metric.Gauge;
-import kamon.metric.Instrument;
-import kamon.metric.MeasurementUnit;
-import kamon.metric.Metric;
-import kamon.status.Status;
-import kamon.tag.TagSet;
-import org.jspecify.annotations.Nullable;
-import scala.Option;
-import scala.collection.concurrent.TrieMap;
 
 /**
- * Creates the instruments of {@link MetricNames}. They are backed by Kamon if it is on the class
- * path, and do nothing otherwise. Every tag value is encoded by {@link TagValues}.
+ * Creates the instruments of {@link MetricNames}. They do nothing unless an {@linkplain
+ * MetricExporter exporter} can be expected. Kamon is one as soon as it is on the class path.
  */
 public final class Metrics {
+  /** The most values of a tag that users or remote peers choose. */
+  static final int MAX_VALUES = 32;
+
+  private static final int MAX_EVENT_NAMES = 2_000;
   private static final int PEER_TAG_LENGTH = 8;
-  private static final boolean KAMON = isOnClassPath("kamon.Kamon");
+
+  /** Micrometer's registry is known only after the peer has started. */
+  private static volatile boolean enabled =
+      isOnClassPath("io.micrometer.core.instrument.MeterRegistry");
+
+  static {
+    if (isOnClassPath("kamon.Kamon")) {
+      var unused = exportTo(new KamonExporter());
+    }
+  }
 
   private Metrics() {}
 
-  /** Returns whether Kamon is on the class path. Otherwise a costly measurement can be skipped. */
+  /** Returns whether metrics are recorded. Otherwise a costly measurement can be skipped. */
   public static boolean isEnabled() {
-    return KAMON;
+    return enabled;
+  }
+
+  /** Records the metrics of the peers that start from now on, for an exporter that follows. */
+  public static void enable() {
+    enabled = true;
+  }
+
+  /** Passes all series to an exporter, until the returned action runs. */
+  public static Runnable exportTo(MetricExporter exporter) {
+    enable();
+    return Series.exportTo(exporter);
   }
 
   /**
@@ -47,14 +53,17 @@ public final class Metrics {
    * @param peer the {@link #peerTag} of the local peer
    */
   public static Counters events(String peer, String module) {
-    return KAMON
-        ? KamonMetrics.events(MetricNames.EVENTS, Map.of("peer", peer, "module", module))
-        : Counters.none();
+    return counters(
+        MetricNames.EVENTS,
+        Unit.NONE,
+        Map.of("peer", peer, "module", module),
+        "event",
+        MAX_EVENT_NAMES);
   }
 
   /** Returns the counters of transport-level errors that remote peers cause. */
   public static Counters incidents() {
-    return KAMON ? KamonMetrics.events(MetricNames.INCIDENTS, Map.of()) : Counters.none();
+    return counters(MetricNames.INCIDENTS, Unit.NONE, Map.of(), "event", MAX_EVENT_NAMES);
   }
 
   /**
@@ -62,17 +71,29 @@ public final class Metrics {
    * counted as {@code other}.
    */
   public static Counters bytesBy(String tag, String name, Map<String, String> tags) {
-    return KAMON ? KamonMetrics.bytesBy(tag, name, tags) : Counters.none();
+    return counters(name, Unit.BYTES, tags, tag, MAX_VALUES);
   }
 
   /** Like {@link #bytesBy}, for counts without a unit. */
   public static Counters countsBy(String tag, String name, Map<String, String> tags) {
-    return KAMON ? KamonMetrics.countsBy(tag, name, tags) : Counters.none();
+    return counters(name, Unit.NONE, tags, tag, MAX_VALUES);
   }
 
   /** Returns a histogram that records durations in nanoseconds. */
   public static LongConsumer timer(String name, Map<String, String> tags) {
-    return KAMON ? KamonMetrics.timer(name, tags) : nanos -> {};
+    return recorder(Kind.TIMER, name, tags, removal -> {});
+  }
+
+  /** Like {@link #timer(String, Map)}, and passes the action that removes it to its owner. */
+  public static LongConsumer timer(
+      String name, Map<String, String> tags, Consumer<Runnable> owner) {
+    return recorder(Kind.TIMER, name, tags, owner);
+  }
+
+  /** Returns a counter that starts at zero, and passes the action that removes it to its owner. */
+  public static LongConsumer counter(
+      String name, Map<String, String> tags, Consumer<Runnable> owner) {
+    return recorder(Kind.COUNTER, name, tags, owner);
   }
 
   /** Returns the value of the tag {@code peer}: the last characters of a PeerId. */
@@ -81,23 +102,16 @@ public final class Metrics {
     return id.substring(id.length() - PEER_TAG_LENGTH);
   }
 
-  /**
-   * Registers a counter that follows a growing total, sampled each second. The returned action
-   * removes it.
-   */
+  /** Registers a counter that follows a growing total. The returned action removes it. */
   public static Runnable sampledCounter(
       String name, Map<String, String> tags, LongSupplier number) {
-    return KAMON
-        ? KamonMetrics.sampledCounter(name, MeasurementUnit.none(), tags, number)
-        : () -> {};
+    return sampled(Kind.SAMPLED_COUNTER, name, Unit.NONE, tags, number);
   }
 
   /** Like {@link #sampledCounter}, for a number of bytes. */
   public static Runnable sampledCounterOfBytes(
       String name, Map<String, String> tags, LongSupplier bytes) {
-    return KAMON
-        ? KamonMetrics.sampledCounter(name, MeasurementUnit.information().bytes(), tags, bytes)
-        : () -> {};
+    return sampled(Kind.SAMPLED_COUNTER, name, Unit.BYTES, tags, bytes);
   }
 
   /**
@@ -107,43 +121,55 @@ public final class Metrics {
    */
   public static Consumer<Map<String, Double>> gaugesOfSeconds(
       String name, Map<String, String> tags, String tag) {
-    return KAMON
-        ? KamonMetrics.gauges(name, MeasurementUnit.time().seconds(), tags, tag)
-        : numbers -> {};
+    return enabled ? new GaugesByTag(name, Unit.SECONDS, tags, tag) : numbers -> {};
   }
 
   /** Like {@link #gaugesOfSeconds}, for numbers of bytes. */
   public static Consumer<Map<String, Double>> gaugesOfBytes(
       String name, Map<String, String> tags, String tag) {
-    return KAMON
-        ? KamonMetrics.gauges(name, MeasurementUnit.information().bytes(), tags, tag)
-        : numbers -> {};
+    return enabled ? new GaugesByTag(name, Unit.BYTES, tags, tag) : numbers -> {};
   }
 
   /** Like {@link #gaugesOfSeconds}, for numbers without a unit. */
   public static Consumer<Map<String, Double>> gauges(
       String name, Map<String, String> tags, String tag) {
-    return KAMON ? KamonMetrics.gauges(name, MeasurementUnit.none(), tags, tag) : numbers -> {};
+    return enabled ? new GaugesByTag(name, Unit.NONE, tags, tag) : numbers -> {};
   }
 
-  /** Registers a gauge that is sampled each second. The returned action removes it. */
+  /** Registers a gauge that the exporters sample. The returned action removes it. */
   public static Runnable gauge(String name, Map<String, String> tags, LongSupplier number) {
-    return KAMON ? KamonMetrics.gauge(name, MeasurementUnit.none(), tags, number) : () -> {};
+    return sampled(Kind.SAMPLED_GAUGE, name, Unit.NONE, tags, number);
   }
 
   /** Like {@link #gauge}, for a number of bytes. */
   public static Runnable gaugeOfBytes(String name, Map<String, String> tags, LongSupplier bytes) {
-    return KAMON
-        ? KamonMetrics.gauge(name, MeasurementUnit.information().bytes(), tags, bytes)
-        : () -> {};
+    return sampled(Kind.SAMPLED_GAUGE, name, Unit.BYTES, tags, bytes);
   }
 
   /** Like {@link #gauge}, for a number of seconds. */
   public static Runnable gaugeOfSeconds(
       String name, Map<String, String> tags, LongSupplier seconds) {
-    return KAMON
-        ? KamonMetrics.gauge(name, MeasurementUnit.time().seconds(), tags, seconds)
-        : () -> {};
+    return sampled(Kind.SAMPLED_GAUGE, name, Unit.SECONDS, tags, seconds);
+  }
+
+  private static Counters counters(
+      String name, Unit unit, Map<String, String> tags, String tag, int maxValues) {
+    return enabled ? new CountersByTag(name, unit, tags, tag, maxValues) : Counters.none();
+  }
+
+  private static LongConsumer recorder(
+      Kind kind, String name, Map<String, String> tags, Consumer<Runnable> owner) {
+    if (!enabled) {
+      return amount -> {};
+    }
+    Series series = Series.register(kind, name, Unit.NONE, tags, null);
+    owner.accept(series::remove);
+    return series::record;
+  }
+
+  private static Runnable sampled(
+      Kind kind, String name, Unit unit, Map<String, String> tags, LongSupplier source) {
+    return enabled ? Series.register(kind, name, unit, tags, source)::remove : () -> {};
   }
 
   private static boolean isOnClassPath(String type) {
@@ -152,189 +178,6 @@ public final class Metrics {
       return true;
     } catch (ClassNotFoundException absent) {
       return false;
-    }
-  }
-
-  /**
-   * Isolates all code that needs Kamon at run time. An instance holds the counters of one metric,
-   * which differ in one tag with a bounded number of values.
-   */
-  private static final class KamonMetrics implements Counters {
-    private static final int MAX_NAMES = 2_000;
-    private static final int MAX_VALUES = 32;
-    private static final Duration SAMPLING = Duration.ofSeconds(1);
-
-    /**
-     * Kamon's internal method that deletes an instrument from a metric by its tags, or null if this
-     * version of Kamon does not have it.
-     */
-    private static final @Nullable MethodHandle REMOVE = findRemove();
-
-    private static volatile @Nullable ReporterCheck reporterCheck;
-
-    private final Metric.Counter metric;
-    private final TagSet tags;
-    private final String tag;
-    private final int maxValues;
-    private final Map<String, Counter> counters = new ConcurrentHashMap<>();
-    private volatile boolean removed;
-
-    private KamonMetrics(
-        Metric.Counter metric, Map<String, String> tags, String tag, int maxValues) {
-      this.metric = metric;
-      this.tags = tagSet(tags);
-      this.tag = tag;
-      this.maxValues = maxValues;
-    }
-
-    static Counters events(String name, Map<String, String> tags) {
-      return new KamonMetrics(Kamon.counter(name), tags, "event", MAX_NAMES);
-    }
-
-    static Counters bytesBy(String tag, String name, Map<String, String> tags) {
-      var metric = Kamon.counter(name, MeasurementUnit.information().bytes());
-      return new KamonMetrics(metric, tags, tag, MAX_VALUES);
-    }
-
-    static Counters countsBy(String tag, String name, Map<String, String> tags) {
-      return new KamonMetrics(Kamon.counter(name), tags, tag, MAX_VALUES);
-    }
-
-    @Override
-    public void count(String name, long times) {
-      Counter known = counters.get(name);
-      if (known == null && removed) {
-        return;
-      }
-      if (known == null) {
-        known =
-            counters.computeIfAbsent(counters.size() < maxValues ? name : "other", this::register);
-      }
-      known.increment(times);
-      if (removed) {
-        unregister(known);
-      }
-    }
-
-    @Override
-    public void remove() {
-      removed = true;
-      counters.values().forEach(KamonMetrics::unregister);
-      counters.clear();
-    }
-
-    private Counter register(String name) {
-      return metric.withTags(tags.withTag(tag, TagValues.encode(name)));
-    }
-
-    static Runnable gauge(
-        String name, MeasurementUnit unit, Map<String, String> tags, LongSupplier number) {
-      Gauge gauge = Kamon.gauge(name, unit).withTags(tagSet(tags));
-      Consumer<Gauge> sample = registered -> registered.update((double) number.getAsLong());
-      sample.accept(gauge);
-      var unused = gauge.autoUpdate(sample, SAMPLING);
-      return () -> unregister(gauge);
-    }
-
-    static Runnable sampledCounter(
-        String name, MeasurementUnit unit, Map<String, String> tags, LongSupplier number) {
-      Counter counter = Kamon.counter(name, unit).withTags(tagSet(tags));
-      AtomicLong counted = new AtomicLong();
-      var unused =
-          counter.autoUpdate(
-              registered -> {
-                long now = number.getAsLong();
-                long before = counted.getAndAccumulate(now, Math::max);
-                registered.increment(Math.max(0, now - before));
-              },
-              SAMPLING);
-      return () -> unregister(counter);
-    }
-
-    static LongConsumer timer(String name, Map<String, String> tags) {
-      return Kamon.timer(name).withTags(tagSet(tags))::record;
-    }
-
-    static Consumer<Map<String, Double>> gauges(
-        String name, MeasurementUnit unit, Map<String, String> tags, String tag) {
-      Map<String, Gauge> registered = new ConcurrentHashMap<>();
-      // The tag values that have ever had a gauge. Reporters keep a series after its gauge is
-      // removed, so removed ones count against the limit too.
-      Set<String> admitted = ConcurrentHashMap.newKeySet();
-      Function<String, Gauge> add =
-          value ->
-              Kamon.gauge(name, unit).withTags(tagSet(tags).withTag(tag, TagValues.encode(value)));
-      return numbers -> {
-        for (String value : List.copyOf(registered.keySet())) {
-          Gauge gauge = numbers.containsKey(value) ? null : registered.remove(value);
-          if (gauge != null) {
-            unregister(gauge);
-          }
-        }
-        numbers.forEach(
-            (value, number) -> {
-              if (admitted.contains(value)
-                  || (admitted.size() < MAX_VALUES && admitted.add(value))) {
-                registered.computeIfAbsent(value, add).update(number);
-              }
-            });
-      };
-    }
-
-    /**
-     * Removes an instrument. Kamon releases it, and everything it refers to, only at the next
-     * snapshot, which never comes without a reporter. In that case this method deletes it through
-     * reflection. Kamon's only public alternative is a snapshot that resets all other instruments
-     * of the metric.
-     */
-    private static void unregister(Instrument<?, ?> instrument) {
-      instrument.remove();
-      if (REMOVE != null && !hasReporter()) {
-        try {
-          REMOVE.invoke(instrument.metric(), instrument.tags());
-        } catch (Throwable e) {
-          throw new IllegalStateException(e);
-        }
-      }
-    }
-
-    private static @Nullable MethodHandle findRemove() {
-      try {
-        Class<?> metric = Metric.BaseMetric.class;
-        MethodHandles.Lookup lookup = MethodHandles.lookup();
-        MethodHandle all =
-            MethodHandles.privateLookupIn(metric, lookup)
-                .findVirtual(metric, "_instruments", MethodType.methodType(TrieMap.class));
-        MethodHandle remove =
-            lookup.findVirtual(
-                TrieMap.class, "remove", MethodType.methodType(Option.class, Object.class));
-        return MethodHandles.filterArguments(remove, 0, all);
-      } catch (ReflectiveOperationException otherVersion) {
-        return null;
-      }
-    }
-
-    /**
-     * Returns whether a reporter is running. Cached for a second, because the check makes Kamon
-     * read its configuration.
-     */
-    private static boolean hasReporter() {
-      long now = System.nanoTime();
-      ReporterCheck last = reporterCheck;
-      if (last == null || now - last.atNanos > SAMPLING.toNanos()) {
-        boolean running = Kamon.status().moduleRegistry().modules().exists(Status.Module::started);
-        last = new ReporterCheck(running, now);
-        reporterCheck = last;
-      }
-      return last.running;
-    }
-
-    private record ReporterCheck(boolean running, long atNanos) {}
-
-    private static TagSet tagSet(Map<String, String> tags) {
-      var set = TagSet.builder();
-      tags.forEach((key, value) -> set.add(key, TagValues.encode(value)));
-      return set.build();
     }
   }
 }
