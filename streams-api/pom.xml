@@ -83,6 +83,17 @@
       <optional>true</optional>
     </dependency>
     <dependency>
+      <groupId>io.kamon</groupId>
+      <artifactId>kamon-core_2.13</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-api</artifactId>
+      <version>${opentelemetry.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
     </dependency>
@@ -112,8 +123,9 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>io.kamon</groupId>
-      <artifactId>kamon-core_2.13</artifactId>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-sdk-testing</artifactId>
+      <version>${opentelemetry.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

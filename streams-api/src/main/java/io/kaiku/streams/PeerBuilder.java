@@ -30,6 +30,7 @@ import io.kaiku.streams.internal.peer.GuardedDialPolicy;
 import io.kaiku.streams.internal.peer.PeerProtocols;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.peer.Startup;
+import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.uplink.actor.UplinkSettings;
 import java.nio.file.Path;
@@ -84,6 +85,7 @@ public final class PeerBuilder {
   private @Nullable String dataCentre;
   private @Nullable Admission admission;
   private @Nullable Accounting accounting;
+  private @Nullable BusObserver observer;
   private Optional<ActorSystem<?>> system = Optional.empty();
 
   PeerBuilder() {}
@@ -387,6 +389,12 @@ public final class PeerBuilder {
     return this;
   }
 
+  /** Sets the observer of the typed topics and the calls of this peer. By default there is none. */
+  public PeerBuilder observer(BusObserver hook) {
+    observer = Objects.requireNonNull(hook, "hook");
+    return this;
+  }
+
   /**
    * Sets whether the peer requests port mappings from the gateway with PCP, NAT-PMP or UPnP. This
    * exposes its listen ports to the internet.
@@ -588,9 +596,11 @@ public final class PeerBuilder {
         extensions.add(extension);
       }
     }
+    Optional<BusObserver> chosenObserver = Optional.ofNullable(observer);
     return PeerRuntime.start(
         options,
         runtime -> {
+          chosenObserver.ifPresent(runtime.observations()::install);
           Peer peer = new Peer(runtime, settings, routing);
           extensions.forEach(extension -> extension.started(peer));
           return peer;

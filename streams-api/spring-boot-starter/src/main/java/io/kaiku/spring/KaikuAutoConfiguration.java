@@ -2,8 +2,6 @@ package io.kaiku.spring;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.micrometer.core.instrument.Gauge;
-import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -17,7 +15,6 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.ConfigurableEnvironment;
-import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Creates the bus and the beans around it. Declare an {@link EventBus} bean to use another bus, as
@@ -50,16 +47,14 @@ public class KaikuAutoConfiguration {
   }
 
   @Bean
-  Observations kaikuObservations(ObjectProvider<ObservationRegistry> registry) {
-    return new Observations(
-        SingletonSupplier.of(() -> registry.getIfAvailable(() -> ObservationRegistry.NOOP))
-            ::obtain);
+  ObserverInstaller kaikuObservations(EventBus bus, ObjectProvider<ObservationRegistry> registry) {
+    return new ObserverInstaller(bus, registry);
   }
 
   @Bean
   @ConditionalOnMissingBean
-  KaikuTemplate kaikuTemplate(EventBus bus, PayloadCodecs codecs, Observations observations) {
-    return new KaikuTemplate(bus, codecs, observations);
+  KaikuTemplate kaikuTemplate(EventBus bus, PayloadCodecs codecs) {
+    return new KaikuTemplate(bus, codecs);
   }
 
   @Bean
@@ -81,13 +76,12 @@ public class KaikuAutoConfiguration {
       ConfigurableApplicationContext context,
       EventBus bus,
       PayloadCodecs codecs,
-      Observations observations,
       DurableConsumers consumers,
       KaikuProperties properties) {
     if (!context.containsBean("kaikuEventBus")) {
       BusFactory.warnOfUnapplied(properties);
     }
-    return new KaikuLifecycle(context, bus, codecs, observations, consumers);
+    return new KaikuLifecycle(context, bus, codecs, consumers);
   }
 
   @Bean
@@ -127,13 +121,8 @@ public class KaikuAutoConfiguration {
   @ConditionalOnClass(name = "io.micrometer.core.instrument.binder.MeterBinder")
   static class Meters {
     @Bean
-    MeterBinder kaikuMeters(BusHealth health) {
-      return registry -> {
-        Gauge.builder("kaiku.peers.connected", health, BusHealth::connectedPeers)
-            .register(registry);
-        Gauge.builder("kaiku.listeners.stalled", health, BusHealth::stalledListeners)
-            .register(registry);
-      };
+    BusMeters kaikuMeters(EventBus bus, BusHealth health) {
+      return new BusMeters(bus, health);
     }
   }
 
@@ -143,13 +132,8 @@ public class KaikuAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean(KaikuOutbox.class)
     TransactionalOutbox kaikuOutbox(
-        KaikuProperties properties,
-        BeanFactory beans,
-        EventBus bus,
-        PayloadCodecs codecs,
-        Observations observations) {
-      return new TransactionalOutbox(
-          properties.getDurable().getOutbox(), beans, bus, codecs, observations);
+        KaikuProperties properties, BeanFactory beans, EventBus bus, PayloadCodecs codecs) {
+      return new TransactionalOutbox(properties.getDurable().getOutbox(), beans, bus, codecs);
     }
   }
 }

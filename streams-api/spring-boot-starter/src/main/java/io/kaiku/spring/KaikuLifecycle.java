@@ -34,7 +34,6 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   private final ConfigurableApplicationContext context;
   private final EventBus bus;
   private final PayloadCodecs codecs;
-  private final Observations observations;
   private final DurableConsumers consumers;
   private final List<Subscription> subscriptions = new ArrayList<>();
   private final List<Registration> registrations = new ArrayList<>();
@@ -46,12 +45,10 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
       ConfigurableApplicationContext context,
       EventBus bus,
       PayloadCodecs codecs,
-      Observations observations,
       DurableConsumers consumers) {
     this.context = context;
     this.bus = bus;
     this.codecs = codecs;
-    this.observations = observations;
     this.consumers = consumers;
   }
 
@@ -60,7 +57,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     var found = new HandlerScanner(context.getBeanFactory());
     context.getBeanFactory().addBeanPostProcessor(lateHandlers);
     running = true;
-    var starter = new ListenerStarter(bus, codecs, observations, context, consumers);
+    var starter = new ListenerStarter(bus, codecs, context, consumers);
     register(found.listeners, listener -> subscriptions.addAll(starter.startLive(listener)));
     register(found.responders, responder -> registrations.addAll(starter.respond(responder)));
     found.services.forEach((type, bean) -> registrations.add(starter.serve(type, bean)));

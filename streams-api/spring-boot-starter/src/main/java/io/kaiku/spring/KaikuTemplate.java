@@ -10,7 +10,6 @@ import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.internal.json.SealedTypes;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
-import io.micrometer.observation.transport.Kind;
 import java.lang.reflect.Type;
 import java.util.concurrent.CompletionStage;
 import org.springframework.core.ParameterizedTypeReference;
@@ -26,17 +25,15 @@ public class KaikuTemplate {
 
   private final EventBus bus;
   private final PayloadCodecs codecs;
-  private final Observations observations;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
   private final ConcurrentLruCache<Destination, DurableTopic<Object>> durableTopics;
   private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
 
   private record Destination(String name, Class<?> sent, Type received) {}
 
-  KaikuTemplate(EventBus bus, PayloadCodecs codecs, Observations observations) {
+  KaikuTemplate(EventBus bus, PayloadCodecs codecs) {
     this.bus = bus;
     this.codecs = codecs;
-    this.observations = observations;
     this.topics = new ConcurrentLruCache<>(MAX_CACHED, this::topicOf);
     this.durableTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).durable());
     this.subjects =
@@ -66,14 +63,7 @@ public class KaikuTemplate {
 
   /** Publishes an event with a key, a subject or headers. */
   public CompletionStage<Published> publish(String topic, Object event, Meta meta) {
-    EventTopic<Object> target = topics.get(new Destination(topic, event.getClass(), Void.class));
-    return observations.send(
-        "publish",
-        Kind.PRODUCER,
-        topic,
-        trace ->
-            target.publish(
-                event, trace.isEmpty() || !target.isOrdered() ? meta : meta.headers(trace)));
+    return topics.get(new Destination(topic, event.getClass(), Void.class)).publish(event, meta);
   }
 
   /**
@@ -86,17 +76,16 @@ public class KaikuTemplate {
 
   /** Publishes an event to a durable topic with a key, a subject or headers. */
   public CompletionStage<Stored> publishDurably(String topic, Object event, Meta meta) {
-    DurableTopic<Object> target =
-        durableTopics.get(new Destination(topic, event.getClass(), Void.class));
-    return observations.send(
-        "publish", Kind.PRODUCER, topic, trace -> target.publish(event, meta.headers(trace)));
+    return durableTopics
+        .get(new Destination(topic, event.getClass(), Void.class))
+        .publish(event, meta);
   }
 
   /**
    * Returns a durable topic with the application's codec. It has the {@linkplain
    * DurableTopic#status status} of the subscriptions, {@linkplain DurableTopic#skip skips} blocked
    * events, {@linkplain DurableTopic#retryDeadLetters retries} dead letters, and creates replays
-   * and reactive consumers. Its methods are not observed.
+   * and reactive consumers.
    *
    * @throws KaikuException.Misconfigured if the type is only one of a sealed hierarchy
    */
@@ -137,18 +126,12 @@ public class KaikuTemplate {
       String subject, Object request, Type responseType, CallOptions options) {
     RequestTopic<Object, Object> target =
         subjects.get(new Destination(subject, request.getClass(), responseType));
-    return (CompletionStage<R>)
-        observations.send(
-            "request",
-            Kind.CLIENT,
-            subject,
-            trace -> target.request(request, Observations.withHeaders(options, trace)));
+    return (CompletionStage<R>) target.request(request, options);
   }
 
   /**
-   * Returns a client of an RPC interface whose calls are observed. It is thread-safe, so declare it
-   * as a bean. It uses the codecs of RPC with the JSON mapper of events, not those of the {@link
-   * CodecResolver}.
+   * Returns a client of an RPC interface. It is thread-safe, so declare it as a bean. It uses the
+   * codecs of RPC with the JSON mapper of events, not those of the {@link CodecResolver}.
    *
    * @see io.kaiku.streams.rpc.ServiceDefinition
    */
@@ -156,9 +139,8 @@ public class KaikuTemplate {
     return client(type, CallOptions.defaults());
   }
 
-  /** Returns an observed client with a timeout, headers or other options. */
+  /** Returns a client with a timeout, headers or other options. */
   public <S> S client(Class<S> type, CallOptions options) {
-    return ObservedRpc.client(
-        type, bus.rpc().service(type, codecs.serviceRules()), options, observations);
+    return bus.rpc().service(type, codecs.serviceRules()).client(options);
   }
 }

@@ -9,7 +9,6 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.json.SealedTypes;
-import io.micrometer.observation.transport.Kind;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,8 +17,8 @@ import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 
 /**
- * Makes a listener method the handler of one topic. It observes the calls, skips the events of
- * other subtypes, and throws whatever the method throws, so that the bus can retry it. Thread-safe.
+ * Makes a listener method the handler of one topic. It skips the events of other subtypes, and
+ * throws whatever the method throws, so that the bus can retry it. Thread-safe.
  */
 final class ListenerAdapter<T>
     implements MessageHandler<T>,
@@ -30,16 +29,11 @@ final class ListenerAdapter<T>
   private final Annotated<?> listener;
   private final boolean takesMessages;
   private final Class<?> wanted;
-  private final String topic;
-  private final Observations observations;
 
-  ListenerAdapter(
-      Annotated<?> listener, ListenerSignature signature, String topic, Observations observations) {
+  ListenerAdapter(Annotated<?> listener, ListenerSignature signature) {
     this.listener = listener;
     this.takesMessages = signature.envelope() != ListenerSignature.Envelope.NONE;
     this.wanted = ResolvableType.forType(signature.payload()).toClass();
-    this.topic = topic;
-    this.observations = observations;
   }
 
   @Override
@@ -48,14 +42,14 @@ final class ListenerAdapter<T>
   }
 
   @Override
+  public boolean skips(Object message) {
+    return !isWanted((Message<?>) message);
+  }
+
+  @Override
   public void on(Message<T> message) throws Exception {
     if (isWanted(message)) {
-      observations.receive(
-          "process",
-          Kind.CONSUMER,
-          topic,
-          message.headers(),
-          () -> listener.invoke(argumentOf(message)));
+      listener.invoke(argumentOf(message));
     }
   }
 
@@ -71,21 +65,21 @@ final class ListenerAdapter<T>
       // The method may sort its list, as for a fixed order of row locks.
       List<Object> argument =
           batch.stream().map(this::argumentOf).collect(Collectors.toCollection(ArrayList::new));
-      observations.receiveBatch(topic, batch, () -> listener.invoke(argument));
+      listener.invoke(argument);
     }
   }
 
   @Override
   public void on(AcknowledgeableMessage<T> message) throws Exception {
     if (isWanted(message)) {
-      observations.receiveAcknowledgeable(topic, message, listener::invoke);
+      listener.invoke(message);
     } else {
       message.acknowledge();
     }
   }
 
   /** The codec of a subtype decodes its whole sealed hierarchy. A tombstone has no type. */
-  private boolean isWanted(Message<T> message) {
+  private boolean isWanted(Message<?> message) {
     return (takesMessages && message.isTombstone())
         || ClassUtils.isAssignableValue(wanted, message.value());
   }

@@ -16,9 +16,7 @@ import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.TimeParser;
 import io.kaiku.streams.rpc.Request;
-import io.kaiku.streams.rpc.ServiceDefinition;
 import io.kaiku.streams.topic.Subscription;
-import io.micrometer.observation.transport.Kind;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.time.Instant;
@@ -40,7 +38,6 @@ final class ListenerStarter {
 
   private final EventBus bus;
   private final PayloadCodecs codecs;
-  private final Observations observations;
   private final ApplicationContext context;
   private final DurableConsumers consumers;
   private final AttributeResolver attributes;
@@ -48,12 +45,10 @@ final class ListenerStarter {
   ListenerStarter(
       EventBus bus,
       PayloadCodecs codecs,
-      Observations observations,
       ConfigurableApplicationContext context,
       DurableConsumers consumers) {
     this.bus = bus;
     this.codecs = codecs;
-    this.observations = observations;
     this.context = context;
     this.consumers = consumers;
     this.attributes = new AttributeResolver(context);
@@ -82,7 +77,7 @@ final class ListenerStarter {
     if (!group.isEmpty()) {
       consumer.group(group);
     }
-    var handler = new ListenerAdapter<>(listener, signature, name, observations);
+    var handler = new ListenerAdapter<>(listener, signature);
     return signature.isBatch()
         ? consumer.startBatch(signature.maxBatch(), handler)
         : consumer.start(handler);
@@ -114,7 +109,7 @@ final class ListenerStarter {
       consumer.maxUnacknowledged(options.concurrency());
     }
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
-    var handler = new ListenerAdapter<>(listener, signature, topic.name(), observations);
+    var handler = new ListenerAdapter<>(listener, signature);
     consumers.start(
         topic,
         subscription,
@@ -135,9 +130,7 @@ final class ListenerStarter {
     DurableTopic<?> topic = bus.topic(name, Codec.bytes()).durable();
     String subscription = attributes.one("subscription", options.subscription());
     var signature = ListenerSignature.ofDeadLetters(listener);
-    var handler =
-        new ListenerAdapter<DeadLetter>(
-            listener, signature, topic.deadLetters().name(), observations);
+    var handler = new ListenerAdapter<DeadLetter>(listener, signature);
     DurableConsumerBuilder<DeadLetter> consumer = topic.deadLetters(subscription);
     if (listener.isAsync()) {
       consumer.maxUnacknowledged(1);
@@ -175,19 +168,13 @@ final class ListenerStarter {
                     subject + " takes only " + wanted.getSimpleName());
               }
               return Objects.requireNonNull(
-                  observations.receive(
-                      "respond",
-                      Kind.SERVER,
-                      subject,
-                      request.headers(),
-                      () -> responder.invoke(wrapped ? request : request.value())),
+                  responder.invoke(wrapped ? request : request.value()),
                   "the responder returned null");
             });
   }
 
   <S> Registration serve(Class<S> type, Object bean) {
-    ServiceDefinition<S> service = bus.rpc().service(type, codecs.serviceRules());
-    return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
+    return bus.rpc().service(type, codecs.serviceRules()).serve(type.cast(bean));
   }
 
   private EventTopic<Object> topicOf(ListenerSignature signature, String name) {

@@ -10,14 +10,12 @@ import io.kaiku.streams.bus.OutboxRelay;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.access.KryoLayout;
-import io.micrometer.observation.transport.Kind;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
@@ -45,7 +43,6 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
   private final List<String> topics;
   private final BeanFactory beans;
   private final EventBus bus;
-  private final Observations observations;
   private final ConcurrentLruCache<Class<?>, Codec<Object>> codecs;
   private final Map<String, Opened> outboxes = new ConcurrentHashMap<>();
   private final List<OutboxRelay> relays = new ArrayList<>();
@@ -59,15 +56,10 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
   private record Opened(Database database, JdbcOutbox<Bytes> outbox) {}
 
   TransactionalOutbox(
-      List<String> topics,
-      BeanFactory beans,
-      EventBus bus,
-      PayloadCodecs resolver,
-      Observations observations) {
+      List<String> topics, BeanFactory beans, EventBus bus, PayloadCodecs resolver) {
     this.topics = List.copyOf(topics);
     this.beans = beans;
     this.bus = bus;
-    this.observations = observations;
     this.codecs = new ConcurrentLruCache<>(KaikuTemplate.MAX_CACHED, resolver::of);
   }
 
@@ -124,28 +116,18 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     Codec<Object> codec = codecs.get(event.getClass());
     Bytes payload = codec.encode(event);
     Meta typed = meta.headers().containsKey(ContentTypes.HEADER) ? meta : withTypeOf(codec, meta);
-    CompletionStage<String> added =
-        observations.send(
-            "publish",
-            Kind.PRODUCER,
-            topic,
-            trace ->
-                CompletableFuture.completedStage(
-                    new JdbcTemplate(opened.database.source)
-                        .execute(
-                            (ConnectionCallback<String>)
-                                connection -> {
-                                  if (late && connection.getAutoCommit()) {
-                                    throw ended(topic);
-                                  }
-                                  String id =
-                                      opened.outbox.add(connection, payload, typed.headers(trace));
-                                  if (late) {
-                                    connection.commit();
-                                  }
-                                  return id;
-                                })));
-    return added.toCompletableFuture().join();
+    ConnectionCallback<String> add =
+        connection -> {
+          if (late && connection.getAutoCommit()) {
+            throw ended(topic);
+          }
+          String id = opened.outbox.add(connection, payload, typed);
+          if (late) {
+            connection.commit();
+          }
+          return id;
+        };
+    return Objects.requireNonNull(new JdbcTemplate(opened.database.source).execute(add));
   }
 
   private static Meta withTypeOf(Codec<?> codec, Meta meta) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.testkit.KaikuExtension;
@@ -25,10 +26,9 @@ class KaikuTemplateTest {
     registry
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(new SimpleMeterRegistry()));
+    var unused = PeerAccess.observationsOf(bus.peer()).install(new MicrometerObserver(registry));
     return new KaikuTemplate(
-        bus,
-        new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()),
-        new Observations(() -> registry));
+        bus, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()));
   }
 
   @Test

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.rpc.CallContext;
 import io.kaiku.streams.rpc.CallOptions;
-import io.kaiku.streams.rpc.ServiceDefinition;
 import io.kaiku.testkit.KaikuExtension;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
@@ -75,15 +75,14 @@ class ObservedRpcTest {
   @BeforeEach
   void connect(EventBus warehouse, EventBus shop) {
     registry.observationConfig().observationHandler(recorder());
-    var observations = new Observations(() -> registry);
-    ServiceDefinition<Stock> service = warehouse.rpc().service(Stock.class);
-    var unused =
-        service.serve(ObservedRpc.server(Stock.class, service, new Warehouse(), observations));
+    for (EventBus bus : List.of(warehouse, shop)) {
+      var unused = PeerAccess.observationsOf(bus.peer()).install(new MicrometerObserver(registry));
+    }
+    var unused = warehouse.rpc().serve(Stock.class, new Warehouse());
     stock =
         new KaikuTemplate(
                 shop,
-                new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()),
-                observations)
+                new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()))
             .client(
                 Stock.class,
                 CallOptions.defaults()
@@ -137,7 +136,7 @@ class ObservedRpcTest {
   }
 
   @Test
-  void streamsAndTheMethodsOfObjectAreNotObserved() throws Exception {
+  void streamsAreObservedButTheMethodsOfObjectAreNot() throws Exception {
     var failure = new CompletableFuture<Throwable>();
     stock
         .watch()
@@ -163,7 +162,11 @@ class ObservedRpcTest {
     assertThat(failure.get(1, TimeUnit.MINUTES)).hasMessageContaining("ABORTED");
     assertThat(List.of(stock)).containsExactly(stock);
     assertThat(stock).hasToString("client of Stock");
-    assertThat(started).isEmpty();
+    assertThat(started).containsExactly("kaiku.rpc.client", "kaiku.rpc.server");
+    assertThat(stopped)
+        .containsExactly(
+            "kaiku.rpc.server Stock/watch CallException",
+            "kaiku.rpc.client Stock/watch CallException");
   }
 
   private ObservationHandler<Observation.Context> recorder() {

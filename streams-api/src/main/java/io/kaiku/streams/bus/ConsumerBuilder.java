@@ -191,9 +191,12 @@ public final class ConsumerBuilder<T> {
    */
   public Subscription start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return needsQueue()
-        ? startQueue(1, HandlerRole.of(handler), messages -> handler.on(messages.getFirst()))
-        : newConsumer().forMessages(handler).subscribeTo(topic.raw(), buffer);
+    if (!needsQueue()) {
+      return newConsumer().forMessages(handler).subscribeTo(topic.raw(), buffer);
+    }
+    ConsumerObserver observer = observerOf(handler);
+    return startQueue(
+        1, HandlerRole.of(handler), messages -> observer.handle(messages.getFirst(), handler::on));
   }
 
   /**
@@ -206,7 +209,9 @@ public final class ConsumerBuilder<T> {
    */
   public Subscription startBatch(int maxMessages, BatchHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return startQueue(maxMessages, HandlerRole.of(handler), handler);
+    ConsumerObserver observer = observerOf(handler);
+    return startQueue(
+        maxMessages, HandlerRole.of(handler), messages -> observer.handleBatch(messages, handler));
   }
 
   /**
@@ -241,6 +246,11 @@ public final class ConsumerBuilder<T> {
 
   private boolean needsQueue() {
     return group != null || members != null || options.needsQueue();
+  }
+
+  private ConsumerObserver observerOf(Object handler) {
+    return new ConsumerObserver(
+        topic.peer(), topic.name(), Objects.requireNonNullElse(group, ""), handler);
   }
 
   private LiveConsumer<T> newConsumer() {

@@ -17,6 +17,7 @@ import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.jdbc.EventIdentity;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -146,6 +147,11 @@ public final class DeadLetter {
     }
     meta = addIfRoom(meta, TopicSpec.REPUBLISHED_HEADER, mark);
     return offset() == 0 || meta.deduplicationId().isEmpty() ? meta : meta.eventId("");
+  }
+
+  /** Returns the headers that the event had. */
+  Map<String, String> headers() {
+    return EventAttributes.decode(event.attributes()).headers();
   }
 
   private Meta addIfRoom(Meta meta, String header, String value) {

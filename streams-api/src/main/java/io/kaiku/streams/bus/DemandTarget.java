@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.kernel.queue.Outcome;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.KaikuException;
@@ -28,6 +29,7 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
   private final ReentrantLock signals = new ReentrantLock();
 
   private final CompletableFuture<DurableConsumer> consumer = new CompletableFuture<>();
+  private final ConsumerObserver observer;
   private volatile Flow.@Nullable Subscriber<? super AcknowledgeableMessage<T>> subscriber;
 
   // Guarded by this object. The demand is kept here too, because a restarted actor has a new
@@ -35,7 +37,9 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
   private @Nullable HandlerRunner<MemberJob> runner;
   private long demand;
 
-  DemandTarget(Flow.Subscriber<? super AcknowledgeableMessage<T>> subscriber) {
+  DemandTarget(
+      Flow.Subscriber<? super AcknowledgeableMessage<T>> subscriber, ConsumerObserver observer) {
+    this.observer = observer;
     this.subscriber = Objects.requireNonNull(subscriber, "subscriber");
   }
 
@@ -112,12 +116,26 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
   }
 
   @Override
-  public void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> caller) {
-    var message = new PendingMessage<>(messages.getFirst(), task, caller);
-    if (!takeDemand(caller) || !signal(target -> target.onNext(message))) {
-      caller.requireDemand();
-      message.release();
+  public void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> caller)
+      throws Exception {
+    if (!takeDemand(caller)) {
+      release(task, caller);
+      return;
     }
+    observer.offer(
+        messages.getFirst(),
+        task,
+        caller,
+        message -> {
+          if (!signal(target -> target.onNext(message))) {
+            release(task, caller);
+          }
+        });
+  }
+
+  private static void release(Task<MemberJob> task, HandlerRunner<MemberJob> caller) {
+    caller.requireDemand();
+    caller.settle(task, Outcome.RELEASED);
   }
 
   private synchronized boolean takeDemand(HandlerRunner<MemberJob> caller) {

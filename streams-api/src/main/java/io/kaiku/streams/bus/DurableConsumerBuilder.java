@@ -161,7 +161,12 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return join(handler, 1, 0, (messages, task, runner) -> handler.on(messages.getFirst()));
+    ConsumerObserver observer = observerOf(handler);
+    return join(
+        handler,
+        1,
+        0,
+        (messages, task, runner) -> observer.handle(messages.getFirst(), handler::on));
   }
 
   /**
@@ -177,7 +182,7 @@ public final class DurableConsumerBuilder<T> {
             name,
             options.timeoutMs(),
             log.runtime.tools().counters());
-    return join(handler, 1, 0, new JdbcTarget<>(effects, handler));
+    return join(handler, 1, 0, new JdbcTarget<>(effects, handler, observerOf(handler)));
   }
 
   /**
@@ -188,7 +193,12 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer startBatch(int maxMessages, BatchHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return join(handler, maxMessages, 0, (messages, task, runner) -> handler.on(messages));
+    ConsumerObserver observer = observerOf(handler);
+    return join(
+        handler,
+        maxMessages,
+        0,
+        (messages, task, runner) -> observer.handleBatch(messages, handler));
   }
 
   /**
@@ -197,12 +207,12 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer startAcknowledging(AcknowledgingHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
+    ConsumerObserver observer = observerOf(handler);
     return join(
         handler,
         1,
         unacknowledgedLimit(),
-        (messages, task, runner) ->
-            handler.on(new PendingMessage<>(messages.getFirst(), task, runner)));
+        (messages, task, runner) -> observer.offer(messages.getFirst(), task, runner, handler));
   }
 
   /**
@@ -221,7 +231,7 @@ public final class DurableConsumerBuilder<T> {
     SubscriptionMember.Options member =
         memberOptions(fixed, fixed.policy(1, unacknowledgedLimit()), "");
     return subscriber -> {
-      var target = new DemandTarget<T>(subscriber);
+      var target = new DemandTarget<T>(subscriber, observerOf(subscriber));
       target.subscribe(() -> join(member, fixed, target));
     };
   }
@@ -229,6 +239,10 @@ public final class DurableConsumerBuilder<T> {
   /** Returns a source that subscribes to a {@link #publisher} each time it is run. */
   public Source<AcknowledgeableMessage<T>, NotUsed> source() {
     return Source.fromGraph(PublisherSource.withoutPrefetch(publisher()));
+  }
+
+  private ConsumerObserver observerOf(Object handler) {
+    return new ConsumerObserver(log.peer, log.name(), name, handler);
   }
 
   private int unacknowledgedLimit() {
@@ -280,7 +294,7 @@ public final class DurableConsumerBuilder<T> {
     }
   }
 
-  private record JdbcTarget<T>(EffectLog effects, JdbcHandler<T> handler)
+  private record JdbcTarget<T>(EffectLog effects, JdbcHandler<T> handler, ConsumerObserver observer)
       implements DurableApplication.Target<T> {
     @Override
     public void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> runner)
@@ -289,7 +303,8 @@ public final class DurableConsumerBuilder<T> {
       effects.apply(
           EventIdentity.of(job),
           job.expiredMs(),
-          connection -> handler.on(messages.getFirst(), connection));
+          connection ->
+              observer.handle(messages.getFirst(), message -> handler.on(message, connection)));
     }
 
     @Override

@@ -22,7 +22,9 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
+import io.kaiku.streams.internal.observe.RunningOperation;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -250,7 +252,19 @@ public final class DurableTopic<T> extends EventLog<T> {
   }
 
   private CompletionStage<Stored> publish(T event, Meta meta, long maxBlockMs) {
-    return publish(() -> entryOf(event, meta), this::publisher, maxBlockMs, meta);
+    RunningOperation operation = live.publishing().start(meta.headers());
+    return operation.endWith(
+        () ->
+            publish(
+                () -> entryOf(event, meta, operation.context()),
+                this::publisher,
+                maxBlockMs,
+                meta));
+  }
+
+  /** Publishes like {@link #publishInTurn} an event that was observed when it entered an outbox. */
+  CompletionStage<Stored> relay(T event, Meta meta) {
+    return publish(() -> entryOf(event, meta, Map.of()), this::publisher, -1, meta);
   }
 
   private TopicBackend.Publisher publisher() {
@@ -283,7 +297,7 @@ public final class DurableTopic<T> extends EventLog<T> {
   }
 
   /** Encodes an event, and checks that this peer can publish it. */
-  Batch.Entry entryOf(T event, Meta meta) {
+  Batch.Entry entryOf(T event, Meta meta, Map<String, String> context) {
     TopicConfig rules = runtime.pubSub().publishConfig(name());
     Denial denial = rules.access().checkPublisher(runtime.pubSub().authorizer(), name(), peer.id());
     // The event can wait for the first policy, as it waits for its keepers.
@@ -307,7 +321,7 @@ public final class DurableTopic<T> extends EventLog<T> {
     if (refusal != null) {
       throw new KaikuException.PublishRefused(name(), refusal);
     }
-    Batch.Entry typed = BatchPublisher.withOptional(rules, given, live.contentTypeFor(meta));
+    Batch.Entry typed = BatchPublisher.withOptional(rules, given, live.optionalFor(meta, context));
     return typed.size() <= Manifest.MAX_EVENT_BYTES ? typed : given;
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.observe.BusObserver;
 import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 
@@ -137,6 +138,17 @@ public final class EventBusBuilder {
    */
   public EventBusBuilder config(String hocon) {
     peer.config(hocon);
+    return this;
+  }
+
+  /**
+   * Traces and times what this service publishes, handles, calls and serves.
+   *
+   * @see io.kaiku.streams.observe.KamonObserver
+   * @see io.kaiku.streams.observe.OpenTelemetryObserver
+   */
+  public EventBusBuilder observer(BusObserver observer) {
+    peer.observer(observer);
     return this;
   }
 

@@ -101,7 +101,10 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
     } catch (DurableFailure e) {
       source = PullSubscription.failing(log.failureOf("a replay", e));
     }
-    var unused = PullSubscription.start(source, subscriber);
+    ConsumerObserver observer = observerOf(subscriber);
+    var unused =
+        PullSubscription.start(
+            source, subscriber, (target, message) -> observer.handle(message, target::onNext));
   }
 
   /** Returns a source that starts a new replay each time it is run. */
@@ -116,11 +119,19 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
    */
   public CompletionStage<Done> forEach(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
+    ConsumerObserver observer = observerOf(handler);
     try {
-      return new ReplayConsumer<>(log, open(), options.policy(1, 0), handler).start();
+      return new ReplayConsumer<T>(
+              log, open(), options.policy(1, 0), message -> observer.handle(message, handler::on))
+          .start();
     } catch (DurableFailure e) {
       return CompletableFuture.failedFuture(log.failureOf("a replay", e));
     }
+  }
+
+  /** No subscription can have this name. */
+  private ConsumerObserver observerOf(Object handler) {
+    return new ConsumerObserver(log.peer, log.name(), "(replay)", handler);
   }
 
   private EventReplay<T> with(Consumer<ConsumerOptions> change) {

@@ -14,8 +14,10 @@ import io.kaiku.streams.internal.access.KryoLayout;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
+import io.kaiku.streams.internal.observe.OperationPoint;
+import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.FlowReceiver;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.OrderedPublisher;
 import io.kaiku.streams.topic.Subscription;
@@ -63,6 +65,9 @@ public final class EventTopic<T> {
   /** The number of events that a source prefetches from its buffer. */
   static final int PREFETCH = 4;
 
+  /** The content type and the layout. */
+  private static final int MAX_TYPE_HEADERS = 2;
+
   private static final Duration DEFAULT_READY_TIMEOUT = Duration.ofMinutes(1);
 
   private final Topic topic;
@@ -78,6 +83,7 @@ public final class EventTopic<T> {
   private final Bytes contentTypeAndLayout;
 
   private final Runnable warnIfKept;
+  private final OperationPoint publishing;
 
   EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
@@ -85,6 +91,7 @@ public final class EventTopic<T> {
     this.peer = peer;
     this.counters = counters;
     this.warnIfKept = PeerAccess.durableOf(peer).warningIfKept(topic.name());
+    this.publishing = PeerAccess.observationsOf(peer).point(Kind.PUBLISH, topic.name(), "");
     this.publisher = new OrderedPublisher<>(topic, this::toPublished);
     String type = Objects.requireNonNullElse(codec.contentType(), "");
     this.contentType =
@@ -172,6 +179,15 @@ public final class EventTopic<T> {
   }
 
   private CompletionStage<Published> publish(T event, Meta meta, boolean blocking) {
+    if (!publishing.isObserved()) {
+      return send(event, meta, Map.of(), blocking);
+    }
+    RunningOperation operation = publishing.start(meta.headers());
+    return operation.endWith(() -> send(event, meta, operation.context(), blocking));
+  }
+
+  private CompletionStage<Published> send(
+      T event, Meta meta, Map<String, String> context, boolean blocking) {
     Batch.Entry entry;
     try {
       entry = encode(event, meta);
@@ -180,7 +196,7 @@ public final class EventTopic<T> {
       failed.fail(e, topic::complain);
       return failed;
     }
-    return publisher.publish(entry, contentTypeFor(meta), blocking, meta.isTraced());
+    return publisher.publish(entry, optionalFor(meta, context), blocking, meta.isTraced());
   }
 
   /** Encodes an event, or throws {@link KaikuException.CodecFailed}. */
@@ -198,8 +214,19 @@ public final class EventTopic<T> {
     }
   }
 
-  /** Returns the attributes to add to an event if they fit. */
-  Bytes contentTypeFor(Meta meta) {
+  /**
+   * Returns the attributes to add to an event if they fit: its content type, and the context of its
+   * trace. A header that is added replaces one of the same name.
+   */
+  Bytes optionalFor(Meta meta, Map<String, String> context) {
+    Bytes type = contentTypeFor(meta);
+    return context.isEmpty()
+            || meta.headers().size() + MAX_TYPE_HEADERS + context.size() > Meta.MAX_HEADERS
+        ? type
+        : type.concat(new EventAttributes("", "", context).encode());
+  }
+
+  private Bytes contentTypeFor(Meta meta) {
     int room = Meta.MAX_HEADERS - meta.headers().size();
     if (room < 1 || meta.headers().containsKey(ContentTypes.HEADER)) {
       return Bytes.EMPTY;
@@ -268,7 +295,8 @@ public final class EventTopic<T> {
    * @throws KaikuException.TopicRefused if the service is at its limit of topics
    */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Delivery<T>> subscriber) {
-    return new FlowReceiver<Delivery<T>>(subscriber, newDecoder()::decode, false)
+    return new LiveConsumer<>(this, new ConsumerOptions(), event -> {})
+        .forDeliveries(subscriber)
         .subscribeTo(topic, buffer);
   }
 
@@ -312,6 +340,10 @@ public final class EventTopic<T> {
 
   EventDecoder<T> newDecoder() {
     return new EventDecoder<>(name(), codec, peer, counters);
+  }
+
+  OperationPoint publishing() {
+    return publishing;
   }
 
   Services services() {

@@ -6,8 +6,10 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.jdbc.OutboxTable;
+import io.kaiku.streams.internal.observe.RunningOperation;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Map;
 import java.util.UUID;
 import javax.sql.DataSource;
 
@@ -65,6 +67,19 @@ public final class JdbcOutbox<T> {
    *     or leads to another database or schema. Nothing has been written then.
    */
   public String add(Connection connection, T event, Meta meta) throws SQLException {
+    RunningOperation operation = topic.live().publishing().start(meta.headers());
+    try {
+      String id = insert(connection, event, meta, operation.context());
+      operation.end(null);
+      return id;
+    } catch (SQLException | RuntimeException | Error e) {
+      operation.end(e);
+      throw e;
+    }
+  }
+
+  private String insert(Connection connection, T event, Meta meta, Map<String, String> context)
+      throws SQLException {
     if (connection.getAutoCommit()) {
       throw new KaikuException.Misconfigured(
           "connection",
@@ -72,7 +87,7 @@ public final class JdbcOutbox<T> {
           "pass the connection that makes the change, with auto-commit off");
     }
     String id = UUID.randomUUID().toString();
-    Batch.Entry entry = topic.entryOf(event, meta.eventId(id));
+    Batch.Entry entry = topic.entryOf(event, meta.eventId(id), context);
     EventAttributes attributes = EventAttributes.decode(entry.attributes());
     if ((attributes.key() + attributes.subject() + attributes.headers()).contains("\0")) {
       throw new KaikuException.PublishRefused(
@@ -91,7 +106,7 @@ public final class JdbcOutbox<T> {
   public OutboxRelay startRelay() {
     DurableTopic<Bytes> encoded =
         new EventTopic<>(topic.live().raw(), Codec.bytes(), topic.peer, topic.counters).durable();
-    var unused = encoded.entryOf(Bytes.EMPTY, Meta.none());
+    var unused = encoded.entryOf(Bytes.EMPTY, Meta.none(), Map.of());
     return new OutboxRelay(table, encoded);
   }
 }

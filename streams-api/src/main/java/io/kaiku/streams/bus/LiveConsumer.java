@@ -32,7 +32,7 @@ final class LiveConsumer<T> {
 
   @FunctionalInterface
   private interface Callback<E> {
-    void accept(E value) throws Exception;
+    void accept(Element source, E value) throws Exception;
   }
 
   LiveConsumer(
@@ -57,10 +57,14 @@ final class LiveConsumer<T> {
   }
 
   ElementReceiver forEvents(EventHandler<T> handler) {
+    EventDecoder<T> decoder = topic.newDecoder();
+    ConsumerObserver observer = observerOf(handler);
     return new Direct<Delivery<T>>(
-        topic.newDecoder()::decode,
-        delivery -> {
+        decoder::decode,
+        (element, delivery) -> {
           switch (delivery) {
+            case Event<T> event when observer.isActive() ->
+                observer.handle(decoder.attributesOf(element).headers(), event, handler::on);
             case Event<T> event -> handler.on(event);
             case Delivery.Missed<T>(long count) -> handler.missed(count);
             case Delivery.Unreadable<T> unreadable -> {
@@ -74,16 +78,41 @@ final class LiveConsumer<T> {
 
   ElementReceiver forMessages(MessageHandler<T> handler) {
     EventDecoder<T> decoder = topic.newDecoder();
+    ConsumerObserver observer = observerOf(handler);
     return new Direct<Message<T>>(
         element -> toMessage(decoder, element),
-        handler::on,
+        (element, message) -> observer.handle(message, handler::on),
         handler instanceof OwnEventFilter filter ? filter : null);
+  }
+
+  ElementReceiver forDeliveries(Flow.Subscriber<? super Delivery<T>> subscriber) {
+    EventDecoder<T> decoder = topic.newDecoder();
+    ConsumerObserver observer = observerOf(subscriber);
+    return new FlowReceiver<Delivery<T>>(
+        subscriber,
+        decoder::decode,
+        (element, delivery) -> {
+          if (observer.isActive() && delivery instanceof Event<T>) {
+            observer.handle(decoder.attributesOf(element).headers(), delivery, subscriber::onNext);
+          } else {
+            subscriber.onNext(delivery);
+          }
+        },
+        false);
   }
 
   ElementReceiver forSubscriber(Flow.Subscriber<? super Message<T>> subscriber) {
     EventDecoder<T> decoder = topic.newDecoder();
+    ConsumerObserver observer = observerOf(subscriber);
     return new FlowReceiver<Message<T>>(
-        subscriber, element -> toMessage(decoder, element), ignoresPlainMessages());
+        subscriber,
+        element -> toMessage(decoder, element),
+        (element, message) -> observer.handle(message, subscriber::onNext),
+        ignoresPlainMessages());
+  }
+
+  private ConsumerObserver observerOf(Object handler) {
+    return new ConsumerObserver(topic.peer(), topic.name(), "", handler);
   }
 
   boolean ignoresPlainMessages() {
@@ -91,12 +120,12 @@ final class LiveConsumer<T> {
   }
 
   void reportMissed(long count) {
-    call(options.onMissed()::accept, count, new Element.Gap(count));
+    call((gap, missed) -> options.onMissed().accept(missed), count, new Element.Gap(count));
   }
 
   void reportUnreadable(Delivery.Unreadable<T> event, Element source) {
     logUnreadable(event);
-    call(onUnreadable::accept, event, source);
+    call((element, unreadable) -> onUnreadable.accept(unreadable), event, source);
   }
 
   /** Logs the failure of the subscription, if there is one, because a handler cannot receive it. */
@@ -126,7 +155,7 @@ final class LiveConsumer<T> {
 
   private <E> void call(Callback<E> callback, E value, Element source) {
     try {
-      callback.accept(value);
+      callback.accept(source, value);
     } catch (Exception | Error e) {
       failures.onThrown(source, e);
     }

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * A received event with all its metadata, as passed to a {@link MessageHandler}. Immutable, if its
@@ -150,5 +151,15 @@ public interface Message<T> {
    */
   default long token() {
     return 0;
+  }
+
+  /**
+   * Runs some work on this thread in the trace of this message, and returns its result. Publishes,
+   * calls and spans that begin there become part of that trace. A handler's own thread is already
+   * in it, so this is for the stages of a stream, for actors and for callbacks. Without an
+   * {@linkplain EventBusBuilder#observer observer}, it only runs the work.
+   */
+  default <R> R inContext(Supplier<R> work) {
+    return work.get();
   }
 }

@@ -54,8 +54,7 @@ public final class OutboxRelay implements AutoCloseable {
       Meta copied = Meta.key(row.key()).headers(row.headers());
       Meta meta = copied.eventId(copied.eventId()); // The ID is the row's own.
       return topic
-          .publishInTurn(
-              row.payload(), row.subject().isEmpty() ? meta : meta.subject(row.subject()))
+          .relay(row.payload(), row.subject().isEmpty() ? meta : meta.subject(row.subject()))
           .toCompletableFuture();
     } catch (KaikuException.Misconfigured e) {
       return CompletableFuture.failedFuture(e);

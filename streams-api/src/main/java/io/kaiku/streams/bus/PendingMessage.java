@@ -10,26 +10,30 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /** The implementation of {@link AcknowledgeableMessage}, for any source. */
 record PendingMessage<T, J extends Job<J>>(
-    Message<T> message, Task<J> task, HandlerRunner<J> runner)
+    Message<T> message,
+    Task<J> task,
+    HandlerRunner<J> runner,
+    ConsumerObserver.Settlement settlement)
     implements AcknowledgeableMessage<T> {
 
   @Override
   public boolean acknowledge() {
-    return runner.settle(task, Outcome.SUCCEEDED);
+    return settle("acknowledge", Outcome.SUCCEEDED);
   }
 
   @Override
   public boolean retry(String reason) {
-    return runner.settle(task, new Outcome.Failed(Objects.requireNonNull(reason, "reason")));
+    return settle("retry", new Outcome.Failed(Objects.requireNonNull(reason, "reason")));
   }
 
   @Override
   public boolean retryAfter(Duration delay, String reason) {
-    return runner.settle(
-        task,
+    return settle(
+        "retryAfter",
         new Outcome.Failed(
             Objects.requireNonNull(reason, "reason"),
             ConsumerOptions.toMillis("retryAfter", delay, 0)));
@@ -37,12 +41,22 @@ record PendingMessage<T, J extends Job<J>>(
 
   @Override
   public boolean giveUp(String reason) {
-    return runner.settle(task, new Outcome.Rejected(Objects.requireNonNull(reason, "reason")));
+    return settle("giveUp", new Outcome.Rejected(Objects.requireNonNull(reason, "reason")));
   }
 
   @Override
   public boolean release() {
-    return runner.settle(task, Outcome.RELEASED);
+    return settle("release", Outcome.RELEASED);
+  }
+
+  private boolean settle(String method, Outcome outcome) {
+    boolean isFailure = outcome instanceof Outcome.Failed || outcome instanceof Outcome.Rejected;
+    return settlement.record(method, isFailure, runner.settle(task, outcome));
+  }
+
+  @Override
+  public <R> R inContext(Supplier<R> work) {
+    return message.inContext(work);
   }
 
   @Override

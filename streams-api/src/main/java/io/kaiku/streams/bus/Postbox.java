@@ -17,9 +17,11 @@ import io.kaiku.services.PeerNames;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.observe.RunningOperation;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -84,11 +86,14 @@ public final class Postbox<T> {
    */
   public CompletionStage<Stored> send(String recipient, T message, Meta meta) {
     PeerId to = resolve(recipient);
-    return log.publish(
-        () -> seal(to, plain.encode(message, meta), meta.deduplicationId()),
-        () -> log.runtime.module().publisher(log.name(), to, log.runtime.pubSub()),
-        log.runtime.config().maxBlockMs(),
-        meta);
+    RunningOperation operation = plain.publishing().start(meta.headers());
+    return operation.endWith(
+        () ->
+            log.publish(
+                () -> seal(to, encode(message, meta, operation.context()), meta.deduplicationId()),
+                () -> log.runtime.module().publisher(log.name(), to, log.runtime.pubSub()),
+                log.runtime.config().maxBlockMs(),
+                meta));
   }
 
   /**
@@ -108,8 +113,7 @@ public final class Postbox<T> {
               + " new PeerId at each start; give it a data directory or a key file",
           log.name());
     }
-    return log.consumer(log.peer.id().toString())
-        .start(stored -> handler.on(open((ReceivedMessage<Bytes>) stored)));
+    return log.consumer(log.peer.id().toString()).start(new Opener(handler));
   }
 
   /**
@@ -147,6 +151,20 @@ public final class Postbox<T> {
           "name one");
     }
     return peers.getFirst().peer();
+  }
+
+  /** Adds the context of the trace if it fits, so that it is encrypted like other headers. */
+  private Batch.Entry encode(T message, Meta meta, Map<String, String> context) {
+    Batch.Entry given = plain.encode(message, meta);
+    if (context.isEmpty()) {
+      return given;
+    }
+    Bytes attributes = given.attributes().concat(plain.optionalFor(meta, context));
+    var traced = new Batch.Entry(attributes, given.payload());
+    return traced.size() <= Mailbox.MAX_MESSAGE_BYTES
+            && attributes.size() <= EventAttributes.MAX_BYTES
+        ? traced
+        : given;
   }
 
   /** The visible key is that of the sender, so that its messages are handled in order. */
@@ -231,6 +249,32 @@ public final class Postbox<T> {
       return cipher.open(letter.stream().author(), letter.event().payload());
     } catch (MalformedException stillEncrypted) {
       return letter.event();
+    }
+  }
+
+  /** Observes a message once it is decrypted, because only then is its trace known. */
+  private final class Opener implements MessageHandler<Bytes>, HandlerRole {
+    private final MessageHandler<T> handler;
+    private final ConsumerObserver observer;
+
+    Opener(MessageHandler<T> handler) {
+      this.handler = handler;
+      this.observer = new ConsumerObserver(log.peer, log.name(), "", handler);
+    }
+
+    @Override
+    public void on(Message<Bytes> stored) throws Exception {
+      observer.handle(open((ReceivedMessage<Bytes>) stored), handler::on);
+    }
+
+    @Override
+    public String role() {
+      return "";
+    }
+
+    @Override
+    public boolean skips(Object sealed) {
+      return true;
     }
   }
 }

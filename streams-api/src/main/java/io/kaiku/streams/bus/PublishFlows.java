@@ -4,6 +4,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.Pair;
@@ -24,7 +25,7 @@ record PublishFlows<T, R>(BiFunction<T, Meta, CompletionStage<R>> publish) {
   Sink<T, CompletionStage<Done>> sink(Function<? super T, Meta> meta) {
     Objects.requireNonNull(meta, "meta");
     return Flow.<T>create()
-        .mapAsync(MAX_IN_FLIGHT, event -> publish.apply(event, metaOf(event, meta)))
+        .mapAsync(MAX_IN_FLIGHT, event -> publish(event, Function.identity(), meta))
         .toMat(Sink.ignore(), Keep.right());
   }
 
@@ -36,9 +37,15 @@ record PublishFlows<T, R>(BiFunction<T, Meta, CompletionStage<R>> publish) {
         .mapAsync(
             MAX_IN_FLIGHT,
             element ->
-                publish
-                    .apply(event.apply(element), metaOf(element, meta))
-                    .thenApply(result -> Pair.create(element, result)));
+                publish(element, event, meta).thenApply(result -> Pair.create(element, result)));
+  }
+
+  /** The event of an element that is a received message stays in the trace of that message. */
+  private <E> CompletionStage<R> publish(
+      E element, Function<? super E, ? extends T> event, Function<? super E, Meta> meta) {
+    Supplier<CompletionStage<R>> send =
+        () -> publish.apply(event.apply(element), metaOf(element, meta));
+    return element instanceof Message<?> message ? message.inContext(send) : send.get();
   }
 
   private static <E> Meta metaOf(E element, Function<? super E, Meta> meta) {

@@ -4,11 +4,14 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.observe.RunningOperation;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param position the event in its stream; null if it is not ordered
  * @param plainId the ID of an event that is not ordered
  * @param turn null for a first attempt without a fencing token
+ * @param operation has the context of the trace
  */
 record ReceivedMessage<T>(
     Event<T> event,
@@ -26,8 +30,20 @@ record ReceivedMessage<T>(
     Bytes plainId,
     long offset,
     String service,
-    @Nullable Turn turn)
+    @Nullable Turn turn,
+    RunningOperation operation)
     implements Message<T> {
+
+  ReceivedMessage(
+      Event<T> event,
+      EventAttributes attributes,
+      @Nullable OrderedEvent position,
+      Bytes plainId,
+      long offset,
+      String service,
+      @Nullable Turn turn) {
+    this(event, attributes, position, plainId, offset, service, turn, RunningOperation.NONE);
+  }
 
   /** One call of a handler for the event. */
   record Turn(int attempt, long token) {}
@@ -50,6 +66,19 @@ record ReceivedMessage<T>(
     String service =
         decoder.serviceOf(position.origin().stream().author(), event.from(), attributes);
     return new ReceivedMessage<>(event, attributes, position, Bytes.EMPTY, 0, service, turn);
+  }
+
+  Message<T> within(RunningOperation processing) {
+    return new ReceivedMessage<>(
+        event, attributes, position, plainId, offset, service, turn, processing);
+  }
+
+  @Override
+  public <R> R inContext(Supplier<R> work) {
+    Registration scope = operation.enter();
+    try (scope) {
+      return work.get();
+    }
   }
 
   @Override

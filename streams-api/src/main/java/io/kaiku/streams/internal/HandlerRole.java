@@ -9,6 +9,11 @@ public interface HandlerRole {
   /** Returns the role, such as the name of a subtype. That of an ordinary handler is empty. */
   String role();
 
+  /** Returns whether the handler ignores a message, which is then not observed. */
+  default boolean skips(Object message) {
+    return false;
+  }
+
   static String of(Object handler) {
     return handler instanceof HandlerRole declared ? declared.role() : "";
   }

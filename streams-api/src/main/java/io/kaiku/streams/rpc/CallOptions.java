@@ -123,6 +123,18 @@ public final class CallOptions {
         Objects.requireNonNull(nameOrPeer, "nameOrPeer"));
   }
 
+  /** Returns a copy with the headers of a trace, or these options if they have no room. */
+  CallOptions withTrace(Map<String, String> trace) {
+    try {
+      return trace.isEmpty()
+          ? this
+          : new CallOptions(
+              timeout, Headers.merge(headers, trace), context, idempotent, resumable, target);
+    } catch (KaikuException.Misconfigured full) {
+      return this;
+    }
+  }
+
   /** Returns a copy whose context also has the entries that it does not set itself. */
   CallOptions withDefaultContext(Map<String, String> defaults) {
     return new CallOptions(

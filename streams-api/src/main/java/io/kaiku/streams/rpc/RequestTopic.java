@@ -10,6 +10,9 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.observe.OperationPoint;
+import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.observe.BusObserver.Kind;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +21,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +54,8 @@ public final class RequestTopic<Q, R> {
   private final Codec<Q> requests;
   private final Codec<R> responses;
   private final String operation;
+  private final OperationPoint requesting;
+  private final OperationPoint responding;
 
   /** The content types, which are sent as context. */
   private final Map<String, String> contentTypes;
@@ -67,6 +73,8 @@ public final class RequestTopic<Q, R> {
     this.requests = requests;
     this.responses = responses;
     this.operation = "request to " + name;
+    this.requesting = handle.point(Kind.REQUEST, "");
+    this.responding = handle.point(Kind.RESPOND, "");
     Map<String, String> types =
         new HashMap<>(
             Map.of(
@@ -99,9 +107,10 @@ public final class RequestTopic<Q, R> {
         call -> {
           var request = new ReceivedRequest(call);
           request.run(
+              responding,
               () -> {
                 request.decode();
-                call.reply(
+                request.reply(
                     handle.encodeResponse(
                         responses,
                         Objects.requireNonNull(
@@ -128,11 +137,7 @@ public final class RequestTopic<Q, R> {
    *     have confirmed that there is none, without waiting for the timeout
    */
   public CompletionStage<R> request(Q value, CallOptions options) {
-    try {
-      return send(requestOf(value, options));
-    } catch (CallFailure failure) {
-      return CompletableFuture.failedFuture(ServiceHandle.toException(operation, null, failure));
-    }
+    return start(value, options, this::send);
   }
 
   /** Sends a request to every responder, with a timeout. */
@@ -147,12 +152,8 @@ public final class RequestTopic<Q, R> {
    *     is no responder, or the request cannot be encoded.
    */
   public CompletionStage<Replies<R>> requestAll(Q value, CallOptions options) {
-    try {
-      CallRequest request = requestOf(value, options);
-      return handle.runAsync(operation, null, () -> gather(request));
-    } catch (CallFailure failure) {
-      return CompletableFuture.failedFuture(ServiceHandle.toException(operation, null, failure));
-    }
+    return start(
+        value, options, request -> handle.runAsync(operation, null, () -> gather(request)));
   }
 
   /** Waits like {@link #ready(int, Duration)} for one responder, with a timeout of one minute. */
@@ -163,6 +164,20 @@ public final class RequestTopic<Q, R> {
   /** Waits until this many responders are known, and returns the peer IDs of all that are. */
   public CompletionStage<List<String>> ready(int responders, Duration timeout) {
     return handle.ready(responders, timeout);
+  }
+
+  private <V> CompletableFuture<V> start(
+      Q value, CallOptions options, Function<CallRequest, CompletableFuture<V>> send) {
+    RunningOperation observed = requesting.start(options.headers);
+    return observed.endWith(
+        () -> {
+          try {
+            return send.apply(requestOf(value, options.withTrace(observed.context())));
+          } catch (CallFailure failure) {
+            return CompletableFuture.failedFuture(
+                ServiceHandle.toException(operation, null, failure));
+          }
+        });
   }
 
   private CallRequest requestOf(Q value, CallOptions options) throws CallFailure {

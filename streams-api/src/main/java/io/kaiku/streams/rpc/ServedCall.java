@@ -1,11 +1,15 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.Deadline;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.core.Status;
 import io.kaiku.streams.CallException;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.observe.OperationPoint;
+import io.kaiku.streams.internal.observe.RunningOperation;
 import java.lang.reflect.InvocationTargetException;
 import java.time.Duration;
 import java.util.Map;
@@ -22,6 +26,7 @@ class ServedCall implements CallContext {
   final ServerCall call;
 
   private final ServiceHandle service;
+  private RunningOperation operation = RunningOperation.NONE;
 
   /** The work of a handler. */
   @FunctionalInterface
@@ -43,18 +48,34 @@ class ServedCall implements CallContext {
    *
    * @param onBug receives a failure whose details are not sent to the caller
    */
-  final void run(Work work, Consumer<Throwable> onBug) throws CallFailure {
+  final void run(OperationPoint point, Work work, Consumer<Throwable> onBug) throws CallFailure {
+    if (point.isObserved()) {
+      operation = point.start(call.headers());
+    }
     CURRENT.set(this);
-    try {
+    Registration scope = operation.enter();
+    try (scope) {
       work.run();
+      operation.end(null);
     } catch (Throwable thrown) {
-      throw translate(thrown, onBug);
+      Throwable cause = unwrap(thrown);
+      // Cancelling is the usual way for a caller to end a stream.
+      boolean isCancellation =
+          cause instanceof CallFailure failure && failure.status().code() == Status.CANCELLED;
+      operation.end(isCancellation ? null : cause);
+      throw translate(cause, onBug);
     } finally {
       CURRENT.remove();
     }
   }
 
-  private CallFailure translate(Throwable thrown, Consumer<Throwable> onBug) {
+  /** Sends the only response. The observation ends first, so that it lies within the caller's. */
+  final void reply(Bytes response) throws CallFailure {
+    operation.end(null);
+    call.reply(response);
+  }
+
+  private static Throwable unwrap(Throwable thrown) {
     Throwable cause = thrown;
     while ((cause instanceof CompletionException
             || cause instanceof ExecutionException
@@ -62,6 +83,10 @@ class ServedCall implements CallContext {
         && cause.getCause() != null) {
       cause = cause.getCause();
     }
+    return cause;
+  }
+
+  private CallFailure translate(Throwable cause, Consumer<Throwable> onBug) {
     if (cause instanceof CallFailure failure) {
       return failure;
     }

@@ -8,6 +8,8 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.BlockingSubscriber;
 import io.kaiku.streams.internal.flow.PullSubscription;
+import io.kaiku.streams.internal.observe.Observations;
+import io.kaiku.streams.observe.BusObserver.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -32,11 +34,16 @@ final class ServiceDispatcher implements ServerCall.Handler {
 
   @Override
   public void handle(ServerCall call) throws CallFailure {
-    new ServedCall(call, handle).run(() -> dispatch(call), handle::onHandlerFailed);
+    MethodShape shape = methods.get(call.method());
+    var served = new ServedCall(call, handle);
+    served.run(
+        handle.point(Kind.SERVE, shape == null ? Observations.OTHER : shape.name()),
+        () -> dispatch(served, shape),
+        handle::onHandlerFailed);
   }
 
-  private void dispatch(ServerCall call) throws Exception {
-    MethodShape shape = methods.get(call.method());
+  private void dispatch(ServedCall served, @Nullable MethodShape shape) throws Exception {
+    ServerCall call = served.call;
     if (shape == null) {
       throw new CallException(
           CallException.Code.UNIMPLEMENTED, handle.name + " has no method " + call.method());
@@ -57,11 +64,11 @@ final class ServiceDispatcher implements ServerCall.Handler {
     try {
       Object result = shape.method().invoke(implementation, arguments.toArray());
       switch (shape.result()) {
-        case VALUE -> call.reply(handle.encodeResponse(shape.output(), result));
+        case VALUE -> served.reply(handle.encodeResponse(shape.output(), result));
         case STAGE -> {
           CompletableFuture<?> future = ((CompletionStage<?>) result).toCompletableFuture();
           call.await(future);
-          call.reply(handle.encodeResponse(shape.output(), future.join()));
+          served.reply(handle.encodeResponse(shape.output(), future.join()));
         }
         case STREAM -> stream(call, MethodShape.toFlow(result), shape.output());
       }

@@ -25,6 +25,9 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.json.Difference;
 import io.kaiku.streams.internal.json.PayloadSampler;
+import io.kaiku.streams.internal.observe.Observations;
+import io.kaiku.streams.internal.observe.OperationPoint;
+import io.kaiku.streams.observe.BusObserver.Kind;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +61,7 @@ final class ServiceHandle {
   private final Claim claim;
   private final Declaration declaration;
   private final Map<Codec<?>, PayloadSampler> samplers = new ConcurrentHashMap<>();
+  private final Observations observations;
   private final Predicate<PeerId> servers;
   private final Predicate<PeerId> callers;
   private final Permission serving;
@@ -79,6 +83,7 @@ final class ServiceHandle {
     this.serving = claim.permission();
     this.calling = new Permission(Right.CALL, name);
     this.services = PeerAccess.servicesOf(peer);
+    this.observations = PeerAccess.observationsOf(peer);
     PeerAccess.assumedNamesOf(peer).check("services", "access", name);
     Map<String, List<String>> configured =
         services.settings().access().getOrDefault(name, Map.of());
@@ -187,6 +192,11 @@ final class ServiceHandle {
             () ->
                 describe(found)
                     + "; use matching types, or give unrelated services different names");
+  }
+
+  /** Returns the place of the operations on a method, whose name is empty for a request. */
+  OperationPoint point(Kind kind, String method) {
+    return observations.point(kind, name, method);
   }
 
   /** Logs and counts the failure of a handler. */

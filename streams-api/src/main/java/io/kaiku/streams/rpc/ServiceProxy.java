@@ -9,6 +9,8 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.BlockingSubscriber;
 import io.kaiku.streams.internal.flow.PullSubscription;
+import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.observe.BusObserver.Kind;
 import java.lang.invoke.MethodHandles;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
@@ -21,6 +23,7 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Flow;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Turns the method calls of an RPC client into calls to a replica. */
@@ -44,26 +47,50 @@ final class ServiceProxy implements InvocationHandler {
       return invokeLocally(proxy, method, arguments);
     }
     String operation = "call of " + handle.name + "." + shape.name();
-    List<Bytes> messages = handle.run(operation, null, () -> encode(shape, arguments));
     Flow.Publisher<?> input =
         shape.input() == null ? null : MethodShape.toFlow(arguments[arguments.length - 1]);
+    Supplier<List<Bytes>> encoder =
+        () -> handle.run(operation, null, () -> encode(shape, arguments));
     if (shape.result() == MethodShape.Result.STREAM) {
+      List<Bytes> messages = encoder.get();
       Flow.Publisher<Object> publisher =
           subscriber -> {
+            Objects.requireNonNull(subscriber, "subscriber");
             var unused =
                 PullSubscription.start(
-                    new Invocation(shape, operation, messages, input), subscriber);
+                    prepare(shape, operation, () -> messages, input), subscriber);
           };
       return MethodShape.fromFlow(method.getReturnType(), publisher);
     }
-    var invocation = new Invocation(shape, operation, messages, input);
+    Invocation invocation = prepare(shape, operation, encoder, input);
     if (shape.result() == MethodShape.Result.STAGE) {
-      return handle.runAsync(operation, invocation.call, invocation::only);
+      return invocation.observed.endWith(
+          () -> handle.runAsync(operation, invocation.call, invocation::only));
     }
     try {
-      return handle.run(operation, invocation.call, invocation::only);
-    } catch (CallException e) {
-      e.setStackTrace(new Throwable().getStackTrace());
+      Object result = handle.run(operation, invocation.call, invocation::only);
+      invocation.observed.end(null);
+      return result;
+    } catch (RuntimeException | Error e) {
+      if (e instanceof CallException) {
+        e.setStackTrace(new Throwable().getStackTrace());
+      }
+      invocation.observed.end(e);
+      throw e;
+    }
+  }
+
+  /** Begins to observe a call, which is then ready to start. */
+  private Invocation prepare(
+      MethodShape shape,
+      String operation,
+      Supplier<List<Bytes>> messages,
+      Flow.@Nullable Publisher<?> input) {
+    RunningOperation observed = handle.point(Kind.CALL, shape.name()).start(options.headers);
+    try {
+      return new Invocation(shape, operation, observed, messages.get(), input);
+    } catch (RuntimeException | Error e) {
+      observed.end(e);
       throw e;
     }
   }
@@ -98,6 +125,7 @@ final class ServiceProxy implements InvocationHandler {
   /** One call, and the thread that sends its stream. */
   private final class Invocation implements PullSubscription.Source<Object> {
     final ClientCall call;
+    final RunningOperation observed;
 
     private final MethodShape shape;
     private final String operation;
@@ -108,18 +136,21 @@ final class ServiceProxy implements InvocationHandler {
     Invocation(
         MethodShape shape,
         String operation,
+        RunningOperation observed,
         List<Bytes> messages,
         Flow.@Nullable Publisher<?> input) {
+      this.observed = observed;
       this.shape = shape;
       this.operation = operation;
       this.input = input;
       boolean streams = input != null || shape.result() == MethodShape.Result.STREAM;
+      CallOptions traced = options.withTrace(observed.context());
       this.call =
           handle
               .client()
               .newCall(
                   handle.request(
-                      shape.idempotent() ? options.withIdempotent(true) : options,
+                      shape.idempotent() ? traced.withIdempotent(true) : traced,
                       shape.name(),
                       shape.since(),
                       messages,
@@ -132,17 +163,31 @@ final class ServiceProxy implements InvocationHandler {
         start();
         return handle.decodeResponse(call, shape.output(), call.receiveOnly());
       } finally {
-        close();
+        cancel();
       }
     }
 
     @Override
     public @Nullable Object next() {
-      return handle.run(operation, call, this::nextOrEnd).orElse(null);
+      try {
+        Object next = handle.run(operation, call, this::nextOrEnd).orElse(null);
+        if (next == null) {
+          observed.end(null);
+        }
+        return next;
+      } catch (RuntimeException e) {
+        observed.end(e);
+        throw e;
+      }
     }
 
     @Override
     public void close() {
+      observed.end(null);
+      cancel();
+    }
+
+    private void cancel() {
       call.cancel();
       if (input != null) {
         sender.interrupt();

@@ -4,6 +4,7 @@ import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.util.Objects;
 import java.util.concurrent.Flow;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class FlowReceiver<E> implements ElementReceiver {
   private final Flow.Subscriber<? super E> subscriber;
   private final Function<Element, @Nullable E> converter;
+  private final BiConsumer<Element, E> emitter;
   private final boolean ignoresPlainMessages;
   private @Nullable ElementFeed feed;
 
@@ -22,13 +24,16 @@ public final class FlowReceiver<E> implements ElementReceiver {
    * Creates an adapter.
    *
    * @param converter returns null to omit an element, which then uses no demand
+   * @param emitter passes the result of an element to the subscriber
    */
   public FlowReceiver(
       Flow.Subscriber<? super E> subscriber,
       Function<Element, @Nullable E> converter,
+      BiConsumer<Element, E> emitter,
       boolean ignoresPlainMessages) {
     this.subscriber = Objects.requireNonNull(subscriber, "subscriber");
     this.converter = converter;
+    this.emitter = emitter;
     this.ignoresPlainMessages = ignoresPlainMessages;
   }
 
@@ -42,6 +47,7 @@ public final class FlowReceiver<E> implements ElementReceiver {
               case Element.Plain message -> TopicMessage.of(message);
               case Element.Gap(long count) -> new Received.Missed(count);
             },
+        (element, received) -> subscriber.onNext(received),
         false);
   }
 
@@ -57,7 +63,7 @@ public final class FlowReceiver<E> implements ElementReceiver {
     if (converted == null) {
       Objects.requireNonNull(feed).request(1);
     } else {
-      subscriber.onNext(converted);
+      emitter.accept(element, converted);
     }
   }
 

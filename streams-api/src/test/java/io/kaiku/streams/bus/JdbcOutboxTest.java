@@ -8,10 +8,12 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
+import io.kaiku.streams.testing.Traces;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import javax.sql.DataSource;
@@ -53,6 +55,21 @@ class JdbcOutboxTest extends JdbcFixture {
 
   void awaitRows(int count) {
     Poll.until(count + " rows are left", () -> database.count("kaiku_outbox") == count);
+  }
+
+  @Test
+  void aTraceLeadsFromTheTransactionToTheHandler() throws Exception {
+    var traces = new Traces();
+    EventBus observed = buses.start("eu", "", traces.observer, keeper);
+    outbox = outboxOf(observed);
+    outbox.startRelay();
+    var handled = new CompletableFuture<String>();
+    consume(observed, (message, connection) -> handled.complete(Traces.currentSpanId()));
+
+    commit("k", 1);
+
+    assertThat(traces.pathTo(Poll.done(handled)))
+        .containsExactly("publish orders", "process orders");
   }
 
   @Test

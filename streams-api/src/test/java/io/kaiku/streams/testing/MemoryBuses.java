@@ -3,6 +3,7 @@ package io.kaiku.streams.testing;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.observe.BusObserver;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -19,8 +20,18 @@ public final class MemoryBuses implements AutoCloseable {
 
   /** Starts a bus that is connected to some others. */
   public EventBus start(String dataCentre, String hocon, EventBus... neighbours) {
-    EventBusBuilder builder =
-        EventBus.builder().dataCentre(dataCentre).listen("/memory/0").config(hocon);
+    return start(EventBus.builder().dataCentre(dataCentre).config(hocon), neighbours);
+  }
+
+  /** Starts a bus with an observer. */
+  public EventBus start(
+      String dataCentre, String hocon, BusObserver observer, EventBus... neighbours) {
+    return start(
+        EventBus.builder().dataCentre(dataCentre).config(hocon).observer(observer), neighbours);
+  }
+
+  private EventBus start(EventBusBuilder builder, EventBus... neighbours) {
+    builder.listen("/memory/0");
     builder.peer().system(system);
     EventBus bus = builder.startBlocking();
     started.add(bus);

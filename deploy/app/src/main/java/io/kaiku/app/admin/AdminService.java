@@ -156,7 +156,7 @@ public final class AdminService implements AutoCloseable {
       Supplier<SortedMap<String, Boolean>> reload,
       Supplier<List<String>> settings) {
     if (telemetry != null) {
-      telemetry.exportTraces(live.peer());
+      telemetry.observe(live.peer());
       var metricsAddress = metricsOptions.address();
       if (metricsAddress.isPresent()) {
         metricsServer =

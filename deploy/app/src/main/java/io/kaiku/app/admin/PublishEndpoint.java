@@ -7,21 +7,25 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.internal.TraceParent;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.topic.SingleEventPublisher;
+import io.kaiku.streams.topic.Topic;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
-import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Publishes the body of a request as an event, and responds with its position and recipients. */
 final class PublishEndpoint {
-  /** The format of W3C Trace Context, section 3.2. A later version may append fields. */
-  private static final Pattern TRACEPARENT =
-      Pattern.compile(
-          "(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-.*)?");
-
   private final Peer peer;
 
   PublishEndpoint(Peer peer) {
@@ -30,18 +34,37 @@ final class PublishEndpoint {
 
   void serve(HttpCall call) {
     boolean traced = call.parameters().flag("traced");
-    call.respondWith(
-        publish(
-                call,
-                (payload, meta) ->
-                    SingleEventPublisher.publish(
-                        peer.topic(call.variable()),
-                        meta.key(),
-                        meta.subject(),
-                        meta.headers(),
-                        payload,
-                        traced))
-            .thenCompose(this::response));
+    Topic topic = peer.topic(call.variable());
+    RunningOperation operation =
+        PeerAccess.observationsOf(peer)
+            .point(Kind.PUBLISH, topic.name(), "")
+            .start(traceHeaders(call));
+    BiFunction<Bytes, Meta, CompletionStage<SingleEventPublisher.Result>> publisher =
+        (payload, meta) -> {
+          // Only replacing keeps the event within its limits.
+          var headers = new LinkedHashMap<>(meta.headers());
+          operation.context().forEach(headers::replace);
+          return SingleEventPublisher.publish(
+              topic, meta.key(), meta.subject(), headers, payload, traced);
+        };
+    call.respondWith(operation.endWith(() -> publish(call, publisher)).thenCompose(this::response));
+  }
+
+  /** Returns the trace context of a request, from its query or else from its headers. */
+  private static Map<String, String> traceHeaders(HttpCall call) {
+    var given = call.eventHeaders();
+    return Stream.concat(given.stream(), traceContext(call, given).stream())
+        .filter(PublishEndpoint::isTraceHeader)
+        .map(header -> header.split("=", 2))
+        .collect(
+            Collectors.toMap(
+                parts -> parts[0].toLowerCase(Locale.ROOT),
+                parts -> parts[1],
+                (first, last) -> last));
+  }
+
+  private static boolean isTraceHeader(String header) {
+    return header.matches("(?is)trace(parent|state)=.*");
   }
 
   /**
@@ -84,8 +107,8 @@ final class PublishEndpoint {
     var parents = fields.getValuesList("traceparent");
     if (parents.size() != 1
         || given.size() + 2 > Meta.MAX_HEADERS
-        || !TRACEPARENT.matcher(parents.getFirst()).matches()
-        || given.stream().anyMatch(header -> header.matches("(?is)trace(parent|state)=.*"))) {
+        || TraceParent.parse(parents.getFirst()) == null
+        || given.stream().anyMatch(PublishEndpoint::isTraceHeader)) {
       return List.of();
     }
     var parent = "traceparent=" + parents.getFirst();

@@ -3,6 +3,8 @@ package io.kaiku.app.admin;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.observe.BusObserver.Observation;
 import java.time.Duration;
 import kamon.Kamon;
 import kamon.metric.Counter;
@@ -60,11 +62,17 @@ final class Telemetry implements AutoCloseable {
     return reporter.scrapeData();
   }
 
-  /** Starts exporting the peer's event traces, if the environment names an OTLP collector. */
-  void exportTraces(Peer peer) {
+  /**
+   * Times the operations of the peer's clients, and exports traces if the environment names an OTLP
+   * collector.
+   */
+  void observe(Peer peer) {
     if (OtlpSettings.isEnabled(System.getenv())) {
       traces = new TraceExporter(peer, System.getenv(), config);
     }
+    var unused =
+        PeerAccess.observationsOf(peer)
+            .install(traces == null ? operation -> Observation.NONE : traces.observer());
   }
 
   @Override

@@ -8,6 +8,8 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.observe.BusObserver;
+import io.kaiku.streams.observe.OpenTelemetryObserver;
 import io.kaiku.streams.overlay.Sighting;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanContext;
@@ -17,6 +19,7 @@ import io.opentelemetry.api.trace.TraceState;
 import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.context.Context;
 import io.opentelemetry.exporter.otlp.internal.OtlpSpanExporterProvider;
+import io.opentelemetry.sdk.OpenTelemetrySdk;
 import io.opentelemetry.sdk.autoconfigure.ResourceConfiguration;
 import io.opentelemetry.sdk.autoconfigure.spi.ConfigProperties;
 import io.opentelemetry.sdk.autoconfigure.spi.ConfigurationException;
@@ -24,6 +27,7 @@ import io.opentelemetry.sdk.autoconfigure.spi.internal.DefaultConfigProperties;
 import io.opentelemetry.sdk.resources.Resource;
 import io.opentelemetry.sdk.trace.IdGenerator;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.SdkTracerProviderBuilder;
 import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
 import java.time.Duration;
 import java.time.Instant;
@@ -49,6 +53,7 @@ final class TraceExporter implements AutoCloseable {
   private final String dataCentre;
   private final NextIds ids = new NextIds();
   private final SdkTracerProvider provider;
+  private final SdkTracerProvider operations;
   private final Tracer tracer;
   private final Registration registration;
 
@@ -60,25 +65,33 @@ final class TraceExporter implements AutoCloseable {
   TraceExporter(Peer peer, Map<String, String> environment, Config config) {
     this.self = peer.id().toString();
     this.dataCentre = peer.dataCentre(peer.id());
-    this.provider = provider(OtlpSettings.properties(environment, config), ids);
+    SdkTracerProviderBuilder builder = builder(OtlpSettings.properties(environment, config));
+    this.operations = builder.build();
+    this.provider = builder.setIdGenerator(ids).build();
     this.tracer = provider.get("kaiku");
     this.registration = peer.overlay().listen(this::export);
   }
 
-  private static SdkTracerProvider provider(Map<String, String> settings, IdGenerator ids) {
+  /** Returns an observer that adds this peer's spans to the traces of its clients. */
+  BusObserver observer() {
+    var sdk = OpenTelemetrySdk.builder().setTracerProvider(operations).build();
+    // Kamon has the metrics, so only the spans are taken.
+    return OpenTelemetryObserver.create(sdk).withNewTraces(0)::start;
+  }
+
+  /** The providers of the builder share its processor, so shutting one down flushes all. */
+  private static SdkTracerProviderBuilder builder(Map<String, String> settings) {
     try {
       var properties = DefaultConfigProperties.createFromMap(settings);
       var resource = resource(properties);
       var exporter = new OtlpSpanExporterProvider().createExporter(properties);
       return SdkTracerProvider.builder()
           .setResource(resource)
-          .setIdGenerator(ids)
           .addSpanProcessor(
               BatchSpanProcessor.builder(exporter)
                   .setMaxQueueSize(MAX_QUEUED_SPANS)
                   .setScheduleDelay(EXPORT_INTERVAL)
-                  .build())
-          .build();
+                  .build());
     } catch (ConfigurationException | IllegalArgumentException | IllegalStateException e) {
       throw new CommandException(
           ExitCode.USAGE,

@@ -8,6 +8,7 @@ import io.kaiku.services.Services;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.internal.AssumedNames;
+import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import java.lang.invoke.MethodHandle;
@@ -71,6 +72,11 @@ public final class PeerAccess {
   /** Returns the durable topics of a peer. */
   public static DurableRuntime durableOf(Peer peer) {
     return runtimeOf(peer).durable();
+  }
+
+  /** Returns the observer and the operation metrics of a peer. */
+  public static Observations observationsOf(Peer peer) {
+    return runtimeOf(peer).observations();
   }
 
   /** Returns the resumable substreams of a peer. */

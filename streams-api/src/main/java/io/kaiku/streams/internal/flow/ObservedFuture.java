@@ -1,11 +1,13 @@
 package io.kaiku.streams.internal.flow;
 
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A future that detects ignored failures. If no caller has attached a dependent stage or queried
@@ -19,6 +21,60 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
 
   /** Whether a thread is blocked on this future, which makes it a dependent. */
   private volatile boolean awaited;
+
+  private volatile @Nullable Consumer<@Nullable Throwable> watcher;
+
+  /**
+   * Sets the one action that learns the outcome without counting as a dependent. It runs at least
+   * once, usually on the completing thread, and must not block.
+   */
+  public final void watch(Consumer<@Nullable Throwable> action) {
+    watcher = action;
+    onCompleted();
+  }
+
+  @Override
+  public boolean complete(T value) {
+    beforeCallbacks(null);
+    boolean isFirst = super.complete(value);
+    onCompleted();
+    return isFirst;
+  }
+
+  @Override
+  public boolean completeExceptionally(Throwable failure) {
+    beforeCallbacks(failure);
+    boolean isFirst = super.completeExceptionally(failure);
+    onCompleted();
+    return isFirst;
+  }
+
+  @Override
+  public boolean cancel(boolean mayInterrupt) {
+    boolean isCancelled = super.cancel(mayInterrupt);
+    onCompleted();
+    return isCancelled;
+  }
+
+  /** Callbacks may block, and their time does not belong to the outcome. */
+  private void beforeCallbacks(@Nullable Throwable failure) {
+    Consumer<@Nullable Throwable> action = watcher;
+    if (action != null && !isDone()) {
+      action.accept(failure);
+    }
+  }
+
+  private void onCompleted() {
+    Consumer<@Nullable Throwable> action = watcher;
+    if (action != null && isDone()) {
+      action.accept(
+          switch (state()) {
+            case FAILED -> exceptionNow();
+            case CANCELLED -> new CancellationException();
+            default -> null;
+          });
+    }
+  }
 
   /**
    * Fails this future with the unwrapped cause, and reports it to the callback if it is ignored.

@@ -6,6 +6,7 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -23,6 +24,7 @@ public final class PullSubscription<T> implements Flow.Subscription {
       Thread.ofVirtual().name("kaiku-subscriber").factory();
 
   private final Source<T> source;
+  private final BiConsumer<Flow.Subscriber<? super T>, T> emitter;
   private final AtomicLong demand = new AtomicLong();
   private final Thread thread;
   private volatile Flow.@Nullable Subscriber<? super T> subscriber;
@@ -42,7 +44,11 @@ public final class PullSubscription<T> implements Flow.Subscription {
     void close();
   }
 
-  private PullSubscription(Source<T> source, Flow.Subscriber<? super T> subscriber) {
+  private PullSubscription(
+      Source<T> source,
+      Flow.Subscriber<? super T> subscriber,
+      BiConsumer<Flow.Subscriber<? super T>, T> emitter) {
+    this.emitter = emitter;
     this.source = source;
     this.subscriber = Objects.requireNonNull(subscriber, "subscriber");
     this.thread = THREADS.newThread(this::run);
@@ -51,7 +57,15 @@ public final class PullSubscription<T> implements Flow.Subscription {
   /** Starts passing the elements of a source to a subscriber. */
   public static <T> PullSubscription<T> start(
       Source<T> source, Flow.Subscriber<? super T> subscriber) {
-    var subscription = new PullSubscription<>(source, subscriber);
+    return start(source, subscriber, Flow.Subscriber::onNext);
+  }
+
+  /** Starts like {@link #start(Source, Flow.Subscriber)}, with an action that calls onNext. */
+  public static <T> PullSubscription<T> start(
+      Source<T> source,
+      Flow.Subscriber<? super T> subscriber,
+      BiConsumer<Flow.Subscriber<? super T>, T> emitter) {
+    var subscription = new PullSubscription<>(source, subscriber, emitter);
     subscription.thread.start();
     return subscription;
   }
@@ -97,7 +111,7 @@ public final class PullSubscription<T> implements Flow.Subscription {
       signal(target -> target.onSubscribe(this));
       for (T next = read(); next != null && awaitDemand(); next = read()) {
         T element = next;
-        signal(target -> target.onNext(element));
+        signal(target -> emitter.accept(target, element));
       }
       Throwable cause = failure;
       signal(cause == null ? Flow.Subscriber::onComplete : target -> target.onError(cause));

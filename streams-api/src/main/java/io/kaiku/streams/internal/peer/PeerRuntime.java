@@ -31,6 +31,7 @@ import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.TopicManager;
 import io.kaiku.swarm.dial.DialPolicy;
@@ -86,6 +87,7 @@ public final class PeerRuntime {
   private final OverlayService overlayService;
   private final OverlayMonitor overlay;
   private final DurableRuntime durable;
+  private final Observations observations;
   private final boolean hasTemporaryIdentity;
   private final long closeTimeoutMs;
   private final long flushTimeoutMs;
@@ -197,6 +199,8 @@ public final class PeerRuntime {
     protocols.destinations().start(handle, pubSub);
     protocols.subscriberFinder().ifPresent(finder -> finder.start(handle, pubSub));
     String peerTag = Metrics.peerTag(handle.id());
+    this.observations = new Observations(peerTag, protocols.peerExchange().dataCentre());
+    metricRemovers.add(observations::stop);
     this.durable = new DurableRuntime(handle, protocols, pubSub, config);
     this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"), durable::onRules);
     if (protocols.uplink().serviceEnabled()) {
@@ -333,6 +337,10 @@ public final class PeerRuntime {
 
   public DurableRuntime durable() {
     return durable;
+  }
+
+  public Observations observations() {
+    return observations;
   }
 
   public Services services() {

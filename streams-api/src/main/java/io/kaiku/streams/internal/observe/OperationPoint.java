@@ -1,0 +1,104 @@
+package io.kaiku.streams.internal.observe;
+
+import io.kaiku.streams.observe.BusObserver;
+import io.kaiku.streams.observe.BusObserver.Kind;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** One kind of operation on one destination, such as the publishes to a topic. Thread-safe. */
+public final class OperationPoint {
+  final Observations owner;
+  final Kind kind;
+
+  private final String destination;
+  private final String name;
+  private volatile Observations.@Nullable Meters meters;
+
+  OperationPoint(Observations owner, Kind kind, String destination, String name) {
+    this.owner = owner;
+    this.kind = kind;
+    this.destination = destination;
+    this.name = name;
+  }
+
+  /** Returns whether the peer has an observer. Otherwise an operation need not be started. */
+  public boolean isObserved() {
+    return owner.observer() != null;
+  }
+
+  /** Starts an operation with the headers of its event or call. */
+  public RunningOperation start(Map<String, String> headers) {
+    return start(headers, Map::of, List.of());
+  }
+
+  /**
+   * Starts an operation.
+   *
+   * @param details further attributes, which are computed only for a span
+   * @param parts the operations of the events in a batch
+   */
+  public RunningOperation start(
+      Map<String, String> headers,
+      Supplier<Map<String, Object>> details,
+      List<RunningOperation> parts) {
+    BusObserver observer = owner.observer();
+    return observer == null
+        ? RunningOperation.NONE
+        : new RunningOperation(this, headers, details, parts).startWith(observer);
+  }
+
+  void record(long nanos, boolean hasFailed) {
+    Observations.Meters known = meters;
+    if (known == null) {
+      known = owner.metersOf(kind, destination, name);
+      meters = known;
+    }
+    known.durations().accept(nanos);
+    if (hasFailed) {
+      known.errors().accept(1);
+    }
+  }
+
+  String spanName() {
+    return isRpc() ? destination + "/" + name : verb() + " " + destination;
+  }
+
+  Map<String, Object> attributes() {
+    Map<String, Object> attributes = new LinkedHashMap<>();
+    if (isRpc()) {
+      attributes.put("rpc.system", "kaiku");
+      attributes.put("rpc.service", destination);
+      attributes.put("rpc.method", name);
+    } else {
+      attributes.put("messaging.system", "kaiku");
+      attributes.put("messaging.destination.name", destination);
+      attributes.put("messaging.operation.name", verb());
+      attributes.put(
+          "messaging.operation.type",
+          switch (kind) {
+            case PUBLISH, REQUEST -> "send";
+            case SETTLE -> "settle";
+            default -> "process";
+          });
+      if (!name.isEmpty()) {
+        attributes.put("messaging.destination.subscription.name", name);
+      }
+    }
+    if (!owner.dataCentre().isEmpty()) {
+      attributes.put("kaiku.data_centre", owner.dataCentre());
+    }
+    return attributes;
+  }
+
+  private boolean isRpc() {
+    return kind == Kind.CALL || kind == Kind.SERVE;
+  }
+
+  private String verb() {
+    return kind.name().toLowerCase(Locale.ROOT);
+  }
+}
