@@ -50,6 +50,17 @@
       <artifactId>kryo</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.kamon</groupId>
+      <artifactId>kamon-core_2.13</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-api</artifactId>
+      <version>${opentelemetry.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>io.projectreactor</groupId>
       <artifactId>reactor-core</artifactId>
       <version>3.9.1</version>
