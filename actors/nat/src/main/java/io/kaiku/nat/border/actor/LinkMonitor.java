@@ -24,7 +24,7 @@ final class LinkMonitor {
   /** The number of silent checks after which a link is pinged. */
   private static final int CHECKS_UNTIL_PING = 1;
 
-  private record Progress(long bytesIn, int silentChecks) {}
+  private record Progress(long bytesIn, LinkPatience.Silence silence) {}
 
   private final ProtocolContext context;
   private final long timeoutMs;
@@ -51,12 +51,12 @@ final class LinkMonitor {
     }
     byConnection = latest;
     // Without another link, the circuits have nowhere to move, and the peer may only be paused.
-    if (latest.values().stream().anyMatch(progress -> progress.silentChecks < CHECKS / 2)) {
+    if (latest.values().stream().anyMatch(progress -> progress.silence.checks() < CHECKS / 2)) {
       latest.forEach(
           (connection, progress) -> {
-            if (progress.silentChecks >= patience.limitOf(connection.remotePeer())) {
-              patience.onSilence(connection.remotePeer(), progress.silentChecks);
-              close(connection, progress.silentChecks * timeoutMs / CHECKS);
+            if (progress.silence.isDead()) {
+              patience.onSilence(connection.remotePeer(), progress.silence.checks());
+              close(connection, progress.silence.checks() * timeoutMs / CHECKS);
             }
           });
     }
@@ -65,13 +65,17 @@ final class LinkMonitor {
   private Progress progressOf(Connection connection) {
     long bytesIn = connection.stats().bytesIn();
     Progress before = byConnection.get(connection);
-    int silentChecks = before != null && before.bytesIn == bytesIn ? before.silentChecks + 1 : 0;
-    if (silentChecks == CHECKS_UNTIL_PING) {
-      var unused = connection.ping();
-    } else if (silentChecks == 0 && before != null) {
-      patience.onSilence(connection.remotePeer(), before.silentChecks);
+    if (before != null && before.bytesIn == bytesIn) {
+      LinkPatience.Silence silence = before.silence.next();
+      if (silence.checks() == CHECKS_UNTIL_PING) {
+        var unused = connection.ping();
+      }
+      return new Progress(bytesIn, silence);
     }
-    return new Progress(bytesIn, silentChecks);
+    if (before != null) {
+      patience.onSilence(connection.remotePeer(), before.silence.checks());
+    }
+    return new Progress(bytesIn, patience.begin(connection.remotePeer()));
   }
 
   private void close(Connection connection, long silentMs) {

@@ -5,6 +5,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.nat.border.core.CircuitPath;
 import io.kaiku.nat.border.core.CircuitStatus;
+import io.kaiku.nat.border.core.PathSearch;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.SwarmException;
@@ -13,6 +14,7 @@ import java.io.Serial;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Opens a stream along the first of several paths that works. Thread-safe. */
@@ -46,37 +48,39 @@ final class PathOpener {
   }
 
   /**
-   * Tries the paths in order.
+   * Tries one path after another.
    *
+   * @param paths returns the current paths, the best first
    * @return fails with {@link CircuitStatus#NOT_CONNECTED} only if all paths have led to that
    */
-  CompletionStage<PathStream> open(List<CircuitPath> paths) {
-    if (paths.isEmpty()) {
-      return CompletableFuture.failedFuture(
-          new RefusedException(
-              CircuitStatus.NO_LINK,
-              "no border node of this site has a path to that peer's site; check the links of the"
-                  + " border nodes with `kaiku doctor`"));
-    }
-    CircuitPath first = paths.getFirst();
-    CompletionStage<PathStream> attempt = open(first);
-    return attempt.exceptionallyCompose(
-        failure -> {
-          boolean isGone = RefusedException.isGone(failure);
-          List<CircuitPath> rest =
-              paths.stream()
-                  .skip(1)
-                  .filter(path -> !isGone || !path.lastForwarder().equals(first.lastForwarder()))
-                  .toList();
-          return rest.isEmpty()
-              ? attempt
-              : open(rest)
-                  .exceptionallyCompose(
-                      later -> isGone ? CompletableFuture.failedStage(later) : attempt);
-        });
+  CompletionStage<PathStream> open(Supplier<List<CircuitPath>> paths) {
+    return openNext(paths, new PathSearch(), null);
   }
 
-  private CompletionStage<PathStream> open(CircuitPath path) {
+  private CompletionStage<PathStream> openNext(
+      Supplier<List<CircuitPath>> paths, PathSearch search, @Nullable Throwable cause) {
+    CircuitPath path = search.next(paths.get());
+    if (path == null) {
+      return CompletableFuture.failedFuture(
+          cause != null
+              ? cause
+              : new RefusedException(
+                  CircuitStatus.NO_LINK,
+                  "no border node of this site has a path to that peer's site; check the links of"
+                      + " the border nodes with `kaiku doctor`"));
+    }
+    return openAlong(path)
+        .exceptionallyCompose(
+            failure -> {
+              if (RefusedException.isGone(failure)) {
+                search.onNotConnected(path);
+              }
+              return openNext(
+                  paths, search, cause == null || RefusedException.isGone(cause) ? failure : cause);
+            });
+  }
+
+  private CompletionStage<PathStream> openAlong(CircuitPath path) {
     return request(path.hops().get(1).peer(), path)
         .thenCompose(
             stream -> {

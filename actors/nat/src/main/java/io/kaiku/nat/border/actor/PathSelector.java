@@ -30,6 +30,11 @@ final class PathSelector implements CarrierSelector {
   /** The carrier whose replacement the accepting side has left to the dialing side once. */
   private @Nullable Substream yielded;
 
+  /**
+   * A carrier whose replacement was requested during a search, and must not wait for a back-off.
+   */
+  private @Nullable Substream deferred;
+
   /** The carrier that {@link #bursts} describes. */
   private @Nullable Substream watched;
 
@@ -58,8 +63,10 @@ final class PathSelector implements CarrierSelector {
   public void replace(Substream lost) {
     if (direction == Direction.INBOUND && !lost.equals(yielded)) {
       yielded = lost;
+    } else if (isOpening) {
+      deferred = lost;
     } else {
-      open(pathsBeside(lost), true);
+      open(() -> pathsBeside(lost), true);
     }
   }
 
@@ -72,8 +79,8 @@ final class PathSelector implements CarrierSelector {
     bursts.sample(client.transferredBytes(), clock.getAsLong());
     List<CircuitPath> better =
         pathsBeside(current).stream().filter(path -> isBetter(path, current)).toList();
-    if (!better.isEmpty()) {
-      open(better, false);
+    if (!better.isEmpty() && !isOpening) {
+      open(() -> pathsBeside(current).stream().filter(better::contains).toList(), false);
     }
   }
 
@@ -96,10 +103,7 @@ final class PathSelector implements CarrierSelector {
     return table.get().pathsTo(remote, ((PathStream) carrier).remoteSite());
   }
 
-  private void open(List<CircuitPath> paths, boolean areAll) {
-    if (isOpening) {
-      return;
-    }
+  private void open(Supplier<List<CircuitPath>> paths, boolean areAll) {
     isOpening = true;
     var unused =
         opener
@@ -109,6 +113,8 @@ final class PathSelector implements CarrierSelector {
 
   private void onOpened(@Nullable PathStream stream, @Nullable Throwable cause, boolean triedAll) {
     isOpening = false;
+    Substream lost = deferred;
+    deferred = null;
     failure = cause == null ? "" : Causes.describe(cause);
     if (stream != null) {
       client.onOpened(stream);
@@ -117,6 +123,8 @@ final class PathSelector implements CarrierSelector {
           new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer has disconnected"));
     } else if (triedAll && isStopping.getAsBoolean()) {
       client.abandon(new End(End.By.US, ErrorCode.SHUTDOWN, "the peer is stopping"));
+    } else if (lost != null) {
+      replace(lost);
     }
   }
 }

@@ -145,7 +145,7 @@ final class SiteTransport implements Transport {
       }
       var unused =
           opener
-              .open(table.get().pathsTo(destination, dial.address().withoutPeerId()))
+              .open(() -> table.get().pathsTo(destination, dial.address().withoutPeerId()))
               .thenCompose(path -> circuits.open(destination, UPGRADE, path))
               .whenComplete(
                   (circuit, failure) -> {

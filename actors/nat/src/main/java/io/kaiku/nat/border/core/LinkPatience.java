@@ -21,6 +21,22 @@ public final class LinkPatience {
 
   private record Extension(int limit, long lastCheck) {}
 
+  /**
+   * The checks for which one connection has received nothing.
+   *
+   * @param limit is fixed when the silence begins. Closing one of two connections to a border node
+   *     would otherwise triple the time of the other
+   */
+  public record Silence(int checks, int limit) {
+    public Silence next() {
+      return new Silence(checks + 1, limit);
+    }
+
+    public boolean isDead() {
+      return checks >= limit;
+    }
+  }
+
   private final Map<PeerId, Extension> extensions = new HashMap<>();
   private long checks;
 
@@ -30,8 +46,13 @@ public final class LinkPatience {
     extensions.values().removeIf(extension -> extension.lastCheck < checks);
   }
 
+  /** Returns the state of a connection that has just received something. */
+  public Silence begin(PeerId border) {
+    return new Silence(0, limitOf(border));
+  }
+
   /** Returns the number of silent checks after which a link counts as dead. */
-  public int limitOf(PeerId border) {
+  int limitOf(PeerId border) {
     Extension extension = extensions.get(border);
     return extension == null ? CHECKS : extension.limit;
   }

@@ -14,6 +14,22 @@ class LinkPatienceTest {
   private final LinkPatience patience = new LinkPatience();
 
   @Test
+  void closingOneConnectionGivesMoreTimeOnlyToLaterOnes() {
+    LinkPatience.Silence second = patience.begin(SLOW);
+    patience.onSilence(SLOW, LinkPatience.CHECKS);
+    LinkPatience.Silence later = patience.begin(SLOW);
+
+    for (int check = 0; check < LinkPatience.CHECKS; check++) {
+      assertThat(second.isDead()).isFalse();
+      second = second.next();
+      later = later.next();
+    }
+
+    assertThat(second.isDead()).isTrue();
+    assertThat(later.isDead()).isFalse();
+  }
+
+  @Test
   void aLongSilenceExtendsOnlyItsOwnLinkAndIsForgotten() {
     patience.onSilence(SLOW, 4);
     patience.onSilence(SLOW, 3);
