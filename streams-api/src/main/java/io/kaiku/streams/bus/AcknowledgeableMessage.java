@@ -8,10 +8,11 @@ import java.time.Duration;
  * DurableConsumerBuilder#timeout deadline} passes first, the attempt has failed.
  *
  * <p>The methods are thread-safe, and do not block. They return false, and have no effect, if the
- * message is already settled, its attempt has failed by the deadline, or its consumer has ended.
- * The keepers learn the result within about a quarter second, so a crash can still repeat an
- * acknowledged event. Later releases may add methods, so applications should not implement this
- * interface.
+ * message is already settled, its attempt has failed by the deadline, or its consumer has ended. As
+ * an exception, acknowledging a message that has expired behind a slower one keeps this consumer
+ * from starting further attempts. The keepers learn the result within about a quarter second, so a
+ * crash can still repeat an acknowledged event. Later releases may add methods, so applications
+ * should not implement this interface.
  *
  * @param <T> the event type
  */

@@ -12,13 +12,21 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Once a task has taken longer than the timeout, the application gets only as many as it has
  * settled within the last one to two timeouts. That keeps a slow consumer from holding events that
- * others could handle, and still lets one that collects batches fill the next.
+ * others could handle. The limit ends when the application pauses, because it may be waiting for
+ * the rest of a batch.
  */
 final class Backlog<J extends Job<J>> {
   private final QueuePolicy policy;
   private @Nullable Task<J> first;
   private @Nullable Task<J> last;
   private int size;
+  private long lastResponseMs;
+  private long lastGapMs;
+
+  /** The number of the expired task to which the application has responded last, and that time. */
+  private long lastLate = Long.MAX_VALUE;
+
+  private long lastLateMs;
 
   private boolean isSlow;
   private long periodStartMs;
@@ -62,8 +70,38 @@ final class Backlog<J extends Job<J>> {
     isSlow &= --size > 0;
   }
 
+  /** Returns when {@link #endLimit} is due, unless the application responds before. */
+  long limitEndsMs() {
+    long quarterMs = policy.timeoutMs() / 4;
+    return isSlow
+        ? lastResponseMs + Math.clamp(2 * lastGapMs, quarterMs, 3 * quarterMs)
+        : Long.MAX_VALUE;
+  }
+
+  void endLimit() {
+    isSlow = false;
+  }
+
+  /**
+   * Returns whether an expired task would still be in time if it had been known to wait behind the
+   * task of the latest late response.
+   */
+  boolean hasOnlyWaited(Task<J> task, long nowMs) {
+    return task.hasExpired
+        && !task.isExtended
+        && lastLate < task.number
+        && nowMs - lastLateMs < policy.timeoutMs();
+  }
+
   /** Records a response of the application to a task, even if it comes too late for that task. */
   void onResponse(Task<J> task, long nowMs) {
+    if (task.hasExpired) {
+      task.hasExpired = false;
+      lastLate = task.number;
+      lastLateMs = nowMs;
+    }
+    lastGapMs = nowMs - lastResponseMs;
+    lastResponseMs = nowMs;
     Task<J> follower = task.settled ? first : task.next;
     while (follower != null && follower.number < task.number) {
       follower = follower.next;

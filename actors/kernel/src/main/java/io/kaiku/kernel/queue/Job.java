@@ -23,6 +23,9 @@ public abstract class Job<J extends Job<J>> {
   String error = "";
   boolean givenUp;
 
+  /** Whether it has succeeded after expiring behind a slow job, and so needs no further call. */
+  boolean isHandled;
+
   /** Whether it counts among the failing keys of its bucket. */
   boolean failing;
 

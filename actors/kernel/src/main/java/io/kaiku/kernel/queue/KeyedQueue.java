@@ -162,17 +162,14 @@ public final class KeyedQueue<J extends Job<J>> {
           ? start(new Task<>(List.of(dead.first()), true), nowMs)
           : null;
     }
-    if (!hasCapacity()) {
+    J first = hasCapacity() ? takeNext(nowMs) : null;
+    while (first != null && first.isHandled) {
+      finish(first, nowMs);
+      first = takeNext(nowMs);
+    }
+    if (first == null) {
       return null;
     }
-    boolean retries = isDue(retrying, nowMs) && (!hasJustRetried || ready.isEmpty());
-    NavigableSet<J> source = retries ? retrying : ready;
-    if (source.isEmpty() || !progress.admit(source.first(), nowMs)) {
-      return null;
-    }
-    hasJustRetried = retries;
-    J first = source.removeFirst();
-    first.state = Job.State.WAITING;
     var task = new Task<>(policy.maxBatch() == 1 ? List.of(first) : batchFrom(first, nowMs), false);
     if (demand != Long.MAX_VALUE && --demand == 0) {
       noDemandSinceMs = nowMs;
@@ -181,6 +178,18 @@ public final class KeyedQueue<J extends Job<J>> {
       setDeadline(task, nowMs + policy.timeoutMs());
     }
     return start(task, nowMs);
+  }
+
+  private @Nullable J takeNext(long nowMs) {
+    boolean retries = isDue(retrying, nowMs) && (!hasJustRetried || ready.isEmpty());
+    NavigableSet<J> source = retries ? retrying : ready;
+    if (source.isEmpty() || !progress.admit(source.first(), nowMs)) {
+      return null;
+    }
+    hasJustRetried = retries;
+    J next = source.removeFirst();
+    next.state = Job.State.WAITING;
+    return next;
   }
 
   /** Collects a batch in the order of arrival. It may have several jobs of one key. */
@@ -247,10 +256,12 @@ public final class KeyedQueue<J extends Job<J>> {
 
   /** Applies the result of a task. Returns false if it already has one. */
   public boolean settle(Task<J> task, Outcome outcome, long nowMs) {
+    boolean hasOnlyWaited = backlog.hasOnlyWaited(task, nowMs);
     if (tasks.needsAcknowledgement(task)) {
       backlog.onResponse(task, nowMs);
       if (!task.settled) {
         backlog.onResult(task, nowMs);
+        expiryMs = Math.min(expiryMs, backlog.limitEndsMs());
       }
     }
     boolean isEvent = !task.storesDeadLetter && !task.jobs.getFirst().isNotice();
@@ -258,6 +269,10 @@ public final class KeyedQueue<J extends Job<J>> {
     if (isEvent && outcome instanceof Outcome.Succeeded) {
       lastSucceededTask = Math.max(lastSucceededTask, task.number);
     }
+    // Its retries would wait behind those of the slow job again, and both would be given up. A
+    // retry
+    // that has started still holds the key, so that it cannot overtake the next event.
+    task.jobs.getFirst().isHandled |= hasOnlyWaited && outcome instanceof Outcome.Succeeded;
     return apply(task, outcome, nowMs);
   }
 
@@ -271,7 +286,7 @@ public final class KeyedQueue<J extends Job<J>> {
       job.task = null;
       job.state = Job.State.WAITING;
       countRunning(job.bucket, -1);
-      if (outcome instanceof Outcome.Succeeded) {
+      if (outcome instanceof Outcome.Succeeded || (job.isHandled && !job.givenUp)) {
         finish(job, nowMs);
       } else if (outcome instanceof Outcome.Failed(String cause, long delayMs)) {
         fail(task, job, cause, delayMs, false, nowMs);
@@ -307,12 +322,13 @@ public final class KeyedQueue<J extends Job<J>> {
     progress.onFinished(job, nowMs);
   }
 
-  /** Queues the jobs again whose call has returned without settling them. */
-  public void releaseUnacknowledged(long nowMs) {
-    tasks.all().stream()
-        .filter(task -> task.returned)
-        .toList()
-        .forEach(task -> apply(task, Outcome.RELEASED, nowMs));
+  /**
+   * Queues the jobs again whose call has returned without settling them, and returns their tasks.
+   */
+  public List<Task<J>> releaseUnacknowledged(long nowMs) {
+    List<Task<J>> released = tasks.all().stream().filter(task -> task.returned).toList();
+    released.forEach(task -> apply(task, Outcome.RELEASED, nowMs));
+    return released;
   }
 
   /**
@@ -324,7 +340,10 @@ public final class KeyedQueue<J extends Job<J>> {
     if (nowMs < expiryMs) {
       return List.of();
     }
-    expiryMs = Long.MAX_VALUE;
+    if (nowMs >= backlog.limitEndsMs()) {
+      backlog.endLimit();
+    }
+    expiryMs = backlog.limitEndsMs();
     backlog.moveDeadlines();
     List<Task<J>> late = new ArrayList<>();
     for (Task<J> task : List.copyOf(tasks.all())) {
@@ -364,7 +383,8 @@ public final class KeyedQueue<J extends Job<J>> {
 
   private void onUnacknowledged(Task<J> task, long nowMs) {
     J job = task.jobs.getFirst();
-    if (!excusesOutages || lastSucceededTask > job.overtakenAfter) {
+    task.hasExpired = true;
+    if (!excusesOutages || job.isHandled || lastSucceededTask > job.overtakenAfter) {
       job.overtakenAfter = lastTask;
       apply(task, new Outcome.Failed(UNACKNOWLEDGED), nowMs);
     } else {

@@ -21,6 +21,11 @@ public final class Task<J extends Job<J>> {
   boolean settled;
   boolean returned;
 
+  /** Whether its deadline has settled it, and the application has not responded since. */
+  boolean hasExpired;
+
+  private Runnable unansweredListener = () -> {};
+
   /** Its index among the open tasks of the queue. */
   int slot;
 
@@ -44,6 +49,19 @@ public final class Task<J extends Job<J>> {
 
   public boolean storesDeadLetter() {
     return storesDeadLetter;
+  }
+
+  /**
+   * Sets what its runner calls if the task ends without a response of the application. Only the
+   * call of the task may set it, and it must not block.
+   */
+  public void whenUnanswered(Runnable listener) {
+    unansweredListener = listener;
+  }
+
+  /** Runs the listener of {@link #whenUnanswered}. */
+  public void notifyUnanswered() {
+    unansweredListener.run();
   }
 
   /** Returns whether its call has passed the deadline, and must be interrupted. */

@@ -11,6 +11,8 @@ import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Applications that buffer their messages, with the default options of a subscription. */
 class BacklogSimTest {
@@ -88,6 +90,31 @@ class BacklogSimTest {
   }
 
   @Test
+  void aVerySlowConsumerIsNotTakenForOneThatPauses() {
+    store(1_000);
+
+    run(300 * 20_000, serial(20_000));
+
+    assertThat(buffer).hasSizeLessThan(5);
+  }
+
+  @Test
+  void aLateSuccessEndsItsJobOnlyWithTheRetryThatHasStarted() {
+    store(2);
+    run(35_000, timeMs -> {});
+    queue.add(new Item(2));
+    run(STEP_MS, timeMs -> {});
+
+    acknowledge(buffer.remove());
+    acknowledge(buffer.removeLast()); // Another lane goes on meanwhile.
+    acknowledge(buffer.remove());
+    assertThat(finished).map(item -> item.number).containsExactly(2);
+    run(2 * TIMEOUT_MS, timeMs -> {});
+
+    assertThat(finished).map(item -> item.number).containsExactly(2, 1);
+  }
+
+  @Test
   void aSlowConsumerOfBatchesCanAlwaysFillTheNext() {
     store(2_000);
     long[] doneMs = {20_000};
@@ -105,6 +132,47 @@ class BacklogSimTest {
 
     assertThat(finished).hasSize(2_000);
     assertThat(calls).isEqualTo(2_000);
+  }
+
+  @Test
+  void aBatchThatIsAcknowledgedOneByOneCanFillToo() {
+    store(1_000);
+    Deque<Task<Item>> batch = new ArrayDeque<>();
+
+    run(
+        1_200_000,
+        timeMs -> {
+          if (batch.isEmpty() && buffer.size() >= 100) {
+            IntStream.range(0, 100).forEach(i -> batch.add(buffer.remove()));
+          }
+          acknowledge(timeMs % 1_000 == 0 ? batch.poll() : null);
+        });
+
+    assertThat(finished).hasSize(1_000);
+    assertThat(calls).isEqualTo(1_000);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"30500, false", "35000, false", "100000, false", "35000, true", "400000, true"})
+  void anEventThatIsAlwaysTooSlowDoesNotTakeThoseBehindItAlong(long slowMs, boolean isStream) {
+    store(10);
+    if (isStream) {
+      queue.excuseOutages();
+    }
+    long[] sinceMs = {0};
+
+    run(
+        100 * slowMs,
+        timeMs -> {
+          if (buffer.isEmpty()
+              || numberOf(buffer.element()) != 0
+              || timeMs - sinceMs[0] >= slowMs) {
+            acknowledge(buffer.poll());
+            sinceMs[0] = timeMs;
+          }
+        });
+
+    assertThat(finished).filteredOn(item -> item.number != 0).hasSize(9).noneMatch(Item::isGivenUp);
   }
 
   @Test

@@ -154,7 +154,9 @@ public final class HandlerRunner<J extends Job<J>> {
 
   /** See {@link KeyedQueue#releaseUnacknowledged}. */
   public void releaseUnacknowledged() {
-    update(() -> queue.releaseUnacknowledged(clock.getAsLong()));
+    List<Task<J>> released = new ArrayList<>();
+    update(() -> released.addAll(queue.releaseUnacknowledged(clock.getAsLong())));
+    released.forEach(Task::notifyUnanswered);
   }
 
   private boolean updateIfOpen(BooleanSupplier change) {
@@ -276,6 +278,7 @@ public final class HandlerRunner<J extends Job<J>> {
           });
       late.forEach(task -> log.onTimeout(subjectOf(task)));
       overdue.forEach(Worker::interrupt);
+      late.forEach(Task::notifyUnanswered);
     }
   }
 
