@@ -7,10 +7,6 @@ import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.internal.ConsumerDefaults;
 import java.time.Duration;
-import java.util.Comparator;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -35,19 +31,16 @@ final class HttpConsumer {
   private final boolean countsTimeouts;
   private final CompletableFuture<DurableConsumer> consumer = new CompletableFuture<>();
 
-  // Guarded by this object. The deliveries are in the order in which they were sent.
-  private final Map<String, Pending> pending = new LinkedHashMap<>();
+  // Guarded by this object.
+  private final Deliveries<AcknowledgeableMessage<Bytes>> pending;
+  private CompletableFuture<Boolean> timer = new CompletableFuture<>();
+  private long timerMs = Long.MAX_VALUE;
   private boolean closed;
-
-  private record Pending(
-      String id,
-      AcknowledgeableMessage<Bytes> message,
-      long deadlineNanos,
-      CompletableFuture<Boolean> timer) {}
 
   HttpConsumer(EventStreams.Client client, Duration timeout, boolean countsTimeouts) {
     this.client = client;
     this.timeout = timeout;
+    this.pending = new Deliveries<>(timeout.toMillis());
     this.countsTimeouts = countsTimeouts;
   }
 
@@ -61,55 +54,56 @@ final class HttpConsumer {
 
   private void deliver(AcknowledgeableMessage<Bytes> message) {
     String id = UUID.randomUUID().toString();
-    if (track(id, message, timeout)) {
+    if (track(id, message)) {
       client.send("message", DurableFormat.delivery(message, id));
     } else {
       message.release();
     }
   }
 
-  /** Sets the deadline of a delivery. Returns false if the stream has ended. */
-  private synchronized boolean track(
-      String id, AcknowledgeableMessage<Bytes> message, Duration limit) {
-    if (closed) {
-      return false;
+  /** Starts the deadline of a delivery. Returns false if the stream has ended. */
+  private synchronized boolean track(String id, AcknowledgeableMessage<Bytes> message) {
+    if (!closed) {
+      wakeAt(pending.add(id, message, nowMs()));
     }
-    var timer = new CompletableFuture<Boolean>();
-    Pending replaced =
-        pending.put(id, new Pending(id, message, System.nanoTime() + limit.toNanos(), timer));
-    if (replaced != null) {
-      replaced.timer.complete(false);
+    return !closed;
+  }
+
+  private static long nowMs() {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+  }
+
+  private synchronized void wakeAt(long dueMs) {
+    if (dueMs >= timerMs) {
+      return;
     }
+    timerMs = dueMs;
+    timer.complete(false);
+    timer = new CompletableFuture<>();
     var unused =
         timer
-            .completeOnTimeout(true, limit.toNanos(), TimeUnit.NANOSECONDS)
+            .completeOnTimeout(true, dueMs - nowMs(), TimeUnit.MILLISECONDS)
             .thenAccept(
                 hasFired -> {
                   if (hasFired) {
                     Thread.startVirtualThread(this::expire);
                   }
                 });
-    return true;
   }
 
   /**
    * Applies a result to a delivery. Returns false if the delivery is not pending in this consumer.
    */
   synchronized boolean settle(String id, Predicate<AcknowledgeableMessage<Bytes>> result) {
-    Pending delivery = pending.remove(id);
-    if (delivery == null) {
-      return false;
-    }
-    delivery.timer.complete(false);
-    return result.test(delivery.message);
+    return pending.remove(id, nowMs()).filter(result).isPresent();
   }
 
   /** Restarts the deadline of a delivery, by default with the timeout of the stream. */
   synchronized boolean extend(String id, Optional<Duration> fromNow) {
-    Pending delivery = pending.get(id);
-    return delivery != null
-        && delivery.message.extendDeadline(ConsumerDefaults.MAX_DURATION)
-        && track(id, delivery.message, fromNow.orElse(timeout));
+    long dueMs = nowMs() + fromNow.orElse(timeout).toMillis();
+    Optional<AcknowledgeableMessage<Bytes>> message = pending.extend(id, dueMs, nowMs());
+    message.ifPresent(found -> wakeAt(dueMs));
+    return message.isPresent() && message.get().extendDeadline(ConsumerDefaults.MAX_DURATION);
   }
 
   private void expire() {
@@ -130,12 +124,11 @@ final class HttpConsumer {
    * Closes the consumer if a deadline has passed, and returns the delivery with the earliest one.
    */
   private synchronized Optional<String> closeIfOverdue(DurableConsumer started) {
-    long nowNanos = System.nanoTime();
+    timerMs = Long.MAX_VALUE;
+    Optional<Deliveries.Deadline> first = pending.firstDeadline();
+    first.ifPresent(deadline -> wakeAt(deadline.atMs()));
     Optional<String> overdue =
-        pending.values().stream()
-            .filter(delivery -> delivery.deadlineNanos - nowNanos <= 0)
-            .min(Comparator.comparingLong(delivery -> delivery.deadlineNanos - nowNanos))
-            .map(Pending::id);
+        first.filter(deadline -> deadline.atMs() <= nowMs()).map(Deliveries.Deadline::id);
     if (overdue.isPresent()) {
       if (countsTimeouts) {
         settle(
@@ -166,9 +159,9 @@ final class HttpConsumer {
   void stop(boolean failsOldest) {
     DurableConsumer started = consumer.join();
     synchronized (this) {
-      if (failsOldest && !pending.isEmpty()) {
+      if (failsOldest && !pending.ids().isEmpty()) {
         settle(
-            pending.keySet().iterator().next(),
+            pending.ids().getFirst(),
             message ->
                 message.retry("the HTTP client has disconnected without acknowledging the event"));
       }
@@ -179,7 +172,8 @@ final class HttpConsumer {
 
   private synchronized void close(DurableConsumer started) {
     closed = true;
+    timer.complete(false);
     var unused = started.stop();
-    List.copyOf(pending.keySet()).forEach(id -> settle(id, AcknowledgeableMessage::release));
+    pending.ids().forEach(id -> settle(id, AcknowledgeableMessage::release));
   }
 }
