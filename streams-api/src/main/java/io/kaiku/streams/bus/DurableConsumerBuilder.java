@@ -284,11 +284,14 @@ public final class DurableConsumerBuilder<T> {
             runtime.pubSub(), runtime.tools(), runtime.config().closeTimeoutMs());
     String operation = "consuming the subscription " + name;
     try {
-      return new DurableConsumer(
-          log,
-          operation,
+      MemberHost host =
           log.backend.join(
-              log.name(), member, new DurableApplication<>(log, fixed, target), environment));
+              log.name(), member, new DurableApplication<>(log, fixed, target), environment);
+      if (runtime.isShuttingDown()) {
+        host.stop(); // A stream that was in its back-off would otherwise outlast the other
+        // consumers.
+      }
+      return new DurableConsumer(log, operation, host);
     } catch (DurableFailure e) {
       throw log.failureOf(operation, e);
     }
@@ -300,11 +303,13 @@ public final class DurableConsumerBuilder<T> {
     public void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> runner)
         throws Exception {
       MemberJob job = task.jobs().getFirst();
-      effects.apply(
-          EventIdentity.of(job),
-          job.expiredMs(),
-          connection ->
-              observer.handle(messages.getFirst(), message -> handler.on(message, connection)));
+      observer.handle(
+          messages.getFirst(),
+          message ->
+              effects.apply(
+                  EventIdentity.of(job),
+                  job.expiredMs(),
+                  connection -> handler.on(message, connection)));
     }
 
     @Override

@@ -2,9 +2,11 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.ConfigUtil;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -12,8 +14,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A bus in an actor system that the application ends without closing the bus. */
 class CoordinatedShutdownTest {
@@ -80,6 +84,32 @@ class CoordinatedShutdownTest {
 
     assertThat(calls).allMatch(response -> Poll.done(response).equals("tea"));
     assertThat(Poll.done(leaving.peer().stopped())).isEqualTo(Done.done());
+  }
+
+  @Test
+  void aSourceCompletesAndOneThatRestartsTakesNoEvent(@TempDir Path data) {
+    EventBus keeper =
+        fleet.start(
+            "eu",
+            "durable.keep = [orders], node.data-folder = "
+                + ConfigUtil.quoteString(data.toString()));
+    DurableTopic<String> orders =
+        replica.start("eu", "", keeper).topic("orders", Codec.utf8()).durable();
+    var source = orders.consumer("billing").source().map(AcknowledgeableMessage::acknowledge);
+    var acknowledged = new CompletableFuture<Boolean>();
+    var first = source.runForeach(acknowledged::complete, replica.system());
+    Poll.done(orders.publish("tea").thenCompose(stored -> acknowledged));
+    var restarted = new CompletableFuture<List<Boolean>>();
+    addTask(
+        CoordinatedShutdown.PhaseClusterShutdown(),
+        () -> {
+          Poll.done(first.thenCompose(done -> orders.publish("jam")));
+          restarted.complete(Poll.done(source.runWith(Sink.seq(), replica.system())));
+        });
+
+    replica.system().terminate();
+
+    assertThat(Poll.done(restarted)).isEmpty();
   }
 
   @Test

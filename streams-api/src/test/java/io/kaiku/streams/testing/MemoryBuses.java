@@ -1,5 +1,6 @@
 package io.kaiku.streams.testing;
 
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.internal.access.PeerAccess;
@@ -11,7 +12,16 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /** Buses on the in-memory transport that share an actor system, for one test class. */
 public final class MemoryBuses implements AutoCloseable {
-  private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "buses");
+  /** A busy machine must not cut a test's shutdown task short. */
+  private static final String PATIENT_PHASES =
+      "pekko.coordinated-shutdown { default-phase-timeout = 1m, phases.cluster-shutdown.timeout ="
+          + " 1m }";
+
+  private final ActorSystem<Void> system =
+      ActorSystem.create(
+          Behaviors.empty(),
+          "buses",
+          ConfigFactory.parseString(PATIENT_PHASES).withFallback(ConfigFactory.load()));
   private final List<EventBus> started = new CopyOnWriteArrayList<>();
 
   public ActorSystem<Void> system() {

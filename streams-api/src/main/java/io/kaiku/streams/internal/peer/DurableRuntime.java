@@ -38,6 +38,7 @@ public final class DurableRuntime {
   private final StreamsConfig config;
   private final Map<String, LiveForwarder> forwarders = new ConcurrentHashMap<>();
   private final Set<String> warned = ConcurrentHashMap.newKeySet();
+  private volatile boolean isShuttingDown;
 
   /** Announces the topics that a running peer keeps. */
   DurableRuntime(PeerHandle peer, PeerProtocols protocols, PubSub pubSub, StreamsConfig config) {
@@ -49,6 +50,15 @@ public final class DurableRuntime {
     for (Claim claim : module.claims()) {
       var unused = protocols.directory().offer(peer, claim, 0);
     }
+  }
+
+  void onShutdown() {
+    isShuttingDown = true;
+  }
+
+  /** Returns whether the peer is about to stop, so that a new consumer must take no events. */
+  public boolean isShuttingDown() {
+    return isShuttingDown;
   }
 
   /** Creates the module of a peer, which finds keepers in the service directory. */

@@ -57,6 +57,7 @@ final class ShutdownPhases {
 
   private CompletionStage<Done> drain() {
     if (isDraining.compareAndSet(false, true)) {
+      runtime.durable().onShutdown();
       var unused =
           runtime
               .drainHandlers(false)
