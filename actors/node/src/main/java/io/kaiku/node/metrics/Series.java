@@ -8,19 +8,28 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A metric with the values of its tags. It passes its measurements to every {@link MetricExporter}
  * of the process, so all of them have the same series. Thread-safe.
  */
 public final class Series {
+  private static final Logger LOG = LoggerFactory.getLogger(Metrics.class);
+  private static final LogThrottle REFUSALS = new LogThrottle();
   private static final Map<Key, Series> ALL = new ConcurrentHashMap<>();
   private static final List<MetricExporter> EXPORTERS = new CopyOnWriteArrayList<>();
 
   private final Key key;
+
+  /** The total of a counter, for an exporter that comes later. */
+  private final LongAdder total = new LongAdder();
+
   private volatile Binding[] bindings = new Binding[0];
   private volatile @Nullable LongSupplier source;
   private volatile double latest;
@@ -116,6 +125,9 @@ public final class Series {
     for (Binding binding : bindings) {
       binding.instrument.record(amount);
     }
+    if (key.kind == Kind.COUNTER) {
+      total.add(amount);
+    }
   }
 
   /** Sets a gauge. */
@@ -136,9 +148,21 @@ public final class Series {
   }
 
   private synchronized void bind(MetricExporter exporter) {
-    if (!isRemoved && EXPORTERS.contains(exporter) && exporter.accepts(this)) {
+    if (isRemoved || !EXPORTERS.contains(exporter) || !exporter.accepts(this)) {
+      return;
+    }
+    try {
       var added = new Binding(exporter, exporter.add(this));
+      boolean isNew = without(exporter).count() == bindings.length;
+      if (isNew && total.sum() > 0) {
+        added.instrument.record(total.sum());
+      }
       bindings = Stream.concat(without(exporter), Stream.of(added)).toArray(Binding[]::new);
+    } catch (RuntimeException e) {
+      // Series appear with their first use, which must not fail for that.
+      if (REFUSALS.record(1, System.nanoTime() / 1_000_000) > 0) {
+        LOG.warn("the metric {} is not exported, because its registry has refused it", key.name, e);
+      }
     }
   }
 
