@@ -31,6 +31,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -38,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import kamon.Kamon;
 import kamon.prometheus.PrometheusReporter;
 import org.junit.jupiter.api.AfterAll;
@@ -205,7 +207,11 @@ class MetricParityTest {
   void bothCountTheSameOperations() {
     Wait.untilAsserted(
         () ->
-            assertThat(query("kaiku_operation_seconds_count{" + ownPeer() + "} == 1"))
+            assertThat(
+                    query(
+                        "kaiku_operations_total{"
+                            + ownPeer()
+                            + "} == kaiku_operation_seconds_count == 1"))
                 .as("two publishes, two handlers and a request, in two jobs")
                 .hasSize(10));
   }
@@ -219,6 +225,37 @@ class MetricParityTest {
     }
     assertThat(Files.readString(COMPOSE.resolve("alerts.yml")))
         .doesNotContainPattern("gossipsub_(mesh_)?peers_total");
+  }
+
+  @Test
+  void everyMetricOfTheAlertsAndDashboardsHasDataFromBothOrFromNeither() throws IOException {
+    var shipped = new StringBuilder(Files.readString(COMPOSE.resolve("alerts.yml")));
+    try (var files = Files.list(COMPOSE.resolve("grafana/dashboards"))) {
+      for (Path file : files.filter(it -> it.toString().endsWith(".json")).toList()) {
+        JSON.readTree(file.toFile())
+            .findValuesAsText("expr")
+            .forEach(it -> shipped.append('\n').append(it));
+      }
+    }
+    List<String> selectors =
+        Pattern.compile("\\b((?:kaiku|gossipsub)_\\w+)(?:\\{([^}]*)})?")
+            .matcher(shipped.toString().replaceAll("\\$\\w+", ".+"))
+            .results()
+            .map(
+                it ->
+                    it.group(1) + "{" + ownPeer() + ", " + Objects.toString(it.group(2), "") + "}")
+            .distinct()
+            .toList();
+
+    Wait.untilAsserted(
+        () -> {
+          Map<Integer, List<String>> byJobs =
+              selectors.stream()
+                  .collect(
+                      Collectors.groupingBy(it -> query("count by (job) (" + it + ")").size()));
+          assertThat(byJobs.get(1)).as("the selectors with data from one job").isNull();
+          assertThat(byJobs.get(2)).hasSizeGreaterThan(selectors.size() / 2);
+        });
   }
 
   @Test

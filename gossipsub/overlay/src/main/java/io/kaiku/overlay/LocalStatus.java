@@ -39,6 +39,7 @@ final class LocalStatus {
   private final EventSampler sampler;
   private final OverlayService.LocalLabels labels;
   private final Supplier<SiteStatus> site;
+  private final RecentOperations operations;
   private final long startedMs = System.currentTimeMillis();
 
   LocalStatus(
@@ -46,12 +47,14 @@ final class LocalStatus {
       PubSub pubSub,
       EventSampler sampler,
       OverlayService.LocalLabels labels,
-      Supplier<SiteStatus> site) {
+      Supplier<SiteStatus> site,
+      RecentOperations operations) {
     this.peer = peer;
     this.pubSub = pubSub;
     this.sampler = sampler;
     this.labels = labels;
     this.site = site;
+    this.operations = operations;
   }
 
   /**
@@ -64,6 +67,7 @@ final class LocalStatus {
   MemberStatus report(long everyMs, long traceWindowMs, boolean forRemotePeers) {
     List<PeerState> neighbours =
         peer.swarm().peers().stream().filter(state -> !forRemotePeers || isListed(state)).toList();
+    Set<PeerId> listed = neighbours.stream().map(PeerState::peer).collect(Collectors.toSet());
     long nowMs = System.currentTimeMillis();
     Member member =
         new Member(
@@ -79,12 +83,19 @@ final class LocalStatus {
                 .toList(),
             peer.self().protocols(),
             links(neighbours),
-            topics(neighbours.stream().map(PeerState::peer).collect(Collectors.toSet())),
+            topics(listed),
             peer.limits().stream()
                 .map(use -> new Limit(use.thing(), use.held(), use.most()))
                 .toList());
     return new MemberStatus(
-            member, nowMs, everyMs, sampler.since(nowMs - traceWindowMs), site.get())
+            member,
+            nowMs,
+            everyMs,
+            sampler.since(nowMs - traceWindowMs),
+            site.get(),
+            operations.report(
+                peer.tools().clock().nowMs(),
+                server -> listed.contains(server) || server.equals(peer.id())))
         .sanitised(member.id());
   }
 

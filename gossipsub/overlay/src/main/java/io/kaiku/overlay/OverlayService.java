@@ -78,6 +78,7 @@ public final class OverlayService {
   private final ReportRouterModule router;
   private final IntSupplier otherMembers;
   private final EventSampler sampler;
+  private final RecentOperations operations = new RecentOperations();
   private final LocalStatus localStatus;
   private final Set<Watcher> watchers = new CopyOnWriteArraySet<>();
   private final Queue<SignedStatus> inbox = new ConcurrentLinkedQueue<>();
@@ -115,8 +116,13 @@ public final class OverlayService {
     this.router = router;
     this.otherMembers = otherMembers;
     this.sampler = new EventSampler(peer.id(), peer.tools().clock()::nowMs, pubSub::setTracer);
-    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels, site);
+    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels, site, operations);
     router.setListener(this::onRouterEvent);
+  }
+
+  /** Returns where this peer counts the operations that it reports. */
+  public RecentOperations operations() {
+    return operations;
   }
 
   /** Passes a new view to the consumer every second, on a virtual thread. */
@@ -257,6 +263,7 @@ public final class OverlayService {
     watchedUntilMs = nowMs + ReportRouter.ANNOUNCEMENT_TTL_MS;
     if (!reporting && !stopped) {
       reporting = true;
+      operations.setRecording(true, nowMs);
       sampler.start(scaledIntervalMs());
       schedule(peer.tools().random().nextLong(scaledIntervalMs()), this::report);
     }
@@ -265,6 +272,7 @@ public final class OverlayService {
   private synchronized void report() {
     if (stopped || nowMs() - watchedUntilMs > 0) {
       reporting = false;
+      operations.setRecording(false, nowMs());
       sampler.stop();
       return;
     }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.EventMetadata;
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.MemberStatus.Limit;
@@ -13,6 +14,7 @@ import io.kaiku.overlay.core.MemberStatus.Link;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.MemberStatus.Membership;
 import io.kaiku.overlay.core.MemberStatus.TraceEvent;
+import io.kaiku.overlay.core.OperationReport;
 import io.kaiku.overlay.core.SiteStatus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -42,6 +44,7 @@ class StatusCodecTest {
 
     assertThat(status.member().limits()).isEmpty();
     assertThat(status.site()).isEqualTo(SiteStatus.NONE);
+    assertThat(status.operations()).isNull();
     assertThat(status.member().topics())
         .containsExactly(new Membership("t", true, List.of(), 1, 2, 3, 0, 0, 0));
     assertThat(status.sightings()).containsExactly(new TraceEvent("e", "t", "p", "v", 1, null));
@@ -91,7 +94,14 @@ class StatusCodecTest {
             Collections.nCopies(99, new SiteStatus.BorderLink("p\n", "us\n", true, -1.0, -1)),
             Collections.nCopies(99, new SiteStatus.Path("ap\n", Collections.nCopies(9, "us\n"))),
             Collections.nCopies(99, "sa\n"));
-    Bytes sent = StatusCodec.encode(new MemberStatus(member, 1, -1, sightings, site));
+    var entry =
+        new OperationReport.Entry(
+            new OperationReport.Key("call\n", "d".repeat(999), "n\n", "us\n"),
+            Collections.nCopies(9, "p\n"),
+            -1,
+            new Durations(999, List.of(-1L, 2L)));
+    var operations = new OperationReport(0, Collections.nCopies(99, entry), false);
+    Bytes sent = StatusCodec.encode(new MemberStatus(member, 1, -1, sightings, site, operations));
 
     MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), StatusCodec.inflate(sent));
     Member read = status.member();
@@ -117,6 +127,14 @@ class StatusCodecTest {
                 Collections.nCopies(64, new SiteStatus.BorderLink("p", "us", true, 0.0, 0)),
                 Collections.nCopies(32, new SiteStatus.Path("ap", Collections.nCopies(4, "us"))),
                 Collections.nCopies(32, "sa")));
+    var clean =
+        new OperationReport.Entry(
+            new OperationReport.Key("call", "d".repeat(256), "n", "us"),
+            Collections.nCopies(4, "p"),
+            0,
+            new Durations(127, List.of(0L)));
+    assertThat(status.operations())
+        .isEqualTo(new OperationReport(1, Collections.nCopies(64, clean), true));
     assertThat(status.everyMs()).isEqualTo(1);
     assertThat(status.sightings()).hasSize(200).allMatch(one -> one.atMs() == 0);
     assertThat(read.topics().getFirst())

@@ -488,6 +488,11 @@ public final class PubSub {
         .toList();
   }
 
+  /** Returns whether a topic has no subscriber allow-list, so that reports may name it. */
+  public boolean isPublic(String topic) {
+    return topics.get(topic).isPublic();
+  }
+
   /** Returns the current state of a topic, whether or not this peer uses it. */
   public TopicState state(String topic) {
     TopicState cached = watchers.get(checkName(topic));
@@ -670,7 +675,7 @@ public final class PubSub {
 
   /** A trace shows the key and the subject of an event to every peer. */
   boolean mayTrace(String topic) {
-    return topics.get(topic).isPublic() && !authorizer().needsPolicy();
+    return isPublic(topic) && !authorizer().needsPolicy();
   }
 
   boolean shouldTrace(String topic, boolean requested) {

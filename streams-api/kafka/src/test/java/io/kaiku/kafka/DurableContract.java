@@ -22,6 +22,7 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.testkit.Inbox;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -451,6 +452,64 @@ abstract class DurableContract extends TopicFixture {
     Await.until("it is a dead letter", () -> letters.size() > 0);
     assertThat(letters.take().value().bytes().utf8()).isEqualTo("5");
     Wait.until("the others are handled", () -> handled.size() == 9);
+  }
+
+  @Test
+  void givesUpNoEventWhileEveryOneBreaksItsStream() {
+    EventBus bus = start("shop");
+    DurableTopic<String> topic = declare(bus);
+    publishNumbers(topic, 1, 2);
+    var failures = new AtomicInteger(6); // Each event would otherwise use up its only attempt.
+    Set<String> handled = ConcurrentHashMap.newKeySet();
+    var export =
+        topic
+            .consumer("export")
+            .retry(1, QUICK)
+            .source()
+            .map(
+                message -> {
+                  if (failures.getAndDecrement() > 0) {
+                    throw new IllegalStateException("the database is down");
+                  }
+                  handled.add(message.value());
+                  return message.acknowledge();
+                });
+
+    var unused =
+        RestartSource.onFailuresWithBackoff(RestartSettings.create(QUICK, QUICK, 0), () -> export)
+            .run(bus.peer().system());
+
+    Await.until("both are handled", () -> handled.size() == 2);
+  }
+
+  @Test
+  void carriesTheContextOfAnObserverAndEndsItOnNoSharedThread() {
+    var threads = new ConcurrentHashMap<String, Thread>();
+    BusObserver observer =
+        operation ->
+            new BusObserver.Observation() {
+              @Override
+              public Map<String, String> headers() {
+                return Map.of("trace", "7");
+              }
+
+              @Override
+              public void end(Throwable failure) {
+                threads.put(
+                    operation.kind() + " " + operation.headers().get("trace"),
+                    Thread.currentThread());
+              }
+            };
+    DurableTopic<String> topic =
+        declare(network.start("shop", builder -> builder.config(settings()).observer(observer)));
+    topic.consumer("billing").start(message -> {});
+
+    var unused = topic.publish("tea");
+
+    Await.until("both have ended", () -> threads.size() == 2);
+    assertThat(threads).containsOnlyKeys("PUBLISH null", "PROCESS 7");
+    assertThat(threads.values())
+        .allMatch(it -> it.isVirtual() || it.equals(Thread.currentThread()));
   }
 
   @Test

@@ -102,14 +102,16 @@ final class ConsumerObserver {
   }
 
   /**
-   * Passes on a message that the application settles, which ends its timing. The span covers only
-   * the call, because it would otherwise never end for a message that the application drops.
+   * Passes on a message that the application settles, which ends its timing, as does its deadline.
+   * The span covers only the call, because it would otherwise never end for a message that the
+   * application drops.
    */
   <T, J extends Job<J>> void offer(
       Message<T> message, Task<J> task, HandlerRunner<J> runner, AcknowledgingHandler<T> handler)
       throws Exception {
     RunningOperation operation =
         observes(message) ? start(message, Map.of()) : RunningOperation.NONE;
+    task.whenUnanswered(() -> operation.endTiming(true));
     Registration scope = operation.enter();
     try (scope) {
       handler.on(
@@ -143,7 +145,7 @@ final class ConsumerObserver {
   }
 
   private static <T> Message<T> within(RunningOperation operation, Message<T> message) {
-    return operation.hasSpan() ? ((ReceivedMessage<T>) message).within(operation) : message;
+    return operation.isObserved() ? ((ReceivedMessage<T>) message).within(operation) : message;
   }
 
   private static <A, X extends Exception> void run(

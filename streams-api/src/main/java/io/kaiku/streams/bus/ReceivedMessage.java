@@ -75,7 +75,7 @@ record ReceivedMessage<T>(
 
   @Override
   public <R> R inContext(Supplier<R> work) {
-    Registration scope = operation.enter();
+    Registration scope = operation.enterAlone();
     try (scope) {
       return work.get();
     }

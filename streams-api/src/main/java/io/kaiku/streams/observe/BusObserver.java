@@ -29,6 +29,14 @@ public interface BusObserver {
     return () -> {};
   }
 
+  /**
+   * Takes this thread out of its trace, until the result is closed. It surrounds the work for a
+   * message without an observation, which must not join the trace of another.
+   */
+  default Registration leaveTrace() {
+    return () -> {};
+  }
+
   /** The kinds of operations. Later releases may add others. */
   enum Kind {
     /** Publishes an event until its stage completes, or adds it to an outbox. */

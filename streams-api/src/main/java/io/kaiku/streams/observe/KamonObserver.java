@@ -5,6 +5,7 @@ import io.kaiku.streams.internal.TraceParent;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import kamon.Kamon;
 import kamon.context.Context;
@@ -67,7 +68,11 @@ public final class KamonObserver implements BusObserver {
       return Observation.NONE;
     }
     // Kamon's metrics of spans would have a series for each topic, without a limit.
-    Span span = builderOf(operation).context(context).doNotTrackMetrics().start();
+    SpanBuilder builder = builderOf(operation).context(context).doNotTrackMetrics();
+    if (context.get(Span.Key()).isEmpty()) {
+      builder.traceId(newTraceId());
+    }
+    Span span = builder.start();
     if (span.isEmpty()) {
       if (!hasWarned.getAndSet(true)) {
         LOG.warn(
@@ -80,6 +85,12 @@ public final class KamonObserver implements BusObserver {
       describe(span, operation);
     }
     return new KamonSpan(span, context.withEntry(Span.Key(), span));
+  }
+
+  @Override
+  public Registration leaveTrace() {
+    return Kamon.storeContext(Kamon.currentContext().withEntry(Span.Key(), Span.Key().emptyValue()))
+        ::close;
   }
 
   private static SpanBuilder builderOf(Operation operation) {
@@ -119,6 +130,13 @@ public final class KamonObserver implements BusObserver {
         .withEntry(TRACE_STATE, headers.getOrDefault(TraceParent.STATE_HEADER, ""));
   }
 
+  /** By default, Kamon's trace IDs have only 8 bytes, which OTLP does not accept. */
+  private static Identifier newTraceId() {
+    byte[] id = new byte[16];
+    ThreadLocalRandom.current().nextBytes(id);
+    return new Identifier(HexFormat.of().formatHex(id), id);
+  }
+
   private static Identifier identifier(String digits) {
     return new Identifier(digits, HexFormat.of().parseHex(digits));
   }
@@ -139,7 +157,7 @@ public final class KamonObserver implements BusObserver {
   private record KamonSpan(Span span, Context context) implements Observation {
     @Override
     public Map<String, String> headers() {
-      // By default, Kamon's trace IDs have only 8 bytes.
+      // A trace that the application has begun may have a short ID.
       String traceId = span.trace().id().string();
       String parent =
           new TraceParent(

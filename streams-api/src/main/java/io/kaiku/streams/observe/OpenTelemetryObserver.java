@@ -92,6 +92,12 @@ public final class OpenTelemetryObserver implements BusObserver {
     return new OpenSpan(span, context.with(span), propagator);
   }
 
+  @Override
+  @SuppressWarnings("MustBeClosedChecker") // The caller closes it.
+  public Registration leaveTrace() {
+    return Span.getInvalid().makeCurrent()::close;
+  }
+
   private static boolean hasSpan(Context context) {
     return Span.fromContext(context).getSpanContext().isValid();
   }

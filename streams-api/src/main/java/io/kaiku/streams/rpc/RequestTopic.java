@@ -21,7 +21,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -153,7 +153,9 @@ public final class RequestTopic<Q, R> {
    */
   public CompletionStage<Replies<R>> requestAll(Q value, CallOptions options) {
     return start(
-        value, options, request -> handle.runAsync(operation, null, () -> gather(request)));
+        value,
+        options,
+        (request, observed) -> handle.runAsync(operation, null, () -> gather(request)));
   }
 
   /** Waits like {@link #ready(int, Duration)} for one responder, with a timeout of one minute. */
@@ -167,12 +169,14 @@ public final class RequestTopic<Q, R> {
   }
 
   private <V> CompletableFuture<V> start(
-      Q value, CallOptions options, Function<CallRequest, CompletableFuture<V>> send) {
+      Q value,
+      CallOptions options,
+      BiFunction<CallRequest, RunningOperation, CompletableFuture<V>> send) {
     RunningOperation observed = requesting.start(options.headers);
     return observed.endWith(
         () -> {
           try {
-            return send.apply(requestOf(value, options.withTrace(observed.context())));
+            return send.apply(requestOf(value, options.withTrace(observed.context())), observed);
           } catch (CallFailure failure) {
             return CompletableFuture.failedFuture(
                 ServiceHandle.toException(operation, null, failure));
@@ -190,8 +194,9 @@ public final class RequestTopic<Q, R> {
         false);
   }
 
-  private CompletableFuture<R> send(CallRequest request) {
+  private CompletableFuture<R> send(CallRequest request, RunningOperation observed) {
     ClientCall call = handle.client().newCall(request);
+    observed.setServer(call::server);
     return handle.runAsync(
         operation, call, () -> handle.decodeResponse(call, responses, call.call()));
   }
@@ -201,7 +206,8 @@ public final class RequestTopic<Q, R> {
     handle
         .client()
         .discover(request)
-        .forEach(peer -> pending.put(peer.toString(), send(request.to(peer))));
+        .forEach(
+            peer -> pending.put(peer.toString(), send(request.to(peer), RunningOperation.NONE)));
     Map<String, R> values = new HashMap<>();
     Map<String, CallException> failures = new HashMap<>();
     pending.forEach(

@@ -71,8 +71,7 @@ class ServedCall implements CallContext {
 
   /** Sends the only response. The observation ends first, so that it lies within the caller's. */
   final void reply(Bytes response) throws CallFailure {
-    operation.end(null);
-    call.reply(response);
+    call.reply(response, () -> operation.end(null));
   }
 
   private static Throwable unwrap(Throwable thrown) {

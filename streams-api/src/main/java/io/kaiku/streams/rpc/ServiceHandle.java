@@ -23,6 +23,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.json.Difference;
 import io.kaiku.streams.internal.json.PayloadSampler;
 import io.kaiku.streams.internal.observe.Observations;
@@ -294,7 +295,9 @@ final class ServiceHandle {
    * way cancels the call.
    */
   <T> CompletableFuture<T> runAsync(String operation, @Nullable ClientCall call, Blocking<T> work) {
-    var result = new CompletableFuture<T>();
+    // An ordinary callback would end the observation only after those of the caller.
+    CompletableFuture<T> result =
+        observations.isActive() ? new ObservedFuture<>() : new CompletableFuture<>();
     if (call != null) {
       var unused = result.whenComplete((value, failure) -> call.cancel());
     }

@@ -156,6 +156,7 @@ final class ServiceProxy implements InvocationHandler {
                       messages,
                       input == null,
                       streams));
+      observed.setServer(call::server);
     }
 
     Object only() throws CallFailure {

@@ -154,6 +154,17 @@ class ObservedCallsTest {
   }
 
   @Test
+  void aResponseThatIsTooLargeIsAFailureOfTheServer() {
+    subject(server, "large").respond(request -> "x".repeat(20 << 20));
+    Poll.done(subject(caller, "large").ready());
+
+    Poll.done(subject(caller, "large").request("").exceptionally(failure -> ""));
+
+    assertThat(traces.await("respond large", 1).getFirst().getStatus().getStatusCode())
+        .isEqualTo(StatusCode.ERROR);
+  }
+
+  @Test
   void aCallWithoutRoomForTheContextIsMadeWithoutIt() {
     CallOptions full = CallOptions.defaults();
     for (int i = 0; i < 64; i++) {
@@ -194,6 +205,6 @@ class ObservedCallsTest {
     CallOptions malformed = CallOptions.defaults().withHeader("traceparent", "00-xyz");
 
     assertThat(Poll.done(subject(plain, "middle").request("", malformed)))
-        .matches(" 0{16}[0-9a-f]{16} .*");
+        .matches(" (?!0{16})[0-9a-f]{32} .*");
   }
 }

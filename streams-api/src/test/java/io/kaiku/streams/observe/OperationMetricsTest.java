@@ -10,6 +10,7 @@ import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.observe.BusObserver.Observation;
@@ -21,6 +22,7 @@ import io.opentelemetry.sdk.metrics.data.HistogramPointData;
 import io.opentelemetry.sdk.metrics.data.PointData;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -74,6 +76,40 @@ class OperationMetricsTest {
   }
 
   @Test
+  void aMessageThatIsNeverSettledIsAnError(@TempDir Path directory) {
+    EventBus bus =
+        buses.start(
+            "eu",
+            "durable.keep = [orders], streams.shutdown-timeout = 4s, node.data-folder = "
+                + ConfigUtil.quoteString(directory.toString()),
+            traces.observer);
+    var orders = bus.topic("orders", Codec.utf8()).durable();
+    orders
+        .consumer("dropping")
+        .timeout(Duration.ofMillis(200))
+        .retry(1_000, Duration.ZERO)
+        .startAcknowledging(message -> {});
+    orders.consumer("failing").timeout(Duration.ofHours(1)).source().take(1).run(buses.system());
+
+    Poll.done(orders.publish("tea"));
+
+    for (String name : List.of("process orders dropping", "process orders failing")) {
+      Poll.until(name, () -> values(bus, MetricNames.OPERATION_ERRORS).getOrDefault(name, 0L) > 0);
+    }
+  }
+
+  @Test
+  void anUntracedMessageDoesNotJoinTheTraceOfItsThread() {
+    var topic = buses.start("eu", "", traces.observer.withNewTraces(0)).topic("news", Codec.utf8());
+    var received = new CompletableFuture<Message<String>>();
+    topic.consumer().start(received::complete);
+    Poll.done(topic.publish("tea"));
+    Message<String> message = Poll.done(received);
+
+    assertThat(traces.inRoot(() -> message.inContext(Traces::currentSpanId))).matches("0+");
+  }
+
+  @Test
   void theNumberOfSeriesIsBoundedAndAStoppedPeerHasNone() {
     EventBus bus = buses.start("eu", "", traces.observer.withNewTraces(0));
     buses.start("eu", "", traces.observer);
@@ -87,9 +123,12 @@ class OperationMetricsTest {
       assertThat((CompletableFuture<?>) failed).isCompletedExceptionally();
     }
 
+    var unused = bus.requests("prices", Codec.utf8(), Codec.utf8()).request("tea");
+
     assertThat(values(bus, MetricNames.OPERATION_ERRORS))
-        .hasSize(257)
-        .containsEntry("publish _other ", 44L);
+        .hasSize(130)
+        .containsKey("request prices ")
+        .containsEntry("publish _other ", 172L);
     bus.close();
     assertThat(values(bus, MetricNames.OPERATION_ERRORS)).isEmpty();
   }

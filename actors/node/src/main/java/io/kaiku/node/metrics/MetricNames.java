@@ -160,6 +160,9 @@ public final class MetricNames {
    */
   public static final String OPERATION = "kaiku.operation";
 
+  /** Counter of those operations, with the same tags. At high rates, not all are timed. */
+  public static final String OPERATIONS = "kaiku.operations";
+
   /** Counter of the failures among those operations, with the same tags. */
   public static final String OPERATION_ERRORS = "kaiku.operation.errors";
 

@@ -81,19 +81,18 @@ public final class Metrics {
 
   /** Returns a histogram that records durations in nanoseconds. */
   public static LongConsumer timer(String name, Map<String, String> tags) {
-    return recorder(Kind.TIMER, name, tags, removal -> {});
+    return timer(name, tags, removal -> {});
   }
 
   /** Like {@link #timer(String, Map)}, and passes the action that removes it to its owner. */
   public static LongConsumer timer(
       String name, Map<String, String> tags, Consumer<Runnable> owner) {
-    return recorder(Kind.TIMER, name, tags, owner);
-  }
-
-  /** Returns a counter that starts at zero, and passes the action that removes it to its owner. */
-  public static LongConsumer counter(
-      String name, Map<String, String> tags, Consumer<Runnable> owner) {
-    return recorder(Kind.COUNTER, name, tags, owner);
+    if (!enabled) {
+      return nanos -> {};
+    }
+    Series series = Series.register(Kind.TIMER, name, Unit.NONE, tags, null);
+    owner.accept(series::remove);
+    return series::record;
   }
 
   /** Returns the value of the tag {@code peer}: the last characters of a PeerId. */
@@ -155,16 +154,6 @@ public final class Metrics {
   private static Counters counters(
       String name, Unit unit, Map<String, String> tags, String tag, int maxValues) {
     return enabled ? new CountersByTag(name, unit, tags, tag, maxValues) : Counters.none();
-  }
-
-  private static LongConsumer recorder(
-      Kind kind, String name, Map<String, String> tags, Consumer<Runnable> owner) {
-    if (!enabled) {
-      return amount -> {};
-    }
-    Series series = Series.register(kind, name, Unit.NONE, tags, null);
-    owner.accept(series::remove);
-    return series::record;
   }
 
   private static Runnable sampled(

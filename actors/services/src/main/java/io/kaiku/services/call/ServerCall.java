@@ -147,8 +147,14 @@ public final class ServerCall {
 
   /** Sends the only message, and ends the call with OK. */
   public void reply(Bytes message) throws CallFailure {
+    reply(message, () -> {});
+  }
+
+  /** Like {@link #reply(Bytes)}, with an action between checking the message and sending it. */
+  public void reply(Bytes message, Runnable onChecked) throws CallFailure {
     CallFrame frame = CallFrame.of(List.of(message), Status.OK);
     limits.check(frame);
+    onChecked.run();
     sendLast(frame);
   }
 

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.overlay.core.OverlayView;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.access.PeerAccess;
@@ -33,6 +34,7 @@ final class OverlayCache {
   private final Peer peer;
   private List<Registration> subscriptions = List.of();
   private volatile SiteMap sites = SiteMap.EMPTY;
+  private volatile ServiceMap services = ServiceMap.EMPTY;
   private long lastRequestNanos;
   private boolean demo;
   private String snapshot = "";
@@ -55,10 +57,11 @@ final class OverlayCache {
       whenComplete = new CompletableFuture<>();
       warmedUp = false;
       sites = SiteMap.EMPTY;
+      services = ServiceMap.EMPTY;
       subscriptions =
           List.of(
               peer.overlay().watchWithDetails(this::onSnapshot),
-              PeerAccess.runtimeOf(peer).watchSites(latest -> sites = latest));
+              PeerAccess.runtimeOf(peer).watchReports(this::onReports));
       CompletableFuture.delayedExecutor(WARM_UP_MS, TimeUnit.MILLISECONDS)
           .execute(this::onWarmedUp);
     }
@@ -80,6 +83,11 @@ final class OverlayCache {
     }
   }
 
+  private void onReports(OverlayView view) {
+    sites = SiteMap.of(view.peers(), view.sites());
+    services = ServiceMap.of(view.peers(), view.operations(), this::serviceOf);
+  }
+
   private synchronized void onSnapshot(Overlay overlay, OverlayDetails details) {
     if (!subscriptions.isEmpty() && System.nanoTime() - lastRequestNanos > IDLE_TIMEOUT_NANOS) {
       subscriptions.forEach(Registration::close);
@@ -94,6 +102,7 @@ final class OverlayCache {
     document.setAll(JSON.<ObjectNode>valueToTree(overlay));
     addDetails(document, overlay, details);
     document.setAll(JSON.<ObjectNode>valueToTree(sites));
+    document.setAll(JSON.<ObjectNode>valueToTree(services));
     snapshot = document.toString();
     if (warmedUp) {
       whenComplete.complete(null);

@@ -15,9 +15,15 @@ import org.jspecify.annotations.Nullable;
  * @param everyMs the time until its next report
  * @param sightings the traced events that it recently published or received, oldest first
  * @param site how it reaches other data centres
+ * @param operations null if it has no observer, or is of an older version
  */
 public record MemberStatus(
-    Member member, long atMs, long everyMs, List<TraceEvent> sightings, SiteStatus site) {
+    Member member,
+    long atMs,
+    long everyMs,
+    List<TraceEvent> sightings,
+    SiteStatus site,
+    @Nullable OperationReport operations) {
   public static final int MAX_CONNECTIONS = 100;
   public static final int MAX_TOPICS = 50;
   public static final int MAX_TRACE_EVENTS = 200;
@@ -120,7 +126,8 @@ public record MemberStatus(
         number(atMs),
         Math.clamp(everyMs, 1, MAX_INTERVAL_MS),
         sanitisedSightings(),
-        site.sanitised());
+        site.sanitised(),
+        operations == null ? null : operations.sanitised());
   }
 
   private List<TraceEvent> sanitisedSightings() {

@@ -83,6 +83,7 @@ public final class OverlayAggregator {
   private static final class Reporter {
     Member member;
     SiteStatus site = SiteStatus.NONE;
+    @Nullable OperationReport operations;
     int bytes;
     long receivedMs;
     long everyMs;
@@ -169,6 +170,7 @@ public final class OverlayAggregator {
     bytes += size - reporter.bytes;
     reporter.member = member;
     reporter.site = status.site();
+    reporter.operations = status.operations();
     reporter.bytes = size;
     reporter.receivedMs = nowMs;
     reporter.everyMs = status.everyMs();
@@ -254,13 +256,15 @@ public final class OverlayAggregator {
         events(),
         activity.notes(),
         byReporter(reporter -> reporter.reportedMs),
-        byReporter(reporter -> reporter.site));
+        byReporter(reporter -> reporter.site),
+        byReporter(reporter -> reporter.operations));
   }
 
-  /** Returns one value of each reporting member, by its ID. */
-  private <T> Map<String, T> byReporter(Function<Reporter, T> value) {
+  /** Returns one value of each reporting member that has it, by its ID. */
+  private <T> Map<String, T> byReporter(Function<Reporter, @Nullable T> value) {
     Map<String, T> values = new HashMap<>();
-    reporters.forEach((id, reporter) -> values.put(id, value.apply(reporter)));
+    reporters.forEach(
+        (id, reporter) -> values.computeIfAbsent(id, absent -> value.apply(reporter)));
     return Collections.unmodifiableMap(values);
   }
 
@@ -438,7 +442,8 @@ public final class OverlayAggregator {
 
   /**
    * Logs connections that opened or closed between peers that are in both this view and the
-   * previous one. Peers that joined or left have their own log entries.
+   * previous one. Peers that joined or left have their own log entries. A connection between two
+   * peers that had not reported is not new, but was only unknown.
    */
   private void logConnectionChanges(List<Member> peers, long nowMs) {
     Map<String, Boolean> current = new HashMap<>();
@@ -454,7 +459,8 @@ public final class OverlayAggregator {
     for (PeerPair pair : pairs) {
       if (!previousPairs.contains(pair)
           && previousPeers.containsKey(pair.one)
-          && previousPeers.containsKey(pair.other)) {
+          && previousPeers.containsKey(pair.other)
+          && (previousPeers.get(pair.one) || previousPeers.get(pair.other))) {
         String text = name(pair.one) + " and " + name(pair.other) + " are connected";
         activity.add(nowMs, pair.one, "connected", text);
       }

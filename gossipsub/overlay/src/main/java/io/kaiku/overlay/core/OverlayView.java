@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param reportTimes when each reporting member created its latest report, by its own clock
  * @param sites how each reporting member reaches other data centres, by its ID
+ * @param operations the recent operations of the members that report them, by their IDs
  */
 public record OverlayView(
     long atMs,
@@ -23,7 +24,8 @@ public record OverlayView(
     List<TracedEvent> events,
     List<Note> notes,
     Map<String, Long> reportTimes,
-    Map<String, SiteStatus> sites) {
+    Map<String, SiteStatus> sites,
+    Map<String, OperationReport> operations) {
 
   /** The counters of one topic, summed over all members. */
   public record TopicTotals(

@@ -59,7 +59,9 @@ class OverlayAggregatorTest {
               List.of(topic),
               List.of());
       aggregator.onReport(
-          new MemberStatus(member, nowMs, INTERVAL_MS, sightings, SiteStatus.NONE), 1_000, nowMs);
+          new MemberStatus(member, nowMs, INTERVAL_MS, sightings, SiteStatus.NONE, null),
+          1_000,
+          nowMs);
     }
   }
 
@@ -71,6 +73,14 @@ class OverlayAggregatorTest {
 
   private static List<String> texts(OverlayView overlay) {
     return overlay.notes().stream().map(Note::text).toList();
+  }
+
+  @Test
+  void aConnectionInTheFirstReportsOfItsEndsIsNotNew() {
+    FakeMember eu = new FakeMember("eu", "us", "ap");
+    after(0, eu);
+
+    assertThat(texts(after(INTERVAL_MS, eu, new FakeMember("us", "eu", "ap")))).isEmpty();
   }
 
   @Test

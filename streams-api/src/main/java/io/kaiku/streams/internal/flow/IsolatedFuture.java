@@ -9,6 +9,12 @@ import org.jspecify.annotations.Nullable;
  */
 public class IsolatedFuture<T> extends ObservedFuture<T> {
   private volatile @Nullable Runnable settlement;
+  private volatile boolean isIsolated;
+
+  /** Makes the future complete on a thread of its own, as if it had a callback. */
+  public final void isolate() {
+    isIsolated = true;
+  }
 
   /** Completes the future with a value. */
   public final void succeed(T value) {
@@ -27,7 +33,7 @@ public class IsolatedFuture<T> extends ObservedFuture<T> {
 
   private void settle(Runnable action) {
     settlement = action;
-    if (mayHaveCallbacks()) {
+    if (isIsolated || mayHaveCallbacks()) {
       ApiFutures.runCallback(action);
     } else {
       action.run();

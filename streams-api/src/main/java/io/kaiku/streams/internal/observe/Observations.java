@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,24 +20,28 @@ public final class Observations {
   /** The name that stands for any other topic, subscription or method. */
   public static final String OTHER = "_other";
 
-  /** The most combinations of an operation, a destination and a name with metrics of their own. */
-  static final int MAX_METERS = 256;
+  /**
+   * The most pairs of a destination and a name with metrics of their own. Each kind of operation
+   * has this many, so that requests to ever new subjects do not displace the topics.
+   */
+  private static final int MAX_METERS = 128;
 
   private static final Logger LOG = LoggerFactory.getLogger(BusObserver.class);
+
+  final OperationReporter reporter;
 
   private final String peerTag;
   private final String dataCentre;
   private final LogThrottle failureLog = new LogThrottle();
-  private final Map<Key, Meters> meters = new ConcurrentHashMap<>();
+  private final Map<Kind, Map<Key, OperationMeter>> meters = new ConcurrentHashMap<>();
   private final List<Runnable> removals = new ArrayList<>();
   private volatile @Nullable BusObserver observer;
   private boolean isStopped;
 
-  record Meters(LongConsumer durations, LongConsumer errors) {}
-
   private record Key(Kind kind, String destination, String name) {}
 
-  public Observations(String peerTag, String dataCentre) {
+  public Observations(String peerTag, String dataCentre, OperationReporter reporter) {
+    this.reporter = reporter;
     this.peerTag = peerTag;
     this.dataCentre = dataCentre;
   }
@@ -51,10 +54,10 @@ public final class Observations {
       return () -> {};
     }
     Registration attached = added.attach();
-    observer = added;
+    setObserver(added);
     Runnable removal =
         () -> {
-          observer = null;
+          setObserver(null);
           guard(attached::close);
         };
     removals.add(removal);
@@ -77,6 +80,11 @@ public final class Observations {
     List.copyOf(removals).forEach(this::runOnce);
   }
 
+  /** Returns whether the peer has an observer. */
+  public boolean isActive() {
+    return observer != null;
+  }
+
   @Nullable BusObserver observer() {
     return observer;
   }
@@ -85,10 +93,15 @@ public final class Observations {
     return dataCentre;
   }
 
-  Meters metersOf(Kind kind, String destination, String name) {
+  OperationMeter meterOf(Kind kind, String destination, String name) {
     var key = new Key(kind, destination, name);
-    Meters known = meters.get(key);
-    return known == null ? register(key) : known;
+    Map<Key, OperationMeter> ofKind =
+        meters.computeIfAbsent(kind, first -> new ConcurrentHashMap<>());
+    OperationMeter known = ofKind.get(key);
+    if (known == null && ofKind.size() >= MAX_METERS) {
+      known = ofKind.get(new Key(kind, OTHER, ""));
+    }
+    return known == null ? register(ofKind, key) : known;
   }
 
   void guard(Runnable callOfObserver) {
@@ -109,18 +122,23 @@ public final class Observations {
     }
   }
 
+  private void setObserver(@Nullable BusObserver current) {
+    observer = current;
+    reporter.recent().setObserved(current != null);
+  }
+
   private synchronized void runOnce(Runnable removal) {
     if (removals.remove(removal)) {
       removal.run();
     }
   }
 
-  private synchronized Meters register(Key wanted) {
+  private synchronized OperationMeter register(Map<Key, OperationMeter> ofKind, Key wanted) {
     if (isStopped) {
-      return new Meters(nanos -> {}, count -> {});
+      return new OperationMeter(nanos -> {}, System.nanoTime());
     }
-    boolean fits = meters.size() < MAX_METERS || meters.containsKey(wanted);
-    return meters.computeIfAbsent(
+    boolean fits = ofKind.size() < MAX_METERS || ofKind.containsKey(wanted);
+    return ofKind.computeIfAbsent(
         fits ? wanted : new Key(wanted.kind, OTHER, ""),
         key -> {
           Map<String, String> tags =
@@ -133,9 +151,15 @@ public final class Observations {
                   key.destination,
                   "name",
                   key.name);
-          return new Meters(
-              Metrics.timer(MetricNames.OPERATION, tags, removals::add),
-              Metrics.counter(MetricNames.OPERATION_ERRORS, tags, removals::add));
+          var meter =
+              new OperationMeter(
+                  Metrics.timer(MetricNames.OPERATION, tags, removals::add), System.nanoTime());
+          removals.add(
+              Metrics.sampledCounter(
+                  MetricNames.OPERATIONS, tags, () -> meter.count(System.nanoTime())));
+          removals.add(
+              Metrics.sampledCounter(MetricNames.OPERATION_ERRORS, tags, meter.errors::sum));
+          return meter;
         });
   }
 }

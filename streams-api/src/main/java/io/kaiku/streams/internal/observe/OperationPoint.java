@@ -2,6 +2,7 @@ package io.kaiku.streams.internal.observe;
 
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.streams.observe.BusObserver.Kind;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -13,10 +14,14 @@ import org.jspecify.annotations.Nullable;
 public final class OperationPoint {
   final Observations owner;
   final Kind kind;
+  final String destination;
+  final String name;
 
-  private final String destination;
-  private final String name;
-  private volatile Observations.@Nullable Meters meters;
+  private volatile @Nullable OperationMeter meter;
+  private volatile @Nullable Description description;
+
+  /** What all spans of this place have in common. */
+  record Description(String spanName, Map<String, Object> attributes) {}
 
   OperationPoint(Observations owner, Kind kind, String destination, String name) {
     this.owner = owner;
@@ -27,7 +32,7 @@ public final class OperationPoint {
 
   /** Returns whether the peer has an observer. Otherwise an operation need not be started. */
   public boolean isObserved() {
-    return owner.observer() != null;
+    return owner.isActive();
   }
 
   /** Starts an operation with the headers of its event or call. */
@@ -51,23 +56,26 @@ public final class OperationPoint {
         : new RunningOperation(this, headers, details, parts).startWith(observer);
   }
 
-  void record(long nanos, boolean hasFailed) {
-    Observations.Meters known = meters;
+  OperationMeter meter() {
+    OperationMeter known = meter;
     if (known == null) {
-      known = owner.metersOf(kind, destination, name);
-      meters = known;
+      known = owner.meterOf(kind, destination, name);
+      meter = known;
     }
-    known.durations().accept(nanos);
-    if (hasFailed) {
-      known.errors().accept(1);
-    }
+    return known;
   }
 
-  String spanName() {
-    return isRpc() ? destination + "/" + name : verb() + " " + destination;
+  Description description() {
+    Description known = description;
+    if (known == null) {
+      String spanName = isRpc() ? destination + "/" + name : verb() + " " + destination;
+      known = new Description(spanName, Collections.unmodifiableMap(attributes()));
+      description = known;
+    }
+    return known;
   }
 
-  Map<String, Object> attributes() {
+  private Map<String, Object> attributes() {
     Map<String, Object> attributes = new LinkedHashMap<>();
     if (isRpc()) {
       attributes.put("rpc.system", "kaiku");
@@ -98,7 +106,7 @@ public final class OperationPoint {
     return kind == Kind.CALL || kind == Kind.SERVE;
   }
 
-  private String verb() {
+  String verb() {
     return kind.name().toLowerCase(Locale.ROOT);
   }
 }

@@ -1,13 +1,16 @@
 package io.kaiku.streams.internal.observe;
 
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.Headers;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.IsolatedFuture;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.streams.observe.BusObserver.Observation;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -23,7 +26,7 @@ public final class RunningOperation implements BusObserver.Operation {
   /** The operation of a peer without an observer. */
   public static final RunningOperation NONE =
       new RunningOperation(
-          new Observations("", "").point(BusObserver.Kind.PROCESS, "", ""),
+          new Observations("", "", OperationReporter.NONE).point(BusObserver.Kind.PROCESS, "", ""),
           Map.of(),
           Map::of,
           List.of());
@@ -46,7 +49,11 @@ public final class RunningOperation implements BusObserver.Operation {
   private final Supplier<Map<String, Object>> details;
   private final List<RunningOperation> parts;
   private Observation observation = Observation.NONE;
+  private @Nullable Supplier<@Nullable PeerId> server;
   private long startNanos;
+
+  /** See {@link OperationMeter#start}. */
+  private int weight;
 
   /** The parts that have not ended. */
   private int open;
@@ -68,9 +75,24 @@ public final class RunningOperation implements BusObserver.Operation {
     } catch (RuntimeException | LinkageError e) {
       point.owner.onFailed(e);
     }
-    open = SPAN | TIMING;
-    startNanos = System.nanoTime();
+    if (point.kind == BusObserver.Kind.SETTLE) {
+      open = SPAN;
+    } else {
+      open = SPAN | TIMING;
+      if (point.owner.reporter.recent().isRecording()) {
+        point.meter().advance(System.nanoTime()); // The reports must not wait for an exporter.
+      }
+      weight = point.meter().start();
+      startNanos = weight == 0 ? 0 : System.nanoTime();
+    }
     return this;
+  }
+
+  /** Sets how to learn the replica of a call once that has ended. */
+  public void setServer(Supplier<@Nullable PeerId> replica) {
+    if (open != 0) {
+      server = replica;
+    }
   }
 
   @Override
@@ -80,7 +102,7 @@ public final class RunningOperation implements BusObserver.Operation {
 
   @Override
   public String spanName() {
-    return point.spanName();
+    return point.description().spanName();
   }
 
   @Override
@@ -90,8 +112,12 @@ public final class RunningOperation implements BusObserver.Operation {
 
   @Override
   public Map<String, Object> attributes() {
-    Map<String, Object> all = point.attributes();
-    all.putAll(details.get());
+    Map<String, Object> own = details.get();
+    if (own.isEmpty()) {
+      return point.description().attributes();
+    }
+    Map<String, Object> all = new LinkedHashMap<>(point.description().attributes());
+    all.putAll(own);
     return all;
   }
 
@@ -120,11 +146,23 @@ public final class RunningOperation implements BusObserver.Operation {
 
   /** Makes the context current on this thread, until the result is closed. */
   public Registration enter() {
-    if (!hasSpan()) {
-      return NO_SCOPE;
-    }
+    return hasSpan() ? open(observation::enter) : NO_SCOPE;
+  }
+
+  /** Like {@link #enter}, for a thread that may be in another trace. */
+  public Registration enterAlone() {
+    BusObserver observer = point.owner.observer();
+    return hasSpan() || observer == null ? enter() : open(observer::leaveTrace);
+  }
+
+  /** Returns whether the peer has an observer. */
+  public boolean isObserved() {
+    return point.isObserved();
+  }
+
+  private Registration open(Supplier<Registration> scopeOfObserver) {
     try {
-      Registration scope = observation.enter();
+      Registration scope = scopeOfObserver.get();
       return () -> point.owner.guard(() -> scope.close());
     } catch (RuntimeException | LinkageError e) {
       point.owner.onFailed(e);
@@ -157,6 +195,9 @@ public final class RunningOperation implements BusObserver.Operation {
       throw e;
     }
     if (stage instanceof ObservedFuture<?> future) {
+      if (hasSpan() && future instanceof IsolatedFuture<?> shared) {
+        shared.isolate(); // Ending a span runs the application's exporters.
+      }
       future.watch(this::end);
     } else if (open != 0) {
       var unused = stage.whenComplete((value, failure) -> end(failure));
@@ -164,11 +205,31 @@ public final class RunningOperation implements BusObserver.Operation {
     return stage;
   }
 
+  private void record(boolean hasFailed) {
+    long nanos = 0;
+    if (weight > 0) {
+      long nowNanos = System.nanoTime();
+      nanos = nowNanos - startNanos;
+      point.meter().record(nanos, nowNanos);
+    }
+    if (hasFailed) {
+      point.meter().errors.increment();
+    }
+    point.owner.reporter.add(point, server == null ? null : server.get(), weight, nanos, hasFailed);
+  }
+
   private void close(int wanted, boolean hasFailed, @Nullable Throwable failure) {
     // All threads share NONE, so they must not write to it.
-    int closed = open == 0 ? 0 : (int) OPEN.getAndBitwiseAnd(this, ~wanted) & wanted;
+    if (open == 0) {
+      return;
+    }
+    if (weight == 0 && !hasFailed && !hasSpan() && (wanted & TIMING) != 0) {
+      open = 0; // There is nothing to record, so a race with another end is harmless.
+      return;
+    }
+    int closed = (int) OPEN.getAndBitwiseAnd(this, ~wanted) & wanted;
     if ((closed & TIMING) != 0) {
-      point.record(System.nanoTime() - startNanos, hasFailed);
+      record(hasFailed);
     }
     if ((closed & SPAN) != 0 && hasSpan()) {
       point.owner.guard(() -> observation.end(failure == null ? null : ApiFutures.cause(failure)));

@@ -2,6 +2,7 @@ package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.access.Authorizer;
@@ -23,6 +24,7 @@ import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.overlay.actor.ReportRouterModule;
+import io.kaiku.overlay.core.OverlayView;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
@@ -32,6 +34,7 @@ import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.observe.Observations;
+import io.kaiku.streams.internal.observe.OperationReporter;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.TopicManager;
 import io.kaiku.swarm.dial.DialPolicy;
@@ -199,8 +202,6 @@ public final class PeerRuntime {
     protocols.destinations().start(handle, pubSub);
     protocols.subscriberFinder().ifPresent(finder -> finder.start(handle, pubSub));
     String peerTag = Metrics.peerTag(handle.id());
-    this.observations = new Observations(peerTag, protocols.peerExchange().dataCentre());
-    metricRemovers.add(observations::stop);
     this.durable = new DurableRuntime(handle, protocols, pubSub, config);
     this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"), durable::onRules);
     if (protocols.uplink().serviceEnabled()) {
@@ -224,6 +225,15 @@ public final class PeerRuntime {
             labels,
             site::report,
             protocols.peerExchange().directory()::size);
+    this.observations =
+        new Observations(
+            peerTag,
+            labels.dataCentre(),
+            new OperationReporter(
+                overlayService.operations(),
+                topic -> pubSub.isPublic(DeadLetterRecord.originOf(topic)),
+                dataCentres::of));
+    metricRemovers.add(observations::stop);
     this.overlay = new OverlayMonitor(overlayService, topics, config);
     this.directPeers =
         SeedDialer.start(
@@ -360,12 +370,11 @@ public final class PeerRuntime {
   }
 
   /**
-   * Like {@link OverlayMonitor#watch}, for the paths between data centres. The overlay monitor must
+   * Like {@link OverlayMonitor#watch}, with all that the members report. The overlay monitor must
    * be enabled.
    */
-  public Registration watchSites(Consumer<SiteMap> watcher) {
-    return overlayService.watch(view -> watcher.accept(SiteMap.of(view.peers(), view.sites())))
-        ::close;
+  public Registration watchReports(Consumer<OverlayView> watcher) {
+    return overlayService.watch(watcher)::close;
   }
 
   /**
@@ -419,6 +428,7 @@ public final class PeerRuntime {
   private CompletionStage<Done> stop(boolean callerBlocks, long drainTimeoutMs) {
     if (stopping.compareAndSet(false, true)) {
       overlay.stop();
+      durable.onShutdown();
       Services calls = services();
       var unused =
           drainHandlers(callerBlocks, drainTimeoutMs)
