@@ -14,6 +14,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.observe.BusObserver.Observation;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Topic;
 import java.io.BufferedReader;
@@ -89,6 +90,9 @@ public final class DemoPeerCommand implements Callable<Integer> {
     admin.prepare();
     var unused = options.createKeyIfMissing();
     var builder = options.builder(CommandPeer.LOOPBACK);
+    if (!admin.isEnabled()) {
+      builder.observer(operation -> Observation.NONE); // for the console's view of services
+    }
     if (asBorder) {
       builder.config("kaiku.border { enabled = on, allow-open-network = on }");
     }

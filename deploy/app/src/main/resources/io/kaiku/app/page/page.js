@@ -1,6 +1,7 @@
 /** The page of a node: follows what the node tells of the overlay, and shows it. */
 import { html, render } from './lit-html/lit-html.js';
 import { Overlay } from './overlay.js';
+import { servicesView } from './services.js';
 import { splitBanner } from './sites.js';
 import { eventPage, overview, peerPage, read, tables } from './views.js';
 import { count, link, millis, percent, plural, time } from './words.js';
@@ -29,7 +30,7 @@ takeToken();
 follow();
 addEventListener('hashchange', () => {
   draw();
-  document.querySelector(':is(.side, durable-view, telemetry-view) h2')?.focus();
+  document.querySelector(':is(.side, .services, durable-view, telemetry-view) h2')?.focus();
   const event = overlay.events.get(route().event);
   document.querySelector('overlay-graph')?.travel(event ? [event] : []);
 });
@@ -143,11 +144,12 @@ const signInForm = () =>
     <button>Sign in</button>
   </form>`;
 
-function page({ topic, peer, event, durable, telemetry }) {
+function page({ topic, peer, event, durable, telemetry, services }) {
   const { self, atMs } = refusal ? {} : overlay.document;
   const live = connection === 'Live';
   const isDurable = durable !== undefined;
   const isTelemetry = !isDurable && telemetry !== undefined;
+  const isOverlay = !isDurable && !isTelemetry;
   document.title = self ? `${overlay.nameOf(peer ?? self)} · Kaiku` : 'Kaiku';
   return html`
     <header>
@@ -155,9 +157,10 @@ function page({ topic, peer, event, durable, telemetry }) {
         <a href="#"><img src="icon.svg" alt="" />Kaiku</a>
       </h1>
       <nav>
-        <a href="#" aria-current=${!isDurable && !isTelemetry}>Overlay</a>
+        <a href="#" aria-current=${isOverlay && services === undefined}>Overlay</a>
+        <a href="#services" aria-current=${isOverlay && services !== undefined}>Services</a>
         <a href="#durable" aria-current=${isDurable}>Durable topics</a>
-        <a href="#telemetry" aria-current=${isTelemetry}>Telemetry</a>
+        <a href="#telemetry" aria-current=${isTelemetry}>Private telemetry</a>
       </nav>
       <p>${self ? seenFrom(self) : ''}</p>
       <p class=${live ? 'live' : 'lost'}>
@@ -167,7 +170,7 @@ function page({ topic, peer, event, durable, telemetry }) {
     ${isDurable || isTelemetry ? '' : html`<stalled-banner role="status"></stalled-banner>`}
     <div class="split" role="status">${refusal ? '' : splitBanner(overlay)}</div>
     ${isDurable ? durableMain(durable) : ''} ${isTelemetry ? telemetryMain() : ''}
-    ${isDurable || isTelemetry ? '' : overlayMain({ topic, peer, event }, live)}
+    ${isOverlay ? overlayMain({ topic, peer, event, services }, live) : ''}
   `;
 }
 
@@ -181,9 +184,14 @@ const durableMain = (topic) =>
 
 const telemetryMain = () => html`<main class="telemetry"><telemetry-view></telemetry-view></main>`;
 
-function overlayMain({ topic, peer, event }, live) {
+function overlayMain({ topic, peer, event, services }, live) {
   if (refusal) {
     return html`<main class="opening"><p>The overlay is not available: ${refusal}</p></main>`;
+  }
+  if (services !== undefined) {
+    return html`<main class="services ${live ? '' : 'stale'}">
+      ${servicesView(overlay.document, services)}
+    </main>`;
   }
   const { notes } = overlay.document;
   return html`

@@ -1,4 +1,4 @@
-/** The tables of the view of durable topics. */
+/** The tables of the views of durable topics and of services. */
 import { html } from './lit-html/lit-html.js';
 import { duration } from './words.js';
 

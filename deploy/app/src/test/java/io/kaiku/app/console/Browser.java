@@ -157,6 +157,18 @@ public final class Browser implements AutoCloseable {
         """);
   }
 
+  /** Checks the page in both colour schemes, and leaves it at the width of a phone. */
+  void assertIsAccessibleAndFits() throws IOException {
+    for (var scheme : List.of("light", "dark")) {
+      emulate("prefers-color-scheme", scheme);
+      assertThat(accessibilityViolations()).as(scheme).isEmpty();
+    }
+    call(
+        "Emulation.setDeviceMetricsOverride",
+        Map.of("width", 360, "height", 800, "deviceScaleFactor", 1, "mobile", false));
+    assertThat(evaluate("document.documentElement.scrollWidth").asInt()).isLessThanOrEqualTo(360);
+  }
+
   void saveScreenshot(Path file) throws IOException {
     var screenshot = call("Page.captureScreenshot", Map.of("format", "png"));
     Files.write(file, Base64.getDecoder().decode(screenshot.path("data").asText()));

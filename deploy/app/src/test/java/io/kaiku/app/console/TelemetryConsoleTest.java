@@ -12,12 +12,10 @@ import io.kaiku.telemetry.TelemetryAggregator;
 import io.kaiku.telemetry.TelemetryReporter;
 import io.kaiku.telemetry.TelemetryResult;
 import io.kaiku.telemetry.TelemetryTask;
-import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -84,7 +82,7 @@ class TelemetryConsoleTest {
         assertThat(browser.evaluate("document.body.innerText").asText())
             .contains("2 reports, 0 rejected", "This node is the helper");
         assertThat(browser.evaluate("document.images.length").asInt()).as("the logo").isEqualTo(1);
-        assertIsAccessibleAndFits(browser);
+        browser.assertIsAccessibleAndFits();
         assertThat(browser.errors).isEmpty();
       }
     }
@@ -104,18 +102,6 @@ class TelemetryConsoleTest {
                 + released
                 + "; select.value = value; select.dispatchEvent(new Event('change')); value }")
         .asLong();
-  }
-
-  private static void assertIsAccessibleAndFits(Browser browser) throws IOException {
-    for (var scheme : List.of("light", "dark")) {
-      browser.emulate("prefers-color-scheme", scheme);
-      assertThat(browser.accessibilityViolations()).as(scheme).isEmpty();
-    }
-    browser.call(
-        "Emulation.setDeviceMetricsOverride",
-        Map.of("width", 360, "height", 800, "deviceScaleFactor", 1, "mobile", false));
-    assertThat(browser.evaluate("document.documentElement.scrollWidth").asInt())
-        .isLessThanOrEqualTo(360);
   }
 
   private PeerBuilder aggregator(String name) {
