@@ -21,6 +21,9 @@ services:
   billing-eu: {environment: *on-kafka}
   billing-us: {environment: *on-kafka}
   audit: {environment: *on-kafka}
+  purchasing:
+    environment:
+      JDK_JAVA_OPTIONS: -Dkaiku.durable.topics.orders.kafka.bootstrap-servers=kafka-eu:9092,kafka-us:9092,kafka-ap:9092
 
   kafka-eu: {<<: *broker, command: ["1", kafka-eu], volumes: ["kafka-eu:/data"]}
   kafka-us: {<<: *broker, command: ["2", kafka-us], volumes: ["kafka-us:/data"]}

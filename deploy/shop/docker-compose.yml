@@ -12,7 +12,7 @@ x-service: &service
   depends_on: {certificates: &completed {condition: service_completed_successfully}}
 
 x-environment: &environment
-  # Eleven JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
+  # Twelve JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
   JAVA_TOOL_OPTIONS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
   SERVER_ADDRESS: 0.0.0.0
   SERVER_PORT: 8080
@@ -54,7 +54,7 @@ x-keeper: &keeper
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/keeper.jar"}
   depends_on: {certificates: *completed, keeper-keys: *completed}
-  healthcheck: # a keeper has no web server, but listens on port 4001 (0FA1) once its store is open
+  healthcheck: &listening # a keeper has no web server, but listens on port 4001 (0FA1) once its store is open
     test: [CMD, bash, -c, "[[ $$(cat /proc/net/tcp*) =~ :0FA1.0+:0000 ]]"]
 
 x-keeper-environment: &keeper-environment
@@ -128,6 +128,16 @@ services:
     volumes: ["audit:/data", "certificates-audit:/certificates:ro", "policy:/policy:ro"]
     networks: [us, public-us]
     ports: ["127.0.0.1:${AUDIT_PORT}:8080"]
+
+  purchasing:
+    <<: *service
+    build:
+      context: purchasing
+      args: {BASE: "${SHOP_BASE}", JARS: "${SHOP_JARS}"}
+    environment: {<<: [*environment, *us]}
+    healthcheck: {<<: *listening, interval: 2s, timeout: 10s, start_period: 3m}
+    volumes: ["certificates-purchasing:/certificates:ro", "policy:/policy:ro"]
+    networks: [us]
 
   keeper-eu:
     <<: *keeper
@@ -220,6 +230,7 @@ services:
       - certificates-billing:/pki/billing
       - certificates-inventory:/pki/inventory
       - certificates-audit:/pki/audit
+      - certificates-purchasing:/pki/purchasing
       - certificates-keeper:/pki/keeper
       - certificates-gateway:/pki/gateway
       - certificates-border:/pki/border
@@ -229,8 +240,8 @@ services:
     command:
       - |
         [ -e /pki/ca.key ] && action=issue || action=new
-        kaiku ca $$action /pki admin orders billing inventory audit keeper gateway border
-        chown 65532 /pki/{orders,billing,inventory,audit,keeper,gateway,border}/tls.key
+        kaiku ca $$action /pki admin orders billing inventory audit purchasing keeper gateway border
+        chown 65532 /pki/{orders,billing,inventory,audit,purchasing,keeper,gateway,border}/tls.key
         for token in /tokens/{shipping,page}/token; do
           [ -s $$token ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' > $$token
         done
@@ -251,6 +262,7 @@ volumes:
   certificates-billing:
   certificates-inventory:
   certificates-audit:
+  certificates-purchasing:
   certificates-keeper:
   certificates-gateway:
   certificates-border:

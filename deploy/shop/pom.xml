@@ -20,6 +20,7 @@
     <module>inventory</module>
     <module>keeper</module>
     <module>orders</module>
+    <module>purchasing</module>
   </modules>
 
   <properties>

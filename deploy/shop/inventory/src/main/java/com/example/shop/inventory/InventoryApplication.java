@@ -1,7 +1,10 @@
 package com.example.shop.inventory;
 
+import io.opentelemetry.exporter.logging.otlp.OtlpJsonLoggingSpanExporter;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.annotation.Bean;
 
 /** The inventory service. */
 @SpringBootApplication
@@ -9,5 +12,11 @@ public class InventoryApplication {
   /** Starts the service. */
   public static void main(String[] args) {
     SpringApplication.run(InventoryApplication.class, args);
+  }
+
+  /** Logs the spans, so that the shop needs no collector. */
+  @Bean
+  SpanExporter spanExporter() {
+    return OtlpJsonLoggingSpanExporter.create();
   }
 }

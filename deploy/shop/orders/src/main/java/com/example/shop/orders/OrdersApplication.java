@@ -2,6 +2,8 @@ package com.example.shop.orders;
 
 import com.example.shop.api.Inventory;
 import io.kaiku.spring.KaikuTemplate;
+import io.opentelemetry.exporter.logging.otlp.OtlpJsonLoggingSpanExporter;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
@@ -12,6 +14,12 @@ public class OrdersApplication {
   /** Starts the service. */
   public static void main(String[] args) {
     SpringApplication.run(OrdersApplication.class, args);
+  }
+
+  /** Logs the spans, so that the shop needs no collector. */
+  @Bean
+  SpanExporter spanExporter() {
+    return OtlpJsonLoggingSpanExporter.create();
   }
 
   @Bean
