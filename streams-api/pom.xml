@@ -21,6 +21,11 @@
   </properties>
 
   <dependencies>
+    <!-- Maven takes the nearest version, which would otherwise be the 1.7 of an application's Kamon. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+    </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-node</artifactId>

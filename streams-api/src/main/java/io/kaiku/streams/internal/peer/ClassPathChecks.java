@@ -11,6 +11,7 @@ import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
 
 /** Recognizes mistakes in the way an application packages Kaiku, and names their remedies. */
 final class ClassPathChecks {
@@ -41,6 +42,19 @@ final class ClassPathChecks {
           + " to the dependencyManagement of your pom; Kaiku supports Pekko 1.4.0 and later";
 
   private ClassPathChecks() {}
+
+  /** Warns of SLF4J 1.7, through the JDK's logger, because that version finds no newer backend. */
+  static void checkSlf4j() {
+    try {
+      var unused = Logger.class.getMethod("atWarn");
+    } catch (NoSuchMethodException e) {
+      System.getLogger(ClassPathChecks.class.getName())
+          .log(
+              System.Logger.Level.ERROR,
+              "Kaiku needs SLF4J 2, but an older one is on the class path, so logging a warning can"
+                  + " end this process; add org.slf4j:slf4j-api:2.0.20 to your own dependencies");
+    }
+  }
 
   /** Rejects a Netty that cannot work, and warns once about one that is only outdated. */
   static void requireNetty() {

@@ -37,6 +37,7 @@ public final class Startup {
 
   private static <T> CompletionStage<T> checkAndStart(Supplier<CompletionStage<T>> start) {
     try {
+      ClassPathChecks.checkSlf4j();
       ClassPathChecks.requireNetty();
       ClassPathChecks.requirePekko();
       return ApiFutures.translated(start.get(), Startup::explain);
