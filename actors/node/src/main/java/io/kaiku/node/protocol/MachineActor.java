@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.apache.pekko.actor.DeadLetterSuppression;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
@@ -63,7 +64,8 @@ public final class MachineActor<X, C, M, T, E>
    * A task that is discarded if the actor has restarted since it was submitted. {@code life}
    * identifies the actor instance that submitted it.
    */
-  private record Step<X, M>(Object life, Runnable step) implements Message<X, M> {}
+  private record Step<X, M>(Object life, Runnable step)
+      implements Message<X, M>, DeadLetterSuppression {}
 
   /**
    * The delivery outcomes of sent messages, which may have been sent before the actor restarted.
