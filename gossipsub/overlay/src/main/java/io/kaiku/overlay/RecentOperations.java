@@ -4,7 +4,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.OperationReport;
 import io.kaiku.overlay.core.OperationReport.Entry;
-import io.kaiku.overlay.core.OperationReport.Key;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -35,7 +34,7 @@ public final class RecentOperations {
   private volatile boolean isRecording;
   private volatile boolean isObserved;
 
-  private record Period(long startMs, Map<Key, Tally> tallies) {
+  private record Period(long startMs, Map<OperationReport.Key, Tally> tallies) {
     Period(long startMs) {
       this(startMs, new LinkedHashMap<>());
     }
@@ -64,7 +63,7 @@ public final class RecentOperations {
       errors += later.errors;
     }
 
-    Entry toEntry(Key key, Predicate<PeerId> isListed) {
+    Entry toEntry(OperationReport.Key key, Predicate<PeerId> isListed) {
       List<String> ids = servers.stream().filter(isListed).map(PeerId::toString).toList();
       return new Entry(key, ids, errors, Durations.of(buckets));
     }
@@ -86,8 +85,8 @@ public final class RecentOperations {
    * @param weight the number of operations for which its duration stands; 0 if it was not timed
    */
   public synchronized void add(
-      Key key, @Nullable PeerId server, int weight, long nanos, boolean hasFailed) {
-    Map<Key, Tally> tallies = current.tallies;
+      OperationReport.Key key, @Nullable PeerId server, int weight, long nanos, boolean hasFailed) {
+    Map<OperationReport.Key, Tally> tallies = current.tallies;
     if (!isRecording || (tallies.size() == MAX_KEYS && !tallies.containsKey(key))) {
       return;
     }
@@ -120,7 +119,7 @@ public final class RecentOperations {
     if (!isObserved) {
       return null;
     }
-    Map<Key, Tally> sums = new LinkedHashMap<>();
+    Map<OperationReport.Key, Tally> sums = new LinkedHashMap<>();
     for (Period period : List.of(previous, current)) {
       period.tallies.forEach(
           (key, tally) -> sums.computeIfAbsent(key, first -> new Tally()).add(tally));

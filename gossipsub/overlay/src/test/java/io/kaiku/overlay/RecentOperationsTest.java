@@ -7,13 +7,13 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.OperationReport;
-import io.kaiku.overlay.core.OperationReport.Key;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class RecentOperationsTest {
-  private static final Key CALL = new Key("call", "Stock", "reserve", "us");
+  private static final OperationReport.Key CALL =
+      new OperationReport.Key("call", "Stock", "reserve", "us");
 
   private final RecentOperations recent = new RecentOperations();
 
@@ -61,7 +61,7 @@ class RecentOperationsTest {
   @Test
   void aFullReportKeepsTheFailingAndTheBusiest() {
     for (int i = 1; i <= 100; i++) {
-      recent.add(new Key("publish", "t" + i, "", ""), null, i, 1_000, i == 2);
+      recent.add(new OperationReport.Key("publish", "t" + i, "", ""), null, i, 1_000, i == 2);
     }
 
     assertThat(report(1).omitted()).isTrue();

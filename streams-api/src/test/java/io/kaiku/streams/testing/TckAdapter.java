@@ -63,8 +63,11 @@ public final class TckAdapter {
         publisher -> {
           var environment = new TestEnvironment(10_000);
           Reference<?> subscriber = subscribeAndCancel(environment, publisher);
-          Wait.untilCollected("the cancelled subscriber", subscriber);
-          Reference.reachabilityFence(publisher);
+          try {
+            Wait.untilCollected("the cancelled subscriber", subscriber);
+          } finally {
+            Reference.reachabilityFence(publisher);
+          }
           environment.verifyNoAsyncErrorsNoDelay();
         });
   }

@@ -31,6 +31,7 @@ public final class Traces {
   public final OpenTelemetryObserver observer = OpenTelemetryObserver.create(sdk);
 
   /** Runs some work in a new span with the name {@code root}. */
+  @SuppressWarnings("MustBeClosedChecker") // The try statement closes it.
   public <T> T inRoot(Supplier<T> work) {
     Span root = sdk.getTracer("test").spanBuilder("root").startSpan();
     Scope scope = root.makeCurrent();

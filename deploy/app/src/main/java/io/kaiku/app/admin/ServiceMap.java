@@ -11,7 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.SortedSet;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
@@ -51,7 +51,7 @@ record ServiceMap(List<Service> services, List<Operations> operations, boolean o
       String destination,
       String name,
       String serverDataCentre,
-      SortedSet<Integer> servers,
+      Set<Integer> servers,
       double perSecond,
       double errorsPerSecond,
       @Nullable Double p50Ms,
@@ -141,7 +141,7 @@ record ServiceMap(List<Service> services, List<Operations> operations, boolean o
   private static Operations sum(int service, List<Part> parts, Map<String, Integer> indexOfPeer) {
     double[] rates = new double[Durations.BUCKETS];
     double errors = 0;
-    SortedSet<Integer> servers = new TreeSet<>();
+    Set<Integer> servers = new TreeSet<>();
     for (Part part : parts) {
       part.entry.durations().addTo(rates, part.perSecond);
       errors += part.perSecond * part.entry.errors();

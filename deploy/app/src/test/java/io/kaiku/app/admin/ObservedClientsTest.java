@@ -8,6 +8,7 @@ import io.kaiku.nats.NatsGateway;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
@@ -64,7 +65,8 @@ class ObservedClientsTest {
             + ("HPUB news" + message)
             + ("HPUB prices _INBOX.a" + message);
     try (var gateway = NatsGateway.builder(node.bus).listen("0").start();
-        var client = new Socket("127.0.0.1", gateway.urls().getFirst().getPort())) {
+        var client =
+            new Socket(InetAddress.getLoopbackAddress(), gateway.urls().getFirst().getPort())) {
       client.getOutputStream().write(commands.getBytes(UTF_8));
       awaitEnded("publish news", "process news", "request prices", "respond prices");
       ended.clear();
