@@ -82,6 +82,12 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
   @Override
   public BusResults measure() throws IOException, GeneralSecurityException {
     options.validate(spec);
+    options.observer.validate(
+        spec, !against.isEmpty() || options.traffic().border(), options.seconds);
+    OptionChecks.require(
+        spec,
+        !options.observer.isSet() || Kind.THROUGHPUT.label().equals(only),
+        "--observer needs --only throughput");
     List<BusWorkload> workloads = workloads();
     List<BusSystem> rivals = rivals();
     for (BusSystem rival : rivals) {

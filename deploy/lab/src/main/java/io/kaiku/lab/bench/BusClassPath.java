@@ -49,6 +49,13 @@ final class BusClassPath {
         .collect(Collectors.joining(File.pathSeparator));
   }
 
+  /** Adds Kamon to a class path. */
+  static String withKamon(String classPath) {
+    return Stream.concat(
+            Stream.of(classPath), own().filter(jar -> fileName(jar).startsWith("kamon-")))
+        .collect(Collectors.joining(File.pathSeparator));
+  }
+
   /** Returns the class path for the workers of grpc-java. */
   static String withGrpc() {
     Stream<String> rival =

@@ -4,6 +4,7 @@ import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.lab.bench.bus.EventContent;
 import java.util.ArrayList;
 import java.util.List;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
@@ -118,6 +119,8 @@ final class BusOptions {
           "Connect the two data centres of --round-trip-ms only through a border node or a NATS"
               + " gateway in each, and delay only the link between these.")
   private boolean border;
+
+  @Mixin final ObserverOption observer = new ObserverOption();
 
   BusWorkload.Traffic traffic() {
     return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate, dataCentres, border);

@@ -161,7 +161,8 @@ final class BusResults implements Figures {
         for (Metric metric : workload.metrics()) {
           json.put(metric.name(), SampleSeries.rounded(value(measured, metric).orElseThrow()));
         }
-        for (Metric cost : List.of(BusWorkload.PROXY_BYTES, BusWorkload.ABOVE_DIRECT)) {
+        for (Metric cost :
+            List.of(BusWorkload.PROXY_BYTES, BusWorkload.ABOVE_DIRECT, ObserverOption.PERCENT)) {
           value(measured, cost)
               .ifPresent(value -> json.put(cost.name(), SampleSeries.rounded(value)));
         }
@@ -234,8 +235,14 @@ final class BusResults implements Figures {
         : outcome instanceof BusOutcome.Measured ? "-" : "failed";
   }
 
-  private static List<Metric> figuresOf(BusWorkload workload) {
-    return Stream.concat(workload.metrics().stream(), workload.costs().stream()).toList();
+  private List<Metric> figuresOf(BusWorkload workload) {
+    var figures = new ArrayList<>(workload.metrics());
+    figures.addAll(workload.costs());
+    BusOutcome own = outcomes.getOrDefault(workload, Map.of()).get(BusSystem.KAIKU);
+    if (value(own, ObserverOption.PERCENT).isPresent()) {
+      figures.add(ObserverOption.PERCENT);
+    }
+    return figures;
   }
 
   private List<Comparison> targets() {

@@ -8,6 +8,7 @@ import io.kaiku.lab.bench.bus.BusWorker;
 import io.kaiku.lab.bench.bus.DeliveryFaults;
 import io.kaiku.lab.bench.bus.EventContent;
 import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.ObserverSwitch;
 import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.lab.bench.bus.SharedProgress;
 import io.kaiku.lab.bench.bus.TlsCredentials;
@@ -166,10 +167,8 @@ final class BusRun {
       command.addAll(jvmOptions);
       command.addAll(jvmOptionsOf(role));
       command.addAll(
-          List.of(
-              "-cp",
-              BusClassPath.of(system, options.optionalLibraries),
-              BusWorker.class.getName()));
+          options.observer.jvmOptions(BusClassPath.of(system, options.optionalLibraries)));
+      command.add(BusWorker.class.getName());
     }
     command.addAll(
         List.of(
@@ -212,12 +211,19 @@ final class BusRun {
     publisher().send(awaiting == 0 ? "flood" : "flood-and-wait " + awaiting);
     await(options.warmUpS);
     Sample first = sample();
-    await(options.seconds);
+    var values = new HashMap<Metric, Double>();
+    if (options.observer.isSet()) {
+      values.put(
+          ObserverOption.PERCENT, ObserverSwitch.measure(progress::slowest, options.seconds));
+    } else {
+      await(options.seconds);
+    }
     Sample last = sample();
     progress.stop();
     JsonNode published = publisher().receive();
     double rate = (last.position - first.position) * 1e9 / (last.nanos - first.nanos);
-    return outcome(published, reports(published), Map.of(BusWorkload.RATE, rate), first, last);
+    values.put(BusWorkload.RATE, rate);
+    return outcome(published, reports(published), values, first, last);
   }
 
   private BusOutcome latency() {

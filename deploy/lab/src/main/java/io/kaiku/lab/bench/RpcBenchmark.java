@@ -22,6 +22,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -98,6 +99,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
               + " direct path.")
   private boolean border;
 
+  @Mixin private final ObserverOption observer = new ObserverOption();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -127,6 +129,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
     OptionChecks.require(
         spec, !border || !against.contains("grpc"), "with --border, the only rival is nats");
+    observer.validate(spec, !against.isEmpty() || border, seconds);
     Map<String, String> classPaths = new LinkedHashMap<>();
     classPaths.put(KAIKU, BusClassPath.of(BusSystem.KAIKU, false));
     for (String rival : against) {
@@ -214,7 +217,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
         : DelayProxy.start(address, TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2);
   }
 
-  private static WorkerProcess start(
+  private WorkerProcess start(
       String system,
       String classPath,
       String role,
@@ -223,16 +226,10 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       String dataCentre)
       throws IOException {
     return WorkerProcess.start(
-        WorkerProcess.plainJava(),
+        Stream.concat(WorkerProcess.plainJava().stream(), observer.jvmOptions(classPath).stream())
+            .toList(),
         List.of(
-            "-cp",
-            classPath,
-            RpcWorker.class.getName(),
-            system,
-            role,
-            address,
-            directory.toString(),
-            dataCentre));
+            RpcWorker.class.getName(), system, role, address, directory.toString(), dataCentre));
   }
 
   private void print(Map<String, List<JsonNode>> results) {
@@ -244,7 +241,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
                 header + (against.isEmpty() ? "" : "  to the best rival (above 1 favours Kaiku)")));
     var figures = new ArrayList<JsonFields>();
     for (int i = 0; i < inFlight.size(); i++) {
-      for (Metric metric : METRICS) {
+      for (Metric metric : observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS) {
         var figure =
             JsonFields.document().put("inFlight", inFlight.get(i)).put("figure", metric.name());
         var line =

@@ -20,7 +20,7 @@ final class KaikuClient implements BusClient {
     if (!dataCentre.isEmpty()) {
       builder.dataCentre(dataCentre);
     }
-    bus = (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
+    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), seed.isEmpty());
     topics = names.stream().map(name -> bus.topic(name, Codec.bytes())).toList();
   }
 

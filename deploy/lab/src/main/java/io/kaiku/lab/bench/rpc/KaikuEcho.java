@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.rpc;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.lab.bench.bus.Circuits;
+import io.kaiku.lab.bench.bus.ObserverSwitch;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.Request;
@@ -21,7 +22,7 @@ final class KaikuEcho implements EchoService {
     if (!dataCentre.isEmpty()) {
       builder.dataCentre(dataCentre);
     }
-    bus = (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
+    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), !seed.isEmpty());
     subject = bus.requests(NAME, Codec.bytes(), Codec.bytes());
   }
 

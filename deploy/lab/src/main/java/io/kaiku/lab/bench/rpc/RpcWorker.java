@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.rpc;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
+import io.kaiku.lab.bench.bus.ObserverSwitch;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -71,11 +72,13 @@ public final class RpcWorker {
       Function<byte[], CompletionStage<byte[]>> echo, List<String> words) {
     int seconds = Integer.parseInt(words.get(2));
     var load = new CallLoad(echo, Integer.parseInt(words.get(0)), System::nanoTime);
-    CallLoad.Result result =
-        load.run(Integer.parseInt(words.get(1)), seconds)
-            .orTimeout(seconds + GRACE_S, TimeUnit.SECONDS)
-            .join();
-    return JsonFields.event("measured")
+    var running = load.run(Integer.parseInt(words.get(1)), seconds);
+    var figures = JsonFields.event("measured");
+    if (ObserverSwitch.isEnabled()) {
+      figures.put("observedPercent", ObserverSwitch.measure(load::calls, seconds));
+    }
+    CallLoad.Result result = running.orTimeout(seconds + GRACE_S, TimeUnit.SECONDS).join();
+    return figures
         .put("calls", load.calls())
         .put("callsPerSecond", Math.round(result.callsPerSecond()))
         .put("p50Micros", result.p50Micros())
