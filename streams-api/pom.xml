@@ -302,6 +302,7 @@
             <include>io/kaiku/streams/codec/*.java</include>
             <include>io/kaiku/streams/datagram/PeerDatagrams.java</include>
             <include>io/kaiku/streams/datagram/package-info.java</include>
+            <include>io/kaiku/streams/observe/*.java</include>
             <include>io/kaiku/streams/overlay/*.java</include>
             <include>io/kaiku/streams/rpc/AddressBook.java</include>
             <include>io/kaiku/streams/rpc/CallContext.java</include>
