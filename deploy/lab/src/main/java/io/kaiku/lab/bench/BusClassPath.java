@@ -24,7 +24,8 @@ final class BusClassPath {
           "kamon-",
           "kryo",
           "netty-transport-classes-io_uring",
-          "netty-transport-native-io_uring");
+          "netty-transport-native-io_uring",
+          "opentelemetry-");
 
   private BusClassPath() {}
 
@@ -49,10 +50,10 @@ final class BusClassPath {
         .collect(Collectors.joining(File.pathSeparator));
   }
 
-  /** Adds Kamon to a class path. */
-  static String withKamon(String classPath) {
+  /** Adds the jars of an optional library to a class path. */
+  static String withLibrary(String classPath, String library) {
     return Stream.concat(
-            Stream.of(classPath), own().filter(jar -> fileName(jar).startsWith("kamon-")))
+            Stream.of(classPath), own().filter(jar -> fileName(jar).startsWith(library + "-")))
         .collect(Collectors.joining(File.pathSeparator));
   }
 

@@ -45,6 +45,6 @@ final class ObserverOption {
     return List.of(
         "-D" + ObserverSwitch.PROPERTY + "=" + library,
         "-cp",
-        library.equals("kamon") ? BusClassPath.withKamon(classPath) : classPath);
+        BusClassPath.withLibrary(classPath, library));
   }
 }

@@ -60,7 +60,9 @@ public final class ObserverSwitch {
     }
     double share = isSender ? SHARE : 0;
     BusObserver observer =
-        "kamon".equals(System.getProperty(PROPERTY)) ? withKamon(share) : withOpenTelemetry(share);
+        "kamon".equals(System.getProperty(PROPERTY))
+            ? withKamon(share)
+            : WithOpenTelemetry.observer(share);
     EventBus bus = builder.startBlocking();
     Thread.ofPlatform()
         .daemon()
@@ -134,15 +136,21 @@ public final class ObserverSwitch {
     return KamonObserver.create().withNewTraces(share);
   }
 
-  private static BusObserver withOpenTelemetry(double share) {
-    var spans = BatchSpanProcessor.builder(SpanExporter.composite()).build();
-    var metrics = PeriodicMetricReader.create(new DiscardedMetrics());
-    return OpenTelemetryObserver.create(
-            OpenTelemetrySdk.builder()
-                .setTracerProvider(SdkTracerProvider.builder().addSpanProcessor(spans).build())
-                .setMeterProvider(SdkMeterProvider.builder().registerMetricReader(metrics).build())
-                .build())
-        .withNewTraces(share);
+  /** Is a class of its own, so that the other workers need no OpenTelemetry. */
+  private static final class WithOpenTelemetry {
+    private WithOpenTelemetry() {}
+
+    static BusObserver observer(double share) {
+      var spans = BatchSpanProcessor.builder(SpanExporter.composite()).build();
+      var metrics = PeriodicMetricReader.create(new DiscardedMetrics());
+      return OpenTelemetryObserver.create(
+              OpenTelemetrySdk.builder()
+                  .setTracerProvider(SdkTracerProvider.builder().addSpanProcessor(spans).build())
+                  .setMeterProvider(
+                      SdkMeterProvider.builder().registerMetricReader(metrics).build())
+                  .build())
+          .withNewTraces(share);
+    }
   }
 
   /** An SDK without an exporter would not record metrics at all. */
