@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.overlay.core.OverlayView;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.peer.ServiceMap;
 import io.kaiku.streams.internal.peer.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.OverlayDetails;
@@ -61,7 +61,9 @@ final class OverlayCache {
       subscriptions =
           List.of(
               peer.overlay().watchWithDetails(this::onSnapshot),
-              PeerAccess.runtimeOf(peer).watchReports(this::onReports));
+              PeerAccess.runtimeOf(peer).watchSites(latest -> sites = latest),
+              PeerAccess.runtimeOf(peer)
+                  .watchServices(this::serviceOf, latest -> services = latest));
       CompletableFuture.delayedExecutor(WARM_UP_MS, TimeUnit.MILLISECONDS)
           .execute(this::onWarmedUp);
     }
@@ -81,11 +83,6 @@ final class OverlayCache {
     if (!snapshot.isEmpty()) {
       whenComplete.complete(null);
     }
-  }
-
-  private void onReports(OverlayView view) {
-    sites = SiteMap.of(view.peers(), view.sites());
-    services = ServiceMap.of(view.peers(), view.operations(), this::serviceOf);
   }
 
   private synchronized void onSnapshot(Overlay overlay, OverlayDetails details) {

@@ -29,9 +29,9 @@ final class SiteChecks {
     var latest = new AtomicReference<>(SiteMap.EMPTY);
     var snapshots = new AtomicInteger();
     var watching =
-        runtime.watchReports(
-            view -> {
-              latest.set(SiteMap.of(view.peers(), view.sites()));
+        runtime.watchSites(
+            map -> {
+              latest.set(map);
               snapshots.incrementAndGet();
             });
     DoctorReport.await(DoctorReport.CHECK_TIMEOUT_S, () -> snapshots.get() >= SNAPSHOTS);

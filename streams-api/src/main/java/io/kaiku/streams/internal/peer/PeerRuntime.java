@@ -24,7 +24,6 @@ import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.overlay.actor.ReportRouterModule;
-import io.kaiku.overlay.core.OverlayView;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
@@ -370,11 +369,24 @@ public final class PeerRuntime {
   }
 
   /**
-   * Like {@link OverlayMonitor#watch}, with all that the members report. The overlay monitor must
+   * Like {@link OverlayMonitor#watch}, for the paths between data centres. The overlay monitor must
    * be enabled.
    */
-  public Registration watchReports(Consumer<OverlayView> watcher) {
-    return overlayService.watch(watcher)::close;
+  public Registration watchSites(Consumer<SiteMap> watcher) {
+    return overlayService.watch(view -> watcher.accept(SiteMap.of(view.peers(), view.sites())))
+        ::close;
+  }
+
+  /**
+   * Like {@link #watchSites}, for the services and their operations.
+   *
+   * @param verifiedName returns the service in the certificate of a peer, or null
+   */
+  public Registration watchServices(
+      Function<String, @Nullable String> verifiedName, Consumer<ServiceMap> watcher) {
+    return overlayService.watch(
+            view -> watcher.accept(ServiceMap.of(view.peers(), view.operations(), verifiedName)))
+        ::close;
   }
 
   /**

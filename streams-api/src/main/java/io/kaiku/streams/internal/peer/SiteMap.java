@@ -85,7 +85,7 @@ public record SiteMap(List<Path> sites, List<Border> borders) {
    *
    * @param statuses the site status of each reporting member, by its ID
    */
-  public static SiteMap of(List<Member> members, Map<String, SiteStatus> statuses) {
+  static SiteMap of(List<Member> members, Map<String, SiteStatus> statuses) {
     Map<String, String> labels = new HashMap<>();
     members.forEach(member -> labels.put(member.id(), member.dataCentre()));
     SortedMap<String, Map<String, Evidence>> evidence = new TreeMap<>();

@@ -1,4 +1,4 @@
-package io.kaiku.app.admin;
+package io.kaiku.streams.internal.peer;
 
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.MemberStatus.Member;
@@ -23,8 +23,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param operationsOmitted whether a member or this map had more operations than fit
  */
-record ServiceMap(List<Service> services, List<Operations> operations, boolean operationsOmitted) {
-  static final ServiceMap EMPTY = new ServiceMap(List.of(), List.of(), false);
+public record ServiceMap(
+    List<Service> services, List<Operations> operations, boolean operationsOmitted) {
+  /** The map of a network from which there are no reports. */
+  public static final ServiceMap EMPTY = new ServiceMap(List.of(), List.of(), false);
 
   static final int MAX_OPERATIONS = 1_000;
 
@@ -37,7 +39,7 @@ record ServiceMap(List<Service> services, List<Operations> operations, boolean o
    * @param verified whether the name is from their certificates, and not their own choice
    * @param observed how many of the peers report their operations
    */
-  record Service(
+  public record Service(
       String name, String dataCentre, boolean verified, List<String> peers, long observed) {}
 
   /**
@@ -45,7 +47,7 @@ record ServiceMap(List<Service> services, List<Operations> operations, boolean o
    *
    * @param service an index into the services, like each of the {@code servers}
    */
-  record Operations(
+  public record Operations(
       int service,
       String operation,
       String destination,
