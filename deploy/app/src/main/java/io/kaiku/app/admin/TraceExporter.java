@@ -73,6 +73,7 @@ final class TraceExporter implements AutoCloseable {
   }
 
   /** Returns an observer that adds this peer's spans to the traces of its clients. */
+  @SuppressWarnings("UnnecessaryMethodReference") // It leaves out the method attach.
   BusObserver observer() {
     var sdk = OpenTelemetrySdk.builder().setTracerProvider(operations).build();
     // Kamon has the metrics, so only the spans are taken.
