@@ -21,6 +21,7 @@ final class CountersByTag implements Counters {
     this.tags = new HashMap<>(tags);
     this.tag = tag;
     this.maxValues = maxValues;
+    Series.declareCounter(name, unit);
   }
 
   @Override

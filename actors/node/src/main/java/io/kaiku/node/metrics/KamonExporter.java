@@ -55,12 +55,7 @@ final class KamonExporter implements MetricExporter {
     var builder = TagSet.builder();
     series.tags().forEach(builder::add);
     TagSet tags = builder.build();
-    MeasurementUnit unit =
-        switch (series.unit()) {
-          case NONE -> MeasurementUnit.none();
-          case BYTES -> MeasurementUnit.information().bytes();
-          case SECONDS -> MeasurementUnit.time().seconds();
-        };
+    MeasurementUnit unit = unitOf(series.unit());
     return switch (series.kind()) {
       case COUNTER, SAMPLED_COUNTER ->
           mirror(series, Kamon.counter(series.name(), unit).withTags(tags));
@@ -69,6 +64,19 @@ final class KamonExporter implements MetricExporter {
         Timer timer = Kamon.timer(series.name()).withTags(tags);
         yield new Mirror(timer, timer::record, () -> {});
       }
+    };
+  }
+
+  @Override
+  public void declareCounter(String name, Series.Unit unit) {
+    var unused = Kamon.counter(name, unitOf(unit));
+  }
+
+  private static MeasurementUnit unitOf(Series.Unit unit) {
+    return switch (unit) {
+      case NONE -> MeasurementUnit.none();
+      case BYTES -> MeasurementUnit.information().bytes();
+      case SECONDS -> MeasurementUnit.time().seconds();
     };
   }
 

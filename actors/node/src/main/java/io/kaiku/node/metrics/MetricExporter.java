@@ -16,6 +16,9 @@ public interface MetricExporter {
     return true;
   }
 
+  /** Takes note of a counter whose series appear only with their first count. */
+  default void declareCounter(String name, Series.Unit unit) {}
+
   /** Creates the instrument of a series, or finds it if the series has been added before. */
   Instrument add(Series series);
 

@@ -87,6 +87,11 @@ public final class Series {
     return series;
   }
 
+  /** See {@link MetricExporter#declareCounter}. */
+  static void declareCounter(String name, Unit unit) {
+    EXPORTERS.forEach(exporter -> exporter.declareCounter(name, unit));
+  }
+
   /** Passes the present and all later series to an exporter, until the returned action runs. */
   static Runnable exportTo(MetricExporter exporter) {
     EXPORTERS.add(exporter);
