@@ -103,6 +103,7 @@ class DurableActorCrashTest {
       own.system().terminate();
 
       Poll.done(consumer.ended());
+      Poll.done(own.system().getWhenTerminated()); // The phases before can still publish.
       assertThat(Orders.failureOf(orders.publish(1)))
           .isInstanceOf(DurableException.NotStored.class);
     }
