@@ -179,6 +179,13 @@
           <type>test-jar</type>
           <scope>test</scope>
         </dependency>
+        <dependency>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-netty</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
       </dependencies>
     </profile>
     <!-- These tests start processes, which need the cores too. -->

@@ -2,10 +2,10 @@ package io.kaiku.streams;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
-import io.kaiku.streams.testing.TckAdapter;
 import io.kaiku.streams.testing.TckEnvironment;
 import java.util.List;
 import java.util.Objects;

@@ -1,9 +1,9 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
-import io.kaiku.streams.testing.TckAdapter;
 import io.kaiku.streams.testing.TckEnvironment;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;

@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
-import io.kaiku.streams.testing.TckAdapter;
 import io.kaiku.streams.testing.TckEnvironment;
 import java.nio.file.Path;
 import java.util.concurrent.Flow;

@@ -1,11 +1,11 @@
 package io.kaiku.streams.datagram;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
-import io.kaiku.streams.testing.TckAdapter;
 import io.kaiku.streams.testing.TckEnvironment;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -1,11 +1,11 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
-import io.kaiku.streams.testing.TckAdapter;
 import io.kaiku.streams.testing.TckEnvironment;
 import java.util.ArrayList;
 import java.util.Map;

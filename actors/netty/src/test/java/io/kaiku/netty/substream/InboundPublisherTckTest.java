@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
+import io.kaiku.netty.testing.TckAdapter;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -28,7 +29,7 @@ class InboundPublisherTckTest {
 
   @TestFactory
   Stream<DynamicTest> rules() {
-    return TckRunner.of(Rules::new);
+    return TckAdapter.rules(Rules::new);
   }
 
   /** Verifies publishers that receive one window of chunks, and more as they grant credit. */

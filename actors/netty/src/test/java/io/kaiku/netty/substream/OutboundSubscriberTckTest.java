@@ -2,6 +2,7 @@ package io.kaiku.netty.substream;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.netty.testing.TckAdapter;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -26,7 +27,7 @@ class OutboundSubscriberTckTest {
 
   @TestFactory
   Stream<DynamicTest> rules() {
-    return TckRunner.of(Rules::new);
+    return TckAdapter.rules(Rules::new);
   }
 
   /** Verifies subscribers on a substream that is always writable. */

@@ -1,7 +1,7 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.testing.Poll;
-import io.kaiku.streams.testing.TckAdapter;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;

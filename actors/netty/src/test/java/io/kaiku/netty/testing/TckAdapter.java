@@ -1,4 +1,4 @@
-package io.kaiku.netty.substream;
+package io.kaiku.netty.testing;
 
 import io.kaiku.harness.Wait;
 import java.lang.annotation.Annotation;
@@ -20,35 +20,32 @@ import org.testng.annotations.BeforeMethod;
 import org.testng.annotations.Test;
 
 /** Runs the TestNG tests of the Reactive Streams TCK as JUnit dynamic tests. */
-final class TckRunner {
-
-  private TckRunner() {}
+public final class TckAdapter {
+  private TckAdapter() {}
 
   /**
-   * Returns a test for each rule of a verification, except for rules that the TCK cannot test and
-   * rules for multiple subscribers.
+   * Returns one test per applicable rule. It omits the rules that the TCK cannot test, and those
+   * for publishers with several subscribers.
    *
-   * @param verification creates a fresh verification for each test
+   * @param verification creates a new instance for each test
    */
-  static Stream<DynamicTest> of(Supplier<?> verification) {
+  public static Stream<DynamicTest> rules(Supplier<?> verification) {
     return Arrays.stream(verification.get().getClass().getMethods())
         .filter(method -> method.isAnnotationPresent(Test.class))
         .filter(method -> !method.getName().startsWith("untested_"))
         .filter(method -> !method.getName().startsWith("optional_spec111_"))
         .sorted(Comparator.comparing(Method::getName))
-        .map(
-            method ->
-                DynamicTest.dynamicTest(method.getName(), () -> run(verification.get(), method)));
+        .map(rule -> DynamicTest.dynamicTest(rule.getName(), () -> run(verification.get(), rule)));
   }
 
-  private static void run(Object verification, Method test) throws Throwable {
+  private static void run(Object verification, Method rule) throws Throwable {
     callAll(verification, BeforeClass.class);
     callAll(verification, BeforeMethod.class);
     try {
-      if (test.getName().startsWith("required_spec313_")) {
+      if (rule.getName().startsWith("required_spec313_")) {
         dropsCancelledSubscriber((PublisherVerification<?>) verification);
       } else {
-        test.invoke(verification);
+        rule.invoke(verification);
       }
     } catch (InvocationTargetException e) {
       throw e.getCause();
@@ -83,10 +80,10 @@ final class TckRunner {
     return new WeakReference<>(subscriber);
   }
 
-  private static void callAll(Object verification, Class<? extends Annotation> marked)
+  private static void callAll(Object verification, Class<? extends Annotation> annotation)
       throws ReflectiveOperationException {
     for (Method method : verification.getClass().getMethods()) {
-      if (method.isAnnotationPresent(marked)) {
+      if (method.isAnnotationPresent(annotation)) {
         method.invoke(verification);
       }
     }
