@@ -25,9 +25,16 @@ final class KnownBorders {
 
   private static final int MAX_KNOWN = 2 * RouteAdvert.MAX_ROUTES;
 
-  /** The delays for a border node that has been connected, and for one that may never be. */
-  private static final Backoff AFTER_LINK = new Backoff(250, 3_000);
+  /**
+   * A lost link is dialed often at first, because the circuits that wait for it can still go on.
+   */
+  private static final int QUICK_DIALS = 30;
 
+  private static final Backoff SOON_AFTER_LINK = new Backoff(250, 500);
+
+  private static final long LONG_AFTER_LINK_MS = 3_000;
+
+  /** The delays for a border node that may never be reached. */
   private static final Backoff WITHOUT_LINK = new Backoff(1_000, 60_000);
 
   /** The failed dials, over at least 7 s, after which a border node counts as unreachable. */
@@ -53,6 +60,13 @@ final class KnownBorders {
     Entry(Route route, long nowMs) {
       this.route = route;
       this.nextDialMs = nowMs;
+    }
+
+    long redialDelayMs() {
+      if (!wasLinked) {
+        return WITHOUT_LINK.delayMs(failures);
+      }
+      return failures < QUICK_DIALS ? SOON_AFTER_LINK.delayMs(failures) : LONG_AFTER_LINK_MS;
     }
   }
 
@@ -171,8 +185,8 @@ final class KnownBorders {
     Entry entry = entries.get(peer);
     if (entry != null) {
       entry.isDialing = false;
-      entry.nextDialMs =
-          nowMs + (entry.wasLinked ? AFTER_LINK : WITHOUT_LINK).delayMs(entry.failures++);
+      entry.nextDialMs = nowMs + entry.redialDelayMs();
+      entry.failures++;
     }
   }
 
