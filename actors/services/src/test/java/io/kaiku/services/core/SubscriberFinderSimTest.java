@@ -27,6 +27,7 @@ import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -142,6 +143,32 @@ class SubscriberFinderSimTest {
 
     assertConnected(TOPIC);
     assertThat(services.values()).allMatch(one -> one.count(SubscriberFinder.Dialing.class) <= 1);
+    long steps = net.stats().steps();
+    net.runForMs(60_000);
+    assertThat(net.stats().steps()).isEqualTo(steps);
+  }
+
+  /** Each of 50 services has 20 replicas, which consume its topic and publish to two others. */
+  @Test
+  @Tag("long")
+  void theDialsOfAThousandPeersDependOnlyOnTheirTopicsAndSites() {
+    int sites = 5;
+    start(1_000, sites);
+    net.wire(Topology.randomRegular(8));
+    for (Service replica : services.values()) {
+      int service = replica.index / 20;
+      replica.joined.add("topic " + service);
+      replica.published.addAll(
+          List.of("topic " + (service + 1) % 50, "topic " + (service + 7) % 50));
+    }
+
+    changeAndRun(60_000);
+
+    IntStream.range(0, 50).forEach(service -> assertConnected("topic " + service));
+    int perTopic = 3 + (sites - 1);
+    assertThat(services.values())
+        .allMatch(one -> one.count(SubscriberFinder.Dialing.class) <= 3 * perTopic + 1)
+        .allMatch(one -> one.peer().neighbours().size() < 100);
     long steps = net.stats().steps();
     net.runForMs(60_000);
     assertThat(net.stats().steps()).isEqualTo(steps);
