@@ -78,6 +78,19 @@ class BusBenchmarkTest {
   }
 
   @Test
+  void measuresTheCostOfKamon(@TempDir Path directory) throws IOException {
+    String command =
+        "bench bus --observer kamon --only throughput --bytes 128 --subscribers 1 --seconds 3"
+            + " --warm-up 1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode result = new JsonMapper().readTree(bench.output());
+
+      assertThat(result.findValuesAsText("missed")).containsExactly("0");
+      assertThat(result.findValue("observedPercent").asDouble()).isPositive();
+    }
+  }
+
+  @Test
   void eventsOfManyTopicsAndThreadsPassTheProxy(@TempDir Path directory) throws IOException {
     String command =
         "bench bus --bytes 512 --subscribers 1 --seconds 3 --warm-up 1 --topics 20"

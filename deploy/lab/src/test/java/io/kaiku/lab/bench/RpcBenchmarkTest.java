@@ -28,6 +28,18 @@ class RpcBenchmarkTest {
   }
 
   @Test
+  void measuresTheCostOfOpenTelemetry(@TempDir Path directory) throws IOException {
+    String command =
+        "bench rpc --observer opentelemetry --in-flight 8 --seconds 2 --warm-up 1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode kept = new JsonMapper().readTree(bench.output()).at("/figures/1");
+
+      assertThat(kept.path("figure").asText()).isEqualTo("observedPercent");
+      assertThat(kept.path("kaiku").asLong()).isPositive();
+    }
+  }
+
+  @Test
   void callsCrossTheLinkBetweenBorderNodesAndGateways(@TempDir Path directory) throws IOException {
     String command =
         "bench rpc --against nats --border --round-trip-ms 80 --in-flight 8 --seconds 1"
