@@ -170,3 +170,38 @@ spec:
         - {name: policy, configMap: {name: policy}}
         - {name: tmp, emptyDir: {}}
         - {name: data, persistentVolumeClaim: {claimName: audit}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: purchasing}
+spec:
+  selector:
+    matchLabels: {app: purchasing}
+  template:
+    metadata:
+      labels: {app: purchasing}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext: {runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: purchasing
+          image: kaiku-shop-purchasing:1
+          envFrom: [{configMapRef: {name: shop}}]
+          env: [{name: KAIKU_BUS_DATA_CENTRE, value: us}]
+          readinessProbe: {tcpSocket: {port: 4001}, periodSeconds: 2, timeoutSeconds: 10}
+          resources: {limits: {memory: 512Mi}}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: certificates, mountPath: /certificates}
+            - {name: policy, mountPath: /policy}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: certificates
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: certificates-purchasing, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+              - configMap: {name: ca-bundle, items: [{key: ca.crt, path: ca.crt}]}
+        - {name: policy, configMap: {name: policy}}
+        - {name: tmp, emptyDir: {}}

@@ -29,7 +29,7 @@ public final class PurchasingApplication {
           EventBus.builder()
               .dataCentre(shop.getString("data-centre"))
               .listen(shop.getString("listen"))
-              .seeds(shop.getString("seed"))
+              .seeds(shop.getString("seeds").split(",", -1))
               .observer(OpenTelemetryObserver.create(telemetry));
       builder.peer().system(system);
       StockCheck.run(builder.startBlocking(), system).toCompletableFuture().join();
