@@ -70,6 +70,7 @@ final class Admission {
     // acknowledges it.
     Refusal refusal = request.extended() ? context.topics.refusalOfAll(stream) : Refusal.DENIED;
     Sequencer sequencer = context.leading();
+    PeerId leader = context.remoteLeader();
     TopicTables tables = context.tablesOf(topic);
     if (refusal != null) {
       refuse(stream, via, Ranges.EMPTY, refusal);
@@ -80,8 +81,8 @@ final class Admission {
       } else {
         admit(batches, via, request.stable(), sequencer, tables);
       }
-    } else if (via == null && context.leader != null && !context.leads()) {
-      context.send(context.leader.peer(), topic, new Forwarded(from, request));
+    } else if (via == null && leader != null) {
+      context.send(leader, topic, new Forwarded(from, request));
     } else {
       refuse(stream, via, Ranges.EMPTY, Refusal.NO_LEADER);
     }
@@ -154,7 +155,7 @@ final class Admission {
         != null) {
       return Refusal.RULE_UNMET;
     }
-    if (context.storedRevision != sequencer.revision()) {
+    if (context.storedRevision() != sequencer.revision()) {
       return Refusal.DISK_FULL;
     }
     CatalogueConfig.Limits limits = context.config.limits();

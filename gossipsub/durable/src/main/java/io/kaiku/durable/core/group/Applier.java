@@ -51,7 +51,7 @@ final class Applier implements Sequencer.Output {
   }
 
   boolean canApply() {
-    return context.stop == null
+    return !context.isStopped()
         && !isBlocked
         && context.topics.unwrittenBytes() < MAX_UNWRITTEN_BYTES;
   }
@@ -63,10 +63,12 @@ final class Applier implements Sequencer.Output {
 
   /** Replaces the sequencer, and brings the store to the state of the new one. */
   void install(Sequencer sequencer) {
-    context.sequencer = sequencer;
-    context.checkpoints.reset();
-    needsEnds = true;
-    settle();
+    if (context.role() instanceof Role.Applying role) {
+      role.sequencer = sequencer;
+      context.checkpoints.reset();
+      needsEnds = true;
+      settle();
+    }
   }
 
   void onSnapshot(GroupLog.Snapshot snapshot) throws MalformedException {
@@ -86,18 +88,20 @@ final class Applier implements Sequencer.Output {
     }
     LogEntry entry = LogEntry.decode(committed.entry());
     for (LogCommand command : entry.commands()) {
-      if (context.sequencer == null && command instanceof LogCommand.ImportPart part) {
+      if (context.sequencer() == null && command instanceof LogCommand.ImportPart part) {
         onImport(part);
       }
     }
-    if (context.sequencer != null) {
-      apply(context.sequencer, committed.index(), entry);
+    Sequencer sequencer = context.sequencer();
+    if (sequencer != null) {
+      apply(sequencer, committed.index(), entry);
     }
     return entry;
   }
 
   private boolean isNew(long index) {
-    return context.sequencer == null || index > context.sequencer.mark().index();
+    Sequencer sequencer = context.sequencer();
+    return sequencer == null || index > sequencer.mark().index();
   }
 
   private void onImport(LogCommand.ImportPart part) throws MalformedException {
@@ -150,9 +154,9 @@ final class Applier implements Sequencer.Output {
 
   /** Brings the store to the state of the sequencer, as far as there is space. */
   void settle() {
-    Sequencer sequencer = context.sequencer;
+    Sequencer sequencer = context.sequencer();
     Membership membership = context.membership;
-    if (sequencer == null || context.stop != null) {
+    if (sequencer == null || !(context.role() instanceof Role.Applying role)) {
       return;
     }
     isBlocked = false;
@@ -160,17 +164,17 @@ final class Applier implements Sequencer.Output {
       if (!sequencer.hasApplied(membership.mark)) {
         context.onLogRolledBack();
       } else if (sequencer.revision() >= membership.revision
-          && (needsEnds || context.storedRevision != sequencer.revision())) {
-        follow(sequencer);
+          && (needsEnds || context.storedRevision() != sequencer.revision())) {
+        follow(role, sequencer);
       }
     }
-    while (!isBlocked && context.stop == null && !records.isEmpty()) {
+    while (!isBlocked && !context.isStopped() && !records.isEmpty()) {
       // A stream must not become readable before the ends of the earlier ones are known.
       context.topics.write(records.remove(), membership.isMember() && !needsEnds);
     }
   }
 
-  private void follow(Sequencer sequencer) {
+  private void follow(Role.Applying role, Sequencer sequencer) {
     String clash = context.catalogue.clashWith(sequencer);
     if (clash != null) {
       context.stop(
@@ -187,7 +191,7 @@ final class Applier implements Sequencer.Output {
         context.catalogue.setEnds(sequencer);
       }
       needsEnds = false;
-      context.storedRevision = sequencer.revision();
+      role.storedRevision = sequencer.revision();
     } catch (StoreException.Full e) {
       context.emit(Envelope.GROUP, new KeeperEvent.Full(String.valueOf(e.getMessage())));
       isBlocked = true;

@@ -40,14 +40,14 @@ final class Barriers {
    * no leader is known.
    */
   void await(Object key, Runnable task) {
-    if (context.leader != null && !current.containsKey(key)) {
+    if (context.leader() != null && !current.containsKey(key)) {
       next.put(key, task);
     }
   }
 
   /** Runs a client's task after the next barrier, like {@link #await}, if the limits allow it. */
   void awaitFor(PeerId client, Object key, Runnable task) {
-    if (context.leader != null && hasRoomFor(client) && !isAwaited(key)) {
+    if (context.leader() != null && hasRoomFor(client) && !isAwaited(key)) {
       nextByClient.merge(client, 1, Integer::sum);
       next.put(key, task);
     }

@@ -70,6 +70,7 @@ final class CatalogueServer {
     var caller = new Caller(from, via, message.client(), message.request());
     CatalogueRequest request = message.body();
     Sequencer sequencer = context.leading();
+    PeerId leader = context.remoteLeader();
     if (request.kind() == CatalogueRequest.Kind.STATUS) {
       reply(caller, new CatalogueReply(CatalogueReply.Outcome.DONE, "", List.of(), status()));
     } else if (context.isInDoubt()) {
@@ -82,8 +83,8 @@ final class CatalogueServer {
               : denied(from));
     } else if (sequencer != null) {
       lead(caller, message, sequencer);
-    } else if (via == null && context.leader != null && !context.leads()) {
-      context.send(context.leader.peer(), Envelope.GROUP, new Forwarded(from, message));
+    } else if (via == null && leader != null) {
+      context.send(leader, Envelope.GROUP, new Forwarded(from, message));
     } else if (request.kind() != CatalogueRequest.Kind.CONVERT
         && !context.membership.isMember()
         && rules.isUnordered(request.name())) {
@@ -176,7 +177,7 @@ final class CatalogueServer {
     Sequencer sequencer = context.leading();
     if (sequencer == null) {
       reply(caller, unavailable());
-    } else if (context.storedRevision != sequencer.revision()) {
+    } else if (context.storedRevision() != sequencer.revision()) {
       reply(
           caller,
           CatalogueReply.of(
@@ -192,7 +193,7 @@ final class CatalogueServer {
     if (context.membership.isMember() && roster != null && roster.plan().equals(plan)) {
       return CatalogueReply.done(List.of());
     }
-    if (context.stop != null || context.topics.unwrittenBytes() > 0) {
+    if (context.isStopped() || context.topics.unwrittenBytes() > 0) {
       return unavailable();
     }
     String objection =
@@ -205,7 +206,7 @@ final class CatalogueServer {
     Founding.stopAlone(context);
     Founding.record(plan, context);
     proposer.dropAll();
-    context.openLog();
+    context.becomeMember();
     return CatalogueReply.done(List.of());
   }
 
@@ -241,7 +242,7 @@ final class CatalogueServer {
     return new GroupStatus(
         context.membership.group,
         context.roster(),
-        context.leader,
+        context.leader(),
         Stream.concat(Stream.of(context.status()), others)
             .limit(2L * Manifest.MAX_KEEPERS)
             .toList(),

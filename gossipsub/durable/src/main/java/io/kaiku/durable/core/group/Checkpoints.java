@@ -68,7 +68,8 @@ final class Checkpoints {
     takenBytes = bytes;
     confirmedBytes = bytes;
     uncoveredMs = Long.MAX_VALUE;
-    takenAgeMs = context.sequencer == null ? 0 : context.sequencer.ageMs();
+    Sequencer sequencer = context.sequencer();
+    takenAgeMs = sequencer == null ? 0 : sequencer.ageMs();
   }
 
   Pulse.Synced synced() {
@@ -137,7 +138,7 @@ final class Checkpoints {
     if (latest == null || (synced.index() != latest.index && !save(latest))) {
       return;
     }
-    GroupLog log = context.log;
+    GroupLog log = context.role() instanceof Role.Member member ? member.log : null;
     if (log == null || isMajority(synced::equals)) {
       if (log != null) {
         log.saveSnapshot(latest.index, latest.tables);
@@ -152,8 +153,8 @@ final class Checkpoints {
   private boolean save(Taken latest) {
     if (context.topics.unwrittenBytes() > 0
         || context.nowMs < retryMs
-        || context.storedRevision == 0
-        || context.storedRevision != context.membership.revision) {
+        || context.storedRevision() == 0
+        || context.storedRevision() != context.membership.revision) {
       return false;
     }
     try {
@@ -175,7 +176,7 @@ final class Checkpoints {
    */
   private boolean isMajority(Predicate<Pulse.Synced> condition) {
     return isMajority(Objects.requireNonNull(context.roster()).members().keySet(), condition)
-        && isMajority(context.voters.stream().map(GroupLog.Voter::peer).toList(), condition);
+        && isMajority(context.voters().stream().map(GroupLog.Voter::peer).toList(), condition);
   }
 
   private boolean isMajority(Collection<PeerId> keepers, Predicate<Pulse.Synced> condition) {

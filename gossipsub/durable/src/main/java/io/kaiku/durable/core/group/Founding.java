@@ -46,12 +46,12 @@ final class Founding {
    * continued.
    */
   static void stopAlone(GroupContext context) {
-    Sequencer sequencer = context.sequencer;
+    Sequencer sequencer = context.sequencer();
     if (sequencer != null
         && context.isLone()
         && context.system.exists()
         && context.topics.unwrittenBytes() == 0
-        && context.storedRevision == sequencer.revision()) {
+        && context.storedRevision() == sequencer.revision()) {
       context.topics.syncAll();
       context.system.checkpoint(sequencer.encode());
       context.membership.hasStoppedCleanly = true;

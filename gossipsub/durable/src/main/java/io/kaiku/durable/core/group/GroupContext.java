@@ -61,35 +61,11 @@ final class GroupContext implements GroupView {
   final Map<PeerId, Contact> contacts = new TreeMap<>();
   final Checkpoints checkpoints = new Checkpoints(this);
 
-  /** Null until this keeper has the first tables of its group. */
-  @Nullable Sequencer sequencer;
-
-  /** Null unless this keeper is a working member of a group. */
-  @Nullable GroupLog log;
-
-  @Nullable Leadership leader;
-  List<GroupLog.Voter> voters = List.of();
-
-  /** The revision of the catalogue that the store has completely. */
-  long storedRevision;
-
-  /** Why this keeper has stopped serving its ordered topics, or null. */
-  @Nullable String stop;
-
-  /**
-   * The time until which a lone keeper serves no ordered topic, because its store may be a backup
-   * from before it joined a group.
-   */
-  long doubtUntilMs = Long.MIN_VALUE;
-
-  /** The leader that counts this lone keeper as a member, or null. */
-  @Nullable PeerId claimant;
-
-  boolean isRemoved;
   long nowMs;
   long clockMs;
 
   private final Map<String, Long> warnedMs = new HashMap<>();
+  private Role role = new Role.Waiting();
 
   /** The last pulse of another keeper, and the topics that it has said are ordered by publisher. */
   record Contact(Pulse pulse, long heardMs, List<String> unordered) {}
@@ -167,25 +143,97 @@ final class GroupContext implements GroupView {
     topics.beginStep(stepMs);
   }
 
+  Role role() {
+    return role;
+  }
+
+  /** Begins to order topics alone. The tables must be installed next. */
+  void becomeLone(long doubtUntilMs) {
+    role = new Role.Lone(self, doubtUntilMs);
+  }
+
+  void becomeOffline() {
+    role = new Role.Offline();
+  }
+
+  /** Opens the log of the group that the membership names. */
+  void becomeMember() {
+    GroupLog.Factory logs = config.logs();
+    if (logs == null) {
+      throw new IllegalArgumentException(
+          "this keeper is a member of a keeper group, but " + config.whyNoLogs());
+    }
+    role =
+        new Role.Member(
+            logs.open(membership.group, membership.isFounding, membership.mark.index()));
+    checkpoints.reset();
+  }
+
+  /** Ends the service of the ordered topics, and leaves the log. The first cause counts. */
+  void stop(String cause) {
+    Role before = role;
+    if (!isStopped()) {
+      role = new Role.Stopped(cause, before);
+      topics.halt(Refusal.STORE_FAILED);
+    }
+    if (before instanceof Role.Member member) {
+      member.log.close();
+    }
+  }
+
+  boolean isStopped() {
+    return role instanceof Role.Stopped;
+  }
+
+  /** Returns whether it is a lone keeper, or has stopped as one. */
   boolean isLone() {
-    return !membership.isMember() && sequencer != null;
+    return lastActiveRole() instanceof Role.Lone;
   }
 
   boolean isInDoubt() {
-    return nowMs < doubtUntilMs;
+    return lastActiveRole() instanceof Role.Lone lone && lone.isInDoubt(nowMs);
+  }
+
+  private Role lastActiveRole() {
+    return role instanceof Role.Stopped stopped ? stopped.before() : role;
+  }
+
+  @Nullable Sequencer sequencer() {
+    return role.sequencer();
+  }
+
+  long storedRevision() {
+    return role.storedRevision();
+  }
+
+  List<GroupLog.Voter> voters() {
+    return role.voters();
+  }
+
+  @Override
+  public @Nullable Leadership leader() {
+    return role.leader();
   }
 
   boolean leads() {
+    Leadership leader = leader();
     return leader != null && leader.peer().equals(self);
+  }
+
+  /** Returns the leader if it is another keeper, and otherwise null. */
+  @Nullable PeerId remoteLeader() {
+    Leadership leader = leader();
+    return leader == null || leads() ? null : leader.peer();
   }
 
   /** Returns the sequencer if this keeper leads and has tables, and otherwise null. */
   @Nullable Sequencer leading() {
-    return leads() ? sequencer : null;
+    return leads() ? sequencer() : null;
   }
 
   /** Returns the latest roster that this keeper knows. */
   @Nullable Roster roster() {
+    Sequencer sequencer = sequencer();
     return sequencer != null && sequencer.revision() >= membership.revision
         ? sequencer.roster()
         : membership.roster;
@@ -193,6 +241,7 @@ final class GroupContext implements GroupView {
 
   /** Returns the last entry that this keeper has ever applied. */
   Mark mark() {
+    Sequencer sequencer = sequencer();
     return sequencer != null && sequencer.mark().index() > membership.mark.index()
         ? sequencer.mark()
         : membership.mark;
@@ -203,7 +252,7 @@ final class GroupContext implements GroupView {
     Roster roster = roster();
     return !peer.equals(self)
         && ((roster != null && roster.names(peer))
-            || voters.stream().anyMatch(voter -> voter.peer().equals(peer)));
+            || voters().stream().anyMatch(voter -> voter.peer().equals(peer)));
   }
 
   /** Returns the pulse of a keeper that is present, or null. */
@@ -222,7 +271,7 @@ final class GroupContext implements GroupView {
 
   GroupStatus.Member status() {
     return new GroupStatus.Member(
-        self, config.dataCentre(), mark(), storedRevision, topics.lagging(), problem());
+        self, config.dataCentre(), mark(), storedRevision(), topics.lagging(), problem());
   }
 
   /**
@@ -288,40 +337,23 @@ final class GroupContext implements GroupView {
 
   /** Returns a {@link #problem} other than a missing right, or an empty string. */
   String fault() {
-    if (stop != null) {
-      return stop;
-    }
-    if (isInDoubt()) {
-      return claimant == null
-          ? "its store has been restored, and it checks that no group counts it as a member"
-          : "its store is that of a lone keeper, but the group of "
-              + claimant
-              + " counts it as a member; start it with an empty store, or remove it from that"
-              + " group";
-    }
-    if (isRemoved) {
-      return "it has been removed from its group";
-    }
-    if (topics.unwrittenBytes() > 0) {
-      return Refusal.DISK_FULL.text();
-    }
-    if (log == null) {
-      return config.logs() == null && !isLone() ? config.whyNoLogs() : "";
-    }
-    return log.failure().orElse("");
-  }
-
-  @Override
-  public @Nullable Leadership leader() {
-    return leader;
+    return switch (role) {
+      case Role.Stopped stopped -> stopped.cause();
+      case Role.Waiting waiting -> config.logs() == null ? config.whyNoLogs() : "";
+      case Role.Lone lone when lone.isInDoubt(nowMs) -> lone.explainDoubt();
+      case Role.Member member when member.isRemoved -> "it has been removed from its group";
+      case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
+      case Role.Member member -> member.log.failure().orElse("");
+      case Role.Applying working -> "";
+    };
   }
 
   @Override
   public @Nullable Refusal refusal() {
-    if (log == null || log.failure().isEmpty()) {
-      return null;
+    if (role instanceof Role.Member member && member.log.failure().isPresent()) {
+      return member.log.isFull() ? Refusal.DISK_FULL : Refusal.STORE_FAILED;
     }
-    return log.isFull() ? Refusal.DISK_FULL : Refusal.STORE_FAILED;
+    return null;
   }
 
   @Override
@@ -335,6 +367,7 @@ final class GroupContext implements GroupView {
 
   @Override
   public long agreedClockMs() {
+    Leadership leader = leader();
     Roster roster = roster();
     List<Long> clocks = clocks();
     int spare = roster == null ? -1 : clocks.size() - GroupPlan.copiesOf(roster.members());
@@ -342,12 +375,12 @@ final class GroupContext implements GroupView {
     boolean isCurrent =
         leader != null
             && (leads() || hears(leader.peer()))
-            && storedRevision > 0
+            && storedRevision() > 0
             && contacts.keySet().stream()
                 .filter(this::hears)
                 .map(this::pulseOf)
                 .allMatch(
-                    pulse -> Objects.requireNonNull(pulse).status().revision() <= storedRevision);
+                    pulse -> Objects.requireNonNull(pulse).status().revision() <= storedRevision());
     return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
   }
 
@@ -363,6 +396,7 @@ final class GroupContext implements GroupView {
 
   @Override
   public long medianClockMs() {
+    Sequencer sequencer = sequencer();
     List<Long> clocks = clocks();
     if (!isMajority(clocks)) {
       return sequencer == null ? clockMs : sequencer.timeMs();
@@ -391,17 +425,19 @@ final class GroupContext implements GroupView {
 
   @Override
   public @Nullable TopicTables tablesOf(String topic) {
+    Sequencer sequencer = sequencer();
     return sequencer == null ? null : sequencer.tablesOf(topic);
   }
 
   @Override
   public long deletableBeforeMs(long horizonMs) {
     // Until the ends of the streams are known, a deletion could not record what has expired.
-    return storedRevision == 0 ? 0 : checkpoints.deletableBeforeMs(horizonMs);
+    return storedRevision() == 0 ? 0 : checkpoints.deletableBeforeMs(horizonMs);
   }
 
   @Override
   public List<Limit.Usage> usage() {
+    Sequencer sequencer = sequencer();
     CatalogueConfig.Limits limits = config.limits();
     return sequencer == null
         ? List.of()
@@ -428,31 +464,6 @@ final class GroupContext implements GroupView {
 
   void onLogRolledBack() {
     onDiverged("it has applied entries that its group's log no longer has");
-  }
-
-  /** Ends the service of the ordered topics, and leaves the log. */
-  void stop(String cause) {
-    stop = stop == null ? cause : stop;
-    leader = null;
-    topics.halt(Refusal.STORE_FAILED);
-    if (log != null) {
-      log.close();
-      log = null;
-    }
-  }
-
-  /** Opens the log of the group that the membership names. */
-  void openLog() {
-    sequencer = null;
-    leader = null;
-    storedRevision = 0;
-    checkpoints.reset();
-    GroupLog.Factory logs = config.logs();
-    if (logs == null) {
-      throw new IllegalArgumentException(
-          "this keeper is a member of a keeper group, but " + config.whyNoLogs());
-    }
-    log = logs.open(membership.group, membership.isFounding, membership.mark.index());
   }
 
   /**

@@ -123,7 +123,7 @@ public final class KeeperPeer
       context.stop(membership.divergence);
       context.emit(Envelope.GROUP, new KeeperEvent.Loss(membership.divergence));
     } else if (membership.isMember()) {
-      context.openLog();
+      context.becomeMember();
     } else if (membership.roster != null || config.others().isEmpty()) {
       startAlone();
     }
@@ -131,10 +131,8 @@ public final class KeeperPeer
   }
 
   private void startAlone() {
-    if (context.membership.isReplaced && !context.config.others().isEmpty()) {
-      context.doubtUntilMs = context.nowMs + CLAIM_WAIT_MS;
-    }
-    context.leader = new Leadership(context.self, 0);
+    boolean mayBeMember = context.membership.isReplaced && !context.config.others().isEmpty();
+    context.becomeLone(mayBeMember ? context.nowMs + CLAIM_WAIT_MS : Long.MIN_VALUE);
     applier.install(TableRecovery.recover(context));
     proposer.onLeaderChanged();
     server.applySettings();
@@ -235,7 +233,8 @@ public final class KeeperPeer
       case Announce(Pulse pulse) -> pulses.onPulse(from, pulse);
       case Manage request -> server.onManage(from, null, request);
       case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
-      case Locate request when isOrdered && request.start().needsEnd() && context.log != null ->
+      case Locate request
+          when isOrdered && request.start().needsEnd() && context.role() instanceof Role.Member ->
           barriers.awaitFor(
               from, List.of(topic, from, request), () -> deliver(topic, from, request));
       default -> {
@@ -304,8 +303,9 @@ public final class KeeperPeer
    * mistake it for their only keeper.
    */
   private void updateHalt() {
-    if (context.stop == null) {
-      context.topics.halt(context.isRemoved || context.roster() == null ? Refusal.RETIRED : null);
+    if (!context.isStopped()) {
+      boolean isRemoved = context.role() instanceof Role.Member member && member.isRemoved;
+      context.topics.halt(isRemoved || context.roster() == null ? Refusal.RETIRED : null);
     }
   }
 
@@ -319,7 +319,7 @@ public final class KeeperPeer
       proposer.add(new LogCommand.Barrier(0)); // Event IDs expire only with an entry.
     }
     reportTrouble();
-    if (context.log != null) {
+    if (context.role() instanceof Role.Member) {
       context.topics.flushWritten();
       applier.saveMark();
     }
@@ -330,7 +330,7 @@ public final class KeeperPeer
         problem()
             .orElseGet(
                 () ->
-                    context.leads() || (context.leader == null && needsCatalogue())
+                    context.leads() || (context.leader() == null && needsCatalogue())
                         ? reconfiguration.progress()
                         : "");
     if (!current.equals(trouble)) {
@@ -338,7 +338,7 @@ public final class KeeperPeer
       troubleSinceMs = context.nowMs;
     }
     if (!trouble.isEmpty()
-        && (context.stop != null || context.nowMs - troubleSinceMs >= PATIENCE_MS)) {
+        && (context.isStopped() || context.nowMs - troubleSinceMs >= PATIENCE_MS)) {
       context.warn(Envelope.GROUP, trouble);
     }
   }
@@ -350,30 +350,33 @@ public final class KeeperPeer
   }
 
   private void round() {
-    if (context.log != null) {
-      applyCommitted(context.log);
+    if (context.role() instanceof Role.Member member) {
+      applyCommitted(member);
     }
-    if (context.stop != null) {
+    if (context.isStopped()) {
       return;
     }
     if (context.leading() != null && context.checkpoints.isDue(proposer.ageMs())) {
       barriers.proposeOnce(LogCommand.Checkpoint.class, new LogCommand.Checkpoint());
     }
-    if (barriers.request() && context.leader != null) {
-      pulses.send(context.leader.peer());
+    PeerId leader = context.remoteLeader();
+    if (barriers.request() && leader != null) {
+      pulses.send(leader);
     }
     if (context.isLone()) {
-      commitAlone(Objects.requireNonNull(context.sequencer));
-    } else if (context.log != null && context.leader != null && context.leads()) {
-      if (context.sequencer == null && context.membership.isFounding && proposer.isIdle()) {
+      commitAlone(Objects.requireNonNull(context.sequencer()));
+    } else if (context.role() instanceof Role.Member member
+        && member.leader != null
+        && context.leads()) {
+      if (context.sequencer() == null && context.membership.isFounding && proposer.isIdle()) {
         Founding.proposeTables(context, proposer);
       }
-      long pauseMs = proposer.propose(context.log, context.leader.term());
+      long pauseMs = proposer.propose(member.log, member.leader.term());
       if (pauseMs > 0) {
         scheduleRound(pauseMs);
       }
     }
-    if (context.stop == null && applier.hasPassedRecords()) {
+    if (!context.isStopped() && applier.hasPassedRecords()) {
       admission.acknowledge();
       context.checkpoints.advance();
     }
@@ -388,12 +391,12 @@ public final class KeeperPeer
     }
   }
 
-  private void applyCommitted(GroupLog log) {
+  private void applyCommitted(Role.Member member) {
     int bytes = 0;
     try {
       for (GroupLog.Event event;
-          bytes < ROUND_BYTES && applier.canApply() && (event = log.poll()) != null; ) {
-        onLogEvent(event);
+          bytes < ROUND_BYTES && applier.canApply() && (event = member.log.poll()) != null; ) {
+        onLogEvent(member, event);
         bytes += event instanceof GroupLog.Committed committed ? committed.entry().size() : 0;
       }
     } catch (MalformedException e) {
@@ -404,30 +407,31 @@ public final class KeeperPeer
     }
   }
 
-  private void onLogEvent(GroupLog.Event event) throws MalformedException {
+  private void onLogEvent(Role.Member member, GroupLog.Event event) throws MalformedException {
     switch (event) {
       case GroupLog.Committed committed -> {
-        boolean hadTables = context.sequencer != null;
+        boolean hadTables = context.sequencer() != null;
         LogEntry entry = applier.onCommitted(committed);
         if (entry != null) {
           proposer.onCommitted(entry);
           passBarriers(entry);
         }
-        if (!hadTables && context.sequencer != null) {
+        if (!hadTables && context.sequencer() != null) {
           proposer.onLeaderChanged();
         }
       }
       case GroupLog.Snapshot snapshot -> applier.onSnapshot(snapshot);
-      case GroupLog.Voters(List<GroupLog.Voter> voters) -> context.voters = voters;
+      case GroupLog.Voters(List<GroupLog.Voter> voters) -> member.voters = voters;
       case GroupLog.Dropped() -> proposer.dropAll();
       case GroupLog.Leader change ->
-          onLeader(change.peer() == null ? null : new Leadership(change.peer(), change.term()));
+          onLeader(
+              member, change.peer() == null ? null : new Leadership(change.peer(), change.term()));
     }
   }
 
-  private void onLeader(@Nullable Leadership leader) {
-    if (!Objects.equals(leader, context.leader)) {
-      context.leader = leader;
+  private void onLeader(Role.Member member, @Nullable Leadership leader) {
+    if (!Objects.equals(leader, member.leader)) {
+      member.leader = leader;
       proposer.onLeaderChanged();
       if (leader != null) {
         context.emit(
@@ -446,7 +450,8 @@ public final class KeeperPeer
    * every entry that this member has ever applied.
    */
   private void checkMark() {
-    if (context.sequencer != null && !context.sequencer.hasApplied(context.membership.mark)) {
+    Sequencer sequencer = context.sequencer();
+    if (sequencer != null && !sequencer.hasApplied(context.membership.mark)) {
       context.onLogRolledBack();
     }
   }
@@ -498,9 +503,9 @@ public final class KeeperPeer
   /** Leaves the log, and saves what makes the next start quick. It does not close the store. */
   public void close() {
     try {
-      if (context.stop == null && context.isLone() && !context.isInDoubt()) {
+      if (!context.isStopped() && context.isLone() && !context.isInDoubt()) {
         Founding.stopAlone(context);
-      } else if (context.stop == null) {
+      } else if (!context.isStopped()) {
         context.topics.syncAll();
         applier.saveMark();
       }

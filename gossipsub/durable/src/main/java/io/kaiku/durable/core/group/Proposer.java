@@ -2,6 +2,7 @@ package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -62,7 +63,8 @@ final class Proposer {
   /** Drops all commands, and chooses a new reign: the random ID that marks one leader's entries. */
   void onLeaderChanged() {
     reign = context.random.nextLong();
-    ageOffsetMs = (context.sequencer == null ? 0 : context.sequencer.ageMs()) - context.nowMs;
+    Sequencer sequencer = context.sequencer();
+    ageOffsetMs = (sequencer == null ? 0 : sequencer.ageMs()) - context.nowMs;
     dropAll();
   }
 

@@ -66,13 +66,13 @@ final class Pulses {
     if (roster != null) {
       others.addAll(roster.plan().keepers().keySet());
     }
-    context.voters.forEach(voter -> others.add(voter.peer()));
+    context.voters().forEach(voter -> others.add(voter.peer()));
     context.contacts.keySet().stream()
         .filter(keeper -> context.pulseOf(keeper) != null && isLeader(keeper))
         .forEach(others::add);
     others.remove(context.self);
-    if (context.log != null) {
-      context.log.allow(others);
+    if (context.role() instanceof Role.Member member) {
+      member.log.allow(others);
       if (!others.isEmpty() && Collections.disjoint(others, context.config.others())) {
         context.warn(
             Envelope.GROUP,
@@ -131,7 +131,7 @@ final class Pulses {
         new Announce(
             new Pulse(
                 group,
-                context.log == null ? 0 : context.log.replica(),
+                context.role() instanceof Role.Member member ? member.log.replica() : 0,
                 LogEntry.VERSION,
                 context.clockMs,
                 context.status(),
@@ -166,23 +166,26 @@ final class Pulses {
     if (!isAnswer) {
       record(from, pulse);
     }
-    if (context.stop != null) {
-      return;
+    boolean isWanted = pulse.verdict() == Pulse.Verdict.WANTED;
+    switch (context.role()) {
+      case Role.Member member when isSameGroup -> {
+        onVerdict(member, from, pulse);
+        serve(from, pulse);
+      }
+      case Role.Lone lone when isWanted && !pulse.group().equals(membership.formerGroup) ->
+          onClaimed(lone, from);
+      case Role.Waiting waiting when isWanted -> join(pulse.group(), from);
+      default -> {}
     }
-    if (isSameGroup) {
-      onVerdict(from, pulse);
-      serve(from, pulse);
-    } else if (pulse.verdict() == Pulse.Verdict.WANTED
-        && context.isLone()
-        && !pulse.group().equals(membership.formerGroup)) {
-      onClaimed(from);
-    } else if (pulse.verdict() == Pulse.Verdict.WANTED
-        && pulse.group().size() == GroupLog.ID_BYTES
-        && mayJoin()) {
-      membership.group = pulse.group();
+  }
+
+  private void join(Bytes group, PeerId leader) {
+    if (group.size() == GroupLog.ID_BYTES && context.config.logs() != null) {
+      context.membership.group = group;
       context.system.saveTwice();
-      context.openLog();
-      context.emit(Envelope.GROUP, new KeeperEvent.Notice("it joins the keeper group of " + from));
+      context.becomeMember();
+      context.emit(
+          Envelope.GROUP, new KeeperEvent.Notice("it joins the keeper group of " + leader));
       dueMs = context.nowMs;
     }
   }
@@ -191,18 +194,13 @@ final class Pulses {
    * Suspends the ordered topics of a lone keeper that a group's leader counts as a member. The
    * suspension outlasts an election in that group, and the next start also begins suspended.
    */
-  private void onClaimed(PeerId leader) {
-    context.claimant = leader;
-    context.doubtUntilMs = context.nowMs + FORGET_MS;
+  private void onClaimed(Role.Lone lone, PeerId leader) {
+    lone.onClaimed(leader, context.nowMs + FORGET_MS);
     context.warn(Envelope.GROUP, context.problem());
     if (!context.membership.isReplaced) {
       context.membership.isReplaced = true;
       context.system.save();
     }
-  }
-
-  private boolean mayJoin() {
-    return !context.membership.isMember() && !context.isLone() && context.config.logs() != null;
   }
 
   private void record(PeerId from, Pulse pulse) {
@@ -239,11 +237,11 @@ final class Pulses {
     }
   }
 
-  private void onVerdict(PeerId from, Pulse pulse) {
+  private void onVerdict(Role.Member member, PeerId from, Pulse pulse) {
     switch (pulse.verdict()) {
-      case WANTED -> context.isRemoved = false;
+      case WANTED -> member.isRemoved = false;
       case REMOVED ->
-          context.isRemoved |=
+          member.isRemoved |=
               !context.leads() && pulse.status().revision() > context.membership.revision;
       case DIVERGED -> {
         if (pulse.topics().seen().incarnation() == incarnation) {
@@ -277,7 +275,8 @@ final class Pulses {
       barriers.await(
           from,
           () -> {
-            if (context.sequencer != null && !context.sequencer.hasApplied(mark)) {
+            Sequencer current = context.sequencer();
+            if (current != null && !current.hasApplied(mark)) {
               diverged.put(from, pulse.topics().cursor().incarnation());
               context.emit(
                   Envelope.GROUP,

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.group;
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.access.Denial;
@@ -60,7 +61,7 @@ final class Reconfiguration {
       return "the keeper waits to be added to a group; found one with kaiku group found, or add it"
           + " with kaiku group add";
     }
-    return context.leader == null || context.sequencer == null || context.voters.isEmpty()
+    return context.leader() == null || context.sequencer() == null || context.voters().isEmpty()
         ? "the group waits for a leader, which needs a majority of its keepers"
         : next(roster).text;
   }
@@ -73,25 +74,29 @@ final class Reconfiguration {
 
   void tick() {
     Sequencer sequencer = context.leading();
-    GroupLog log = context.log;
-    if (sequencer == null || log == null || context.voters.isEmpty()) {
+    if (sequencer == null
+        || !(context.role() instanceof Role.Member member)
+        || context.voters().isEmpty()) {
       handOverMs = Long.MAX_VALUE;
       return;
     }
-    next(sequencer.roster()).action.accept(log);
-    handOver(sequencer, log);
+    next(sequencer.roster()).action.accept(member.log);
+    handOver(sequencer, member.log);
   }
 
   private Step next(Roster roster) {
     SequencedMap<PeerId, String> members = new TreeMap<>();
-    context.voters.forEach(
-        voter ->
-            members.put(
-                voter.peer(),
-                roster
-                    .plan()
-                    .keepers()
-                    .getOrDefault(voter.peer(), roster.members().getOrDefault(voter.peer(), ""))));
+    context
+        .voters()
+        .forEach(
+            voter ->
+                members.put(
+                    voter.peer(),
+                    roster
+                        .plan()
+                        .keepers()
+                        .getOrDefault(
+                            voter.peer(), roster.members().getOrDefault(voter.peer(), ""))));
     var actual =
         new Roster(
             roster.version(),
@@ -105,7 +110,7 @@ final class Reconfiguration {
               barriers.proposeOnce(
                   Roster.class, new LogCommand.SetRoster(roster.version(), actual)));
     }
-    for (GroupLog.Voter voter : context.voters) {
+    for (GroupLog.Voter voter : context.voters()) {
       GroupLog.Voter current = voterOf(voter.peer());
       if (current != null && !current.equals(voter)) {
         return change("the keeper " + voter.peer() + " rejoins with a new log", voter, current);
@@ -130,7 +135,7 @@ final class Reconfiguration {
         roster.plan().keepers().keySet().stream()
             .filter(keeper -> !roster.members().containsKey(keeper))
             .toList();
-    if (!missing.isEmpty() && context.voters.size() <= roster.plan().keepers().size()) {
+    if (!missing.isEmpty() && context.voters().size() <= roster.plan().keepers().size()) {
       // A group of two has a majority only with both members, so a group does not begin to grow
       // while a new keeper is absent.
       for (PeerId keeper : missing) {
@@ -144,7 +149,7 @@ final class Reconfiguration {
           voterOf(missing.getFirst()));
     }
     GroupLog.Voter leaving =
-        context.voters.stream()
+        context.voters().stream()
             .filter(voter -> !roster.plan().keepers().containsKey(voter.peer()))
             .min(
                 Comparator.<GroupLog.Voter, Boolean>comparing(
@@ -159,7 +164,7 @@ final class Reconfiguration {
       String text, GroupLog.@Nullable Voter removed, GroupLog.@Nullable Voter added) {
     List<GroupLog.Voter> voters =
         Stream.concat(
-                context.voters.stream().filter(voter -> !voter.equals(removed)),
+                context.voters().stream().filter(voter -> !voter.equals(removed)),
                 Stream.ofNullable(added))
             .toList();
     return new Step(
@@ -222,7 +227,8 @@ final class Reconfiguration {
   }
 
   private boolean isLeaderInPlace(Roster roster) {
-    return context.leader != null && isPreferred(context.leader.peer(), roster);
+    Leadership leader = context.leader();
+    return leader != null && isPreferred(leader.peer(), roster);
   }
 
   private static boolean isPreferred(PeerId keeper, Roster roster) {
@@ -239,7 +245,7 @@ final class Reconfiguration {
     boolean isUrgent =
         hasResigned
             || !context.problem().isEmpty()
-            || context.storedRevision != sequencer.revision();
+            || context.storedRevision() != sequencer.revision();
     boolean mustGo = isUrgent || !roster.plan().keepers().containsKey(context.self);
     GroupLog.Voter successor = mustGo || !isLeaderInPlace(roster) ? successor(roster) : null;
     if (successor == null
@@ -260,7 +266,7 @@ final class Reconfiguration {
 
   /** Returns the best of the other voters that work and are to stay, or null. */
   private GroupLog.@Nullable Voter successor(Roster roster) {
-    return context.voters.stream()
+    return context.voters().stream()
         .filter(
             voter ->
                 voter.equals(voterOf(voter.peer()))

@@ -134,7 +134,7 @@ public final class StoppedKeeper {
 
   private static List<String> lossesOf(GroupContext context) {
     List<String> losses = new ArrayList<>();
-    if (context.stop != null) {
+    if (context.isStopped()) {
       losses.add("the log does not fit the store, so not all of it was applied");
     }
     for (var effect : context.out.effects()) {
@@ -147,6 +147,7 @@ public final class StoppedKeeper {
   }
 
   private static void applyAll(GroupContext context, Consumer<Consumer<GroupLog.Event>> log) {
+    context.becomeOffline();
     var applier = new Applier(context, (batch, ruling) -> {});
     log.accept(
         event -> {
@@ -154,13 +155,14 @@ public final class StoppedKeeper {
             apply(event, applier);
           }
         });
-    if (context.stop == null && (!applier.canApply() || context.topics.unwrittenBytes() > 0)) {
+    if (!context.isStopped() && (!applier.canApply() || context.topics.unwrittenBytes() > 0)) {
       throw new StoreException.Full(
           "there is no space for the events of the log; free some, and try again", null);
     }
     context.topics.syncAll();
-    if (context.sequencer != null && context.stop == null && context.storedRevision > 0) {
-      context.system.checkpoint(context.sequencer.encode());
+    Sequencer sequencer = context.sequencer();
+    if (sequencer != null && !context.isStopped() && context.storedRevision() > 0) {
+      context.system.checkpoint(sequencer.encode());
     }
   }
 
