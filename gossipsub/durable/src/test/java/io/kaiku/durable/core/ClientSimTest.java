@@ -295,7 +295,7 @@ class ClientSimTest {
               DurableWorld.WEEK,
               Manifest.Access.OPEN);
       var keeper =
-          new Keeper(
+          Keeper.open(
               new Keeper.Config(
                   topic,
                   SimPeer.numbered(0),

@@ -226,11 +226,11 @@ public final class DurablePublisher
       probedMs = nowMs;
       view.tick(nowMs, out);
     }
-    if (view.isOrdered()
+    if (view.manifest() != null
         && ((sender != null && sender.batches() > 0)
             ? sender.isWaiting(nowMs)
             : !queue.isEmpty())) {
-      view.refresh(nowMs, out); // The leader may have changed.
+      SendRule.of(view).onWaiting(nowMs, out);
     }
     if (sender != null) {
       sender.tick(nowMs, out);
@@ -316,7 +316,8 @@ public final class DurablePublisher
     if (manifest == null || queue.isEmpty()) {
       return;
     }
-    boolean canStore = mayAddBatch(nowMs) && view.canStore(nowMs);
+    SendRule rule = SendRule.of(view);
+    boolean canStore = mayAddBatch(nowMs) && rule.canStoreWithout(List.of(), nowMs);
     long clockMs = view.clockMs(nowMs);
     if (canStore
         && stream != null
@@ -325,16 +326,15 @@ public final class DurablePublisher
       stream = null;
       sender = null;
     }
-    List<PeerId> excluded = new ArrayList<>(view.refusing(nowMs));
+    List<PeerId> excluded = new ArrayList<>(rule.refusing(nowMs));
     excluded.addAll(refusingStream(nowMs));
-    if (view.rival(nowMs) != null || !manifest.canBeMetWithout(excluded)) {
+    if (view.objection(nowMs) != null
+        || view.rival(nowMs) != null
+        || !manifest.canBeMetWithout(excluded)) {
       failQueued(Long.MAX_VALUE, nowMs, out);
       return;
     }
-    view.keepers().stream()
-        .filter(keeper -> !manifest.isOrdered() && !view.isReachable(keeper, nowMs))
-        .forEach(excluded::add);
-    if (!canStore || !manifest.canBeMetWithout(excluded)) {
+    if (!canStore || !(excluded.isEmpty() || rule.canStoreWithout(excluded, nowMs))) {
       return;
     }
     StreamWriter writer = stream == null ? newWriter() : stream.writer();

@@ -449,7 +449,7 @@ final class KeeperView {
    * Returns why this peer's access lists forbid publishing to the keepers, or null. One keeper is
    * reason enough, because it would fetch the events from the others.
    */
-  private @Nullable String objection(long nowMs) {
+  @Nullable String objection(long nowMs) {
     String objection = manifest == null ? null : config.trust().objectionTo(keepers());
     for (PeerId keeper : keepers()) {
       Enforcement enforcement = isReachable(keeper, nowMs) ? contactOf(keeper).enforcement : null;
@@ -490,60 +490,17 @@ final class KeeperView {
         && (contact.enforcement == null || contact.enforcement.restrictsPublishers());
   }
 
-  /** Returns the keepers that refuse this peer's batches, or must not receive them. */
-  List<PeerId> refusing(long nowMs) {
-    if (objection(nowMs) != null) {
-      return List.copyOf(keepers());
-    }
-    Route route = route(nowMs);
-    if (route != null) {
-      // Only the leader admits batches. One whose disk is full hands over if another has space.
-      Refusal refusal = refusalOf(route.leader.peer(), nowMs);
-      if (refusal != null
-          && refusal != Refusal.DISK_FULL
-          && refusal != Refusal.STORE_FAILED
-          && refusal != Refusal.NOT_KEPT
-          && refusal != Refusal.POLICY_PENDING
-          && refusal != Refusal.KEEPER_DENIED
-          && refusal != Refusal.RETIRED) {
-        return List.copyOf(keepers());
-      }
-      if (refusal == null && route.keeper.equals(route.leader.peer())) {
-        return List.of();
-      }
-    }
-    // An ordered topic may have been created since a keeper's last response.
-    return keepers().stream()
-        .filter(keeper -> refusalOf(keeper, nowMs) != null)
-        .filter(keeper -> refusalOf(keeper, nowMs) != Refusal.POLICY_PENDING)
-        .filter(keeper -> refusalOf(keeper, nowMs) != Refusal.KEEPER_DENIED)
-        .filter(keeper -> !isOrdered() || refusalOf(keeper, nowMs) != Refusal.NOT_KEPT)
-        .toList();
-  }
-
-  /**
-   * Returns whether the keepers that take this peer's batches can meet the acknowledgement rule.
-   */
-  boolean canStore(long nowMs) {
-    if (isOrdered()) {
-      Route route = route(nowMs);
-      return route != null && refusalOf(route.leader.peer(), nowMs) == null;
-    }
-    Map<PeerId, Bytes> stores = new HashMap<>();
-    long clockMs = clockMs(nowMs);
-    reachable(nowMs).stream()
-        .filter(
-            keeper -> contactOf(keeper).refusal == null && hasCommonTime(keeper, clockMs, nowMs))
-        .forEach(keeper -> stores.put(keeper, contactOf(keeper).store));
-    return manifest != null && manifest.isMetBy(stores);
-  }
-
   /**
    * A timestamp never falls within a stream, so a batch is sealed only with one that enough keepers
    * accept.
    */
-  private boolean hasCommonTime(PeerId keeper, long clockMs, long nowMs) {
+  boolean hasCommonTime(PeerId keeper, long clockMs, long nowMs) {
     return Math.abs(nowMs + contactOf(keeper).clockOffsetMs - clockMs) <= MAX_CLOCK_DIFFERENCE_MS;
+  }
+
+  /** Returns the store of a reachable keeper. */
+  Bytes storeOf(PeerId keeper) {
+    return contactOf(keeper).store;
   }
 
   long roundTripMs(PeerId keeper) {

@@ -8,7 +8,6 @@ import io.kaiku.durable.core.client.DurablePublisher.Timer;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -29,12 +28,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Sends the batches of one stream to all keepers, each at its own pace, and counts their
- * acknowledgements. A slow keeper skips what is already stored, and fetches that from the others.
- *
- * <p>In an ordered topic it sends them to the leader only, whose receipt stands for a majority.
- */
+/** Sends the batches of one stream until they are stored by the topic's {@link SendRule}. */
 final class StreamSender {
 
   private final KeeperView view;
@@ -90,13 +84,12 @@ final class StreamSender {
     return pending.size();
   }
 
-  /**
-   * Returns whether a batch may be added. In an ordered topic, none follows an overdue one, because
-   * it would be abandoned with it.
-   */
+  /** Returns whether a batch may be added. */
   boolean hasRoom() {
     return pending.size() < Receipt.MAX_OPEN
-        && !(view.isOrdered() && !pending.isEmpty() && pending.getFirst().tokens.isEmpty());
+        && (pending.isEmpty()
+            || !pending.getFirst().tokens.isEmpty()
+            || SendRule.of(view).continuesAfterTimeout());
   }
 
   /** Returns whether the leader of an ordered topic is unknown or slow. */
@@ -108,7 +101,8 @@ final class StreamSender {
 
   /** Returns the keepers that get the batches. A new leader gets all that have no receipt. */
   private Collection<PeerId> receivers(long nowMs) {
-    KeeperView.Route current = view.isOrdered() ? view.route(nowMs) : null;
+    SendRule rule = SendRule.of(view);
+    KeeperView.Route current = rule.route(nowMs);
     if (!Objects.equals(current, route)) {
       route = current;
       windows.clear();
@@ -117,10 +111,7 @@ final class StreamSender {
         next.refusals.clear();
       }
     }
-    if (current != null) {
-      return List.of(current.keeper());
-    }
-    return view.isOrdered() ? List.of() : view.keepers();
+    return rule.receivers(route);
   }
 
   /** Returns the time that the latest batch has taken to be stored, up to half a second. */
@@ -204,12 +195,12 @@ final class StreamSender {
   }
 
   void onAck(PeerId from, Ack ack, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    Manifest manifest = view.manifest();
-    if (manifest == null || !ack.epoch().equals(epoch) || !counts(from, ack, manifest)) {
+    SendRule rule = SendRule.of(view);
+    if (!ack.epoch().equals(epoch) || !rule.counts(from, ack, route)) {
       return;
     }
     Refusal refusal = ack.refusal();
-    if (refusal != null && isDelay(refusal, manifest)) {
+    if (refusal != null && rule.isDelay(refusal)) {
       delay = refusal;
       resends = true;
       return;
@@ -239,43 +230,12 @@ final class StreamSender {
     } else if (window != null) {
       window.onRefused();
     }
-    advance(manifest, nowMs, out);
+    advance(rule, nowMs, out);
   }
 
-  /** A receipt from any leader is final, but only the present leader can refuse. */
-  private boolean counts(PeerId from, Ack ack, Manifest manifest) {
-    if (!ack.receipts().isEmpty()) {
-      // A conversion discards the batches after a gap. Their acknowledgements must be forgotten
-      // before a receipt fills it.
-      return manifest.isOrdered() && manifest.isKeeper(from);
-    }
-    return manifest.isOrdered()
-        ? ack.refusal() != null && route != null && from.equals(route.keeper())
-        : view.counts(from, ack.version());
-  }
-
-  /** In a group, another keeper takes over from a leader that cannot store. */
-  private static boolean isDelay(Refusal refusal, Manifest manifest) {
-    return refusal.isTransient()
-        || (manifest.isOrdered()
-            && manifest.keepers().size() > 1
-            && (refusal == Refusal.DISK_FULL
-                || refusal == Refusal.STORE_FAILED
-                || refusal == Refusal.RETIRED));
-  }
-
-  private static boolean isStored(Pending next, Manifest manifest) {
-    return next.receipt != null || (!manifest.isOrdered() && manifest.isMetBy(next.stores));
-  }
-
-  private boolean isBlockedBy(Collection<PeerId> refusing, Manifest manifest) {
-    return manifest.isOrdered()
-        ? route != null && refusing.contains(route.keeper())
-        : !manifest.canBeMetWithout(refusing);
-  }
-
-  private void advance(Manifest manifest, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    while (!pending.isEmpty() && isStored(pending.getFirst(), manifest)) {
+  private void advance(SendRule rule, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    while (!pending.isEmpty()
+        && (pending.getFirst().receipt != null || rule.isMetBy(pending.getFirst().stores))) {
       Pending done = pending.remove();
       stable = done.batch.last();
       latencyMs = Math.min(nowMs - done.sealedMs, SendWindow.PROMPT_MS);
@@ -291,7 +251,7 @@ final class StreamSender {
     }
     Map<PeerId, Refusal> refusals =
         pending.isEmpty() ? Collections.emptyMap() : pending.getFirst().refusals;
-    if (!refusals.isEmpty() && isBlockedBy(refusals.keySet(), manifest)) {
+    if (!refusals.isEmpty() && rule.isBlockedBy(refusals.keySet(), route)) {
       String cause =
           refusals.entrySet().stream()
               .map(
@@ -300,12 +260,12 @@ final class StreamSender {
               .collect(Collectors.joining("; "));
       reportUnknown(Long.MAX_VALUE, () -> cause, out);
       abandoned =
-          isBlockedBy(
+          rule.isBlockedBy(
               refusals.entrySet().stream()
                   .filter(entry -> entry.getValue().isFinal())
                   .map(Map.Entry::getKey)
                   .toList(),
-              manifest);
+              route);
     }
   }
 
@@ -323,10 +283,7 @@ final class StreamSender {
       windows.values().forEach(SendWindow::rewind);
     }
     windows.forEach((keeper, window) -> window.rewindIfOverdue(view.roundTripMs(keeper), nowMs));
-    Manifest manifest = view.manifest();
-    if (manifest != null) {
-      advance(manifest, nowMs, out);
-    }
+    advance(SendRule.of(view), nowMs, out);
     reportUnknown(
         nowMs,
         () ->

@@ -9,30 +9,18 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
-import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
-import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Stores the batches of publishers, and acknowledges them after the sync.
- *
- * <p>It takes batches in any order. A keeper that is catching up can therefore count as a copy of
- * new events at once.
- */
+/** Checks new batches against the rights and limits of a topic, and writes them to the store. */
 final class Appender {
-
-  /** The most gaps that a publisher can leave in its stream. */
-  private static final int MAX_INTERVALS = 1_024;
 
   /**
    * How long the disk counts as full after a failed write. It exceeds the interval of a publisher's
@@ -46,10 +34,9 @@ final class Appender {
 
   private final KeeperContext context;
   private final StreamIndex streams;
-  private final Limit quotaLimit;
+  final Limit quotaLimit;
 
   private final long maxDeadLetters;
-  private final Map<StreamId, Ranges> unacknowledged = new LinkedHashMap<>();
   private long fullUntilMs = Long.MIN_VALUE;
 
   Appender(KeeperContext context, StreamIndex streams, long maxDeadLetters) {
@@ -74,12 +61,12 @@ final class Appender {
   /** Returns the usage of the limits at which batches are refused. */
   List<Limit.Usage> usage() {
     Manifest.Retention retention = context.manifest.retention();
-    List<Limit.Usage> usage = new ArrayList<>(streams.usage());
+    List<Limit.Usage> usage = new ArrayList<>(context.order.usage());
     if (!retention.discardsOldest() && retention.maxBytes() < Long.MAX_VALUE) {
       usage.add(new Limit.Usage(Limit.SIZE, context.store.bytes(), retention.maxBytes()));
     }
     if (quota() > 0) {
-      usage.add(streams.highestUsage(quotaLimit, streams::eventsOf, quota()));
+      usage.add(streams.highestUsage(quotaLimit, context.order::eventsOf, quota()));
     }
     return usage;
   }
@@ -98,11 +85,13 @@ final class Appender {
       return quotaLimit.refusal();
     }
     // A publisher of release 1.0 does not read the separate refusal of new streams.
-    return streams.streamsOf(publisher).isEmpty() ? streams.refusalOfNewStream(publisher) : null;
+    return streams.streamsOf(publisher).isEmpty()
+        ? context.order.refusalOfNewStream(publisher)
+        : null;
   }
 
-  private boolean isOverQuota(PeerId publisher, long admitted) {
-    return quota() > 0 && streams.eventsOf(publisher) + admitted >= quota();
+  boolean isOverQuota(PeerId publisher, long admitted) {
+    return quota() > 0 && context.order.eventsOf(publisher) + admitted >= quota();
   }
 
   /**
@@ -139,11 +128,12 @@ final class Appender {
         || batch.service().equals(authorizer.serviceOf(author));
   }
 
-  /** Returns the batches of a request, or null unless all are valid batches of a stream. */
-  @Nullable List<Batch> verify(StreamId id, Append request) {
-    // An ordered topic may refuse the successor that vouches for a batch, and all its readers would
-    // then stop at that batch.
-    boolean checksEach = context.group != null;
+  /**
+   * Returns the batches of a request, or null unless all are valid batches of a stream.
+   *
+   * @param checksEach whether each needs a signature, instead of a successor that vouches for it
+   */
+  @Nullable List<Batch> verify(StreamId id, Append request, boolean checksEach) {
     List<KeptBatch> batches =
         SignedBatches.verify(
             context.topic,
@@ -179,69 +169,12 @@ final class Appender {
     if (context.nowMs < fullUntilMs) {
       return Refusal.DISK_FULL;
     }
-    return context.group == null ? null : context.group.refusal();
+    return context.order.refusal();
   }
 
-  private boolean isOverSizeLimit() {
+  boolean isOverSizeLimit() {
     Manifest.Retention retention = context.manifest.retention();
     return !retention.discardsOldest() && context.store.bytes() >= retention.maxBytes();
-  }
-
-  void onAppend(PeerId from, Append request) {
-    var id = new StreamId(context.topic, from, request.epoch());
-    Refusal denial = denialOf(id);
-    if (denial != null) {
-      refuse(id, Ranges.EMPTY, denial);
-      return;
-    }
-    if (context.isSealed) {
-      return; // The publisher sends its batches again when the topic is ordered.
-    }
-    StreamIndex.KeptStream known = streams.get(id);
-    if (known != null) {
-      onStable(known, request.stable());
-    }
-    if (request.batches().isEmpty()) {
-      return;
-    }
-    Refusal refusal = refusalFor(from);
-    if (refusal == Refusal.RETIRED) {
-      refuse(id, Ranges.EMPTY, refusal);
-      return;
-    }
-    List<Batch> batches = verify(id, request);
-    if (batches == null) {
-      refuse(id, Ranges.of(1, Batch.MAX_NUMBER), Refusal.INVALID);
-      return;
-    }
-    for (Batch batch : batches) {
-      Ranges events = Ranges.of(batch.first(), batch.last());
-      refusal = accept(batch, events);
-      if (refusal == null) {
-        unacknowledged.merge(id, events, Ranges::union);
-      } else {
-        refuse(id, events, refusal);
-      }
-    }
-    StreamIndex.KeptStream created = known == null ? streams.get(id) : null;
-    if (created != null) {
-
-      onStable(created, request.stable());
-    }
-  }
-
-  /**
-   * A lone keeper lacks what it has acknowledged only if its store was replaced. Nobody else has
-   * those events, so its readers need not wait for them.
-   */
-  private void onStable(StreamIndex.KeptStream stream, long stable) {
-    if (stable > stream.stable
-        && context.manifest.keepers().size() == 1
-        && context.manifest.retired().isEmpty()) {
-      streams.markGone(
-          stream, Ranges.of(stream.stable + 1, stable).minus(context.store.held(stream.id)));
-    }
-    streams.markStable(stream, stable);
   }
 
   /** Returns the size limit, which leaves room for the dead letter of each event. */
@@ -249,42 +182,6 @@ final class Appender {
 
     return (context.isPostbox ? Mailbox.MAX_EVENT_BYTES : Manifest.MAX_EVENT_BYTES)
         + (DeadLetterRecord.isDeadLetters(context.topic) ? DeadLetterRecord.OVERHEAD_BYTES : 0);
-  }
-
-  private @Nullable Refusal accept(Batch batch, Ranges events) {
-    StreamId id = batch.stream();
-    // Reading verifies the stored copy, so a damaged one is never acknowledged.
-    StoredBatch stored = context.store.read(id, batch.first());
-    if (stored != null) {
-      return stored.body().equals(batch.message().encoded()) ? null : Refusal.FORK;
-    }
-    Ranges held = context.store.held(id);
-    StreamIndex.KeptStream known = streams.get(id);
-    if (!held.intersect(events).isEmpty()) {
-      return Refusal.FORK;
-    }
-    if (batch.header().timeMs() < context.horizonMs
-        || (known != null && known.gone.contains(batch.first()))) {
-      return Refusal.EXPIRED;
-    }
-    // Such a batch would delay the deletion of its whole segment.
-    if (context.isFuture(batch.header().timeMs())) {
-      return Refusal.FUTURE;
-    }
-    Refusal noRoom = known == null ? streams.refusalOfNewStream(id.author()) : null;
-    if (noRoom != null) {
-      return noRoom;
-    }
-    if (held.union(events).size() > Math.max(held.size(), MAX_INTERVALS)) {
-      return Refusal.TOO_MANY;
-    }
-    if (isOverSizeLimit()) {
-      return Refusal.SIZE_LIMIT;
-    }
-    if (isOverQuota(id.author(), 0)) {
-      return quotaLimit.refusal();
-    }
-    return write(KeptBatch.of(batch)) ? null : Refusal.DISK_FULL;
   }
 
   /**
@@ -307,18 +204,6 @@ final class Appender {
       context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
     }
     fullUntilMs = context.nowMs + FULL_MS;
-  }
-
-  void onSynced() {
-    unacknowledged.forEach(
-        (id, events) -> {
-          // A read since the append may have found damage.
-          Ranges synced = events.intersect(context.store.held(id)).limit(StreamState.MAX_INTERVALS);
-          context.out.send(
-              id.author(),
-              new Ack(id.epoch(), context.manifest.version(), context.storeId, synced, null));
-        });
-    unacknowledged.clear();
   }
 
   void refuse(StreamId id, Ranges events, Refusal refusal) {

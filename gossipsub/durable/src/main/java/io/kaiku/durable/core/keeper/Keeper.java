@@ -45,9 +45,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores and replicates one durable topic, and serves its readers. If the topic is ordered, {@link
- * OrderedTopics} gives it the records of a log. Otherwise there is no leader: each stream has one
- * writer, so keepers cannot disagree on it and merge by union.
+ * Stores and replicates one durable topic, and serves its readers. Its {@link Order} gives it the
+ * batches.
  *
  * <p>It calls its store directly, so it must run on a thread that may block. Requests only write.
  * One sync follows for all that have arrived, and only then is anything acknowledged or announced.
@@ -79,13 +78,8 @@ public final class Keeper
   final KeeperContext context;
   final StreamIndex streams;
   final Appender appender;
-  final RecordWriter records;
   final Replicator replicator;
-  final EarlierClients earlierClients = new EarlierClients();
   private final LongUnaryOperator clock;
-
-  /** Null if the topic is ordered, because its manifest then comes from the catalogue. */
-  private final @Nullable ManifestGuard manifests;
 
   private final KeeperAccess lists;
   final SubscriptionTable subscriptions;
@@ -181,49 +175,41 @@ public final class Keeper
   }
 
   /**
-   * Opens the topic in a store.
+   * Opens a topic that is ordered by publisher.
    *
    * @throws IllegalArgumentException if the manifest cannot follow the stored one
    * @throws StoreException if the store fails
    */
-  public Keeper(Config config, EventStore store, RandomGenerator random, long nowMs) {
-    this(config, store, new PageSizer<>(), null, random, nowMs);
+  public static Keeper open(Config config, EventStore store, RandomGenerator random, long nowMs) {
+    return new PublisherOrder(config, store, new PageSizer<>(), random, nowMs).keeper;
   }
 
   /** Opens one of several topics, which record their recent pages in {@code pages}. */
   Keeper(
       Config config,
-      EventStore store,
+      KeeperContext context,
+      SavedState saved,
+      StreamIndex streams,
       PageSizer<ReadServer.Client> pages,
-      @Nullable GroupView group,
-      RandomGenerator random,
-      long nowMs) {
-    context =
-        new KeeperContext(
-            config.topic, config.self, config.manifest, store, config.isSigned, group);
+      RandomGenerator random) {
+    this.context = context;
+    this.streams = streams;
     clock = config.clock;
-    context.nowMs = nowMs;
-    context.clockMs = clock.applyAsLong(nowMs);
-    context.store.sync(); // A keeper that has crashed in this process may have left writes.
-    var saved = new SavedState(config.topic, context.store);
-    context.horizonMs = saved.horizonMs;
-    context.isSealed = saved.entry != null;
-    manifests = group == null ? new ManifestGuard(context, saved, config.succession) : null;
-    streams = new StreamIndex(context, saved.streams);
+    streams.load(saved.streams);
     lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams, config.maxDeadLetters);
-    records = new RecordWriter(context, streams, appender);
-    replicator = new Replicator(context, streams, appender, records, random.nextLong(1L << 40));
+
+    replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
-    requests = new RequestGuard(context, streams, subscriptions);
+    requests = new RequestGuard(context, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
     expiry = new Expiry(context, retentionClock, streams, subscriptions);
     warnings = new WarningLog(context, this::health);
     reads =
         new ReadServer(
             context, streams, subscriptions, expiry, pages, random.nextLong(1, Long.MAX_VALUE));
-    expiryDueMs = nowMs;
-    forgetDueMs = nowMs;
+    expiryDueMs = context.nowMs;
+    forgetDueMs = context.nowMs;
   }
 
   @Override
@@ -285,7 +271,7 @@ public final class Keeper
       case In.Fired(Timer timer) -> {
         tick();
         // With nothing to make durable, a timer for each of many topics costs more than its sync.
-        if (context.group != null && !syncScheduled && !hasChangedState) {
+        if (!context.order.syncsBatches() && !syncScheduled && !hasChangedState) {
           sync();
           return;
         }
@@ -308,15 +294,8 @@ public final class Keeper
   }
 
   private void onMessage(PeerId from, DurableMessage message) {
-    if (message instanceof Describe request
-        && earlierClients.onDescribe(from, request, context.nowMs)
-        && context.group != null) {
-      context.out.emit(
-          new KeeperEvent.Warning(
-              "the peer "
-                  + from
-                  + " is refused, because it runs release 1.0, which cannot use an ordered topic;"
-                  + " upgrade it"));
+    if (message instanceof Describe request) {
+      context.order.onDescribe(from, request);
     }
     hasChangedState |=
         !(message instanceof Describe
@@ -331,17 +310,9 @@ public final class Keeper
     long version = context.manifest.version();
     switch (message) {
       case Describe request -> describe(from, request, appender.refusalFor(from));
-      case Append request -> appender.onAppend(from, request);
       case Read request -> reads.onRead(from, request);
       case Page page -> onPage(from, page);
       case PagePart part -> replicator.onPart(from, part);
-      case Refused response when context.group != null ->
-          replicator.onDeclined(from, response.request());
-      // The other keeper may no longer list this one, because it has converted the topic.
-      case Refused response
-          when response.refusal() == Refusal.DENIED && context.manifest.isKeeper(from) ->
-          context.out.send(from, new Describe(0, context.nowMs, version));
-      case Description response -> sealIfOrdered(from, response.manifest());
       case Inspect request -> inspect(from, request);
       case Intervene request -> afterSync.add(Map.entry(from, subscriptions.onIntervene(request)));
       case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
@@ -355,7 +326,7 @@ public final class Keeper
           afterSync.add(Map.entry(from, response));
         }
       }
-      default -> {}
+      default -> context.order.onMessage(from, message);
     }
   }
 
@@ -400,9 +371,9 @@ public final class Keeper
             context.clockMs,
             context.storeId,
             refusal,
-            streams.refusalOfNewStream(to),
+            context.order.refusalOfNewStream(to),
             lists.enforcementFor(to),
-            context.group == null || halt != null ? null : context.group.leader()));
+            halt == null ? context.order.leader() : null));
   }
 
   private void inspect(PeerId from, Inspect request) {
@@ -430,43 +401,24 @@ public final class Keeper
         && (changes.manifest() == null ? 0 : changes.manifest().topicId())
             != context.manifest.topicId()) {
       replicator.onDeclined(from, page.request());
-      sealIfOrdered(from, changes.manifest());
+      context.order.onOtherTopic(from, changes.manifest());
     } else if (changes != null
         && replicator.onPage(from, page, changes)
         && context.manifest.isKeeper(from)) {
-      if (manifests != null) {
-        manifests.onManifest(from, changes.manifest());
-      }
+      context.order.onReplica(from, changes);
       hasChangedState |= !changes.definitions().isEmpty() || !changes.progress().isEmpty();
-      expiry.onReplica(from, changes.proposalMs(), page.changes().horizonMs());
+      expiry.onReplica(page.changes().horizonMs());
       changes.definitions().forEach(subscriptions::define);
       changes.progress().forEach(subscriptions::merge);
-    }
-  }
-
-  /**
-   * Keepers that have lost their stores after a conversion must not acknowledge beside the ordered
-   * topic.
-   */
-  private void sealIfOrdered(PeerId keeper, @Nullable Manifest other) {
-    if (context.group == null
-        && !context.isSealed
-        && other != null
-        && other.isOrdered()
-        && context.manifest.isKeeper(keeper)) {
-      context.isSealed = true;
-      context.out.emit(
-          new KeeperEvent.Warning(
-              "it takes no events until it is in a group with the keeper "
-                  + keeper
-                  + ", which has the topic as an ordered one"));
     }
   }
 
   private void tick() {
     context.out.after(TICK_MS, Timer.TICK);
     warnings.tick();
-    records.writeWaiting();
+    if (!context.order.writeWaiting()) {
+      givingUp.clear(); // Records that wait for space are still in the log.
+    }
     replicator.tick();
     completeGiveUp();
     if (context.nowMs >= expiryDueMs) {
@@ -505,8 +457,7 @@ public final class Keeper
 
   /** Announcements lag behind what is stable, so only later ones prove that an event is lost. */
   private void completeGiveUp() {
-    // Records that wait for space are still in the log.
-    if (context.nowMs - giveUpMs > GIVE_UP_TIMEOUT_MS || records.unwrittenBytes() > 0) {
+    if (context.nowMs - giveUpMs > GIVE_UP_TIMEOUT_MS) {
       givingUp.clear();
     } else if (!givingUp.isEmpty() && !replicator.isUpToDateSince(giveUpMs)) {
       replicator.onNews(keeper -> true);
@@ -526,7 +477,7 @@ public final class Keeper
     syncScheduled = false;
     hasChangedState |= lists.isUnsaved();
     lists.save();
-    if (context.group == null) {
+    if (context.order.syncsBatches()) {
       context.store.sync();
     } else if (hasChangedState) {
       context.store.syncState();
@@ -538,7 +489,7 @@ public final class Keeper
       replicator.onDamaged(stream);
     }
     streams.onSynced();
-    appender.onSynced();
+    context.order.onSynced();
     afterSync.forEach(response -> context.out.send(response.getKey(), response.getValue()));
     afterSync.clear();
     if (!reads.onSynced()) {
@@ -571,7 +522,7 @@ public final class Keeper
         count(streams::underReplicated),
         subscriptions.status(),
         health,
-        streams.lastOffset());
+        context.order.lastOffset());
   }
 
   private KeeperStatus.Health health() {
@@ -580,7 +531,7 @@ public final class Keeper
             .flatMap(List::stream)
             .toList(),
         retentionClock.leadMs(),
-        manifests == null ? 0 : manifests.ignoredVersion);
+        context.order.ignoredVersion());
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

@@ -9,10 +9,8 @@ import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeeperAccess {
   private final KeeperContext context;
-  private final StreamIndex streams;
   private final DeclaredAccess declaration;
   private Manifest.Access configured;
   private Saved state;
@@ -64,7 +61,6 @@ final class KeeperAccess {
   KeeperAccess(
       KeeperContext context, StreamIndex streams, SavedState saved, DeclaredAccess declaration) {
     this.context = context;
-    this.streams = streams;
     this.declaration = declaration;
     this.configured = context.manifest.access();
     // Release 1.0 did not store earlier lists, so all authors of a restricted topic count as former
@@ -96,13 +92,12 @@ final class KeeperAccess {
     context.access = declaration.restrict(configured).orElse(declared);
     readersDigest = Enforcement.digestOf(context.access.readers());
     List<PeerId> publishers = context.access.publishers();
-    Set<PeerId> authors = new HashSet<>(authorsOf(streams));
     List<PeerId> former =
         Stream.concat(
                 Stream.ofNullable(state.publishers).flatMap(List::stream), state.former.stream())
             .filter(
                 peer ->
-                    (context.group != null || authors.contains(peer))
+                    context.order.mayHoldEventsOf(peer)
                         && (publishers == null || !publishers.contains(peer)))
             .distinct()
             .limit(Enforcement.MAX_FORMER_PUBLISHERS)

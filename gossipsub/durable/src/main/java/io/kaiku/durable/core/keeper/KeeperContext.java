@@ -26,11 +26,7 @@ final class KeeperContext {
   /** The changes for other keepers. Only what is synced is recorded. */
   final ChangeLog<Change> changes = new ChangeLog<>();
 
-  /** Null unless the topic is ordered. */
-  final @Nullable GroupView group;
-
-  /** Whether the topic is being converted, and so takes no batches from publishers. */
-  boolean isSealed;
+  final Order order;
 
   Manifest manifest;
 
@@ -61,23 +57,26 @@ final class KeeperContext {
   /** A change to a part of a {@link FailureTable}. */
   record FailureChange(String name, int part) implements Change {}
 
-  KeeperContext(
-      String topic,
-      PeerId self,
-      Manifest manifest,
-      EventStore store,
-      Predicate<GossipMessage> isSigned,
-      @Nullable GroupView group) {
-    this.group = group;
-    this.topic = topic;
-    this.self = self;
+  KeeperContext(Keeper.Config config, EventStore store, Order order, long nowMs) {
+    this.order = order;
+    this.topic = config.topic();
+    this.self = config.self();
     this.isPostbox = Mailbox.isPostbox(topic);
-    this.manifest = manifest;
+    this.manifest = config.manifest();
     this.access = manifest.access();
     this.rights = new KeeperRights(topic);
     this.storeId = store.id();
     this.store = store.topic(topic);
-    this.isSigned = isSigned;
+    this.isSigned = config.isSigned();
+    this.nowMs = nowMs;
+    this.clockMs = config.clock().applyAsLong(nowMs);
+  }
+
+  SavedState load() {
+    store.sync(); // A keeper that has crashed in this process may have left writes.
+    var saved = new SavedState(topic, store);
+    horizonMs = saved.horizonMs;
+    return saved;
   }
 
   /** Returns a test for the streams that a peer may read. */
@@ -117,8 +116,7 @@ final class KeeperContext {
 
   /** Returns whether new events would get a time that has already expired. */
   boolean isClockBehind() {
-    return isFuture(horizonMs)
-        && (group == null || horizonMs > group.medianClockMs() + DurableMessage.MAX_CLOCK_LEAD_MS);
+    return isFuture(horizonMs) && horizonMs > order.clockMs() + DurableMessage.MAX_CLOCK_LEAD_MS;
   }
 
   long forgetBeforeMs() {

@@ -47,7 +47,7 @@ public final class KeeperHost
   /** The topics that are stored but not kept, without those of their dead letters. */
   final Set<String> abandoned = new TreeSet<>();
 
-  final Map<String, Keeper> keepers = new LinkedHashMap<>();
+  final Map<String, PublisherOrder> keepers = new LinkedHashMap<>();
   private final Outbox<DurableMessage, Keeper.Timer, KeeperEvent> effects = new Outbox<>();
 
   /** A timer of one topic. */
@@ -56,14 +56,14 @@ public final class KeeperHost
   /** An event of one topic. */
   public record Event(String topic, KeeperEvent event) {}
 
-  /** Opens the topics; see {@link Keeper#Keeper}. */
+  /** Opens the topics; see {@link Keeper#open}. */
   public KeeperHost(
       List<Keeper.Config> topics, EventStore store, RandomGenerator random, long nowMs) {
     this.storeId = store.id();
     this.store = store;
     topics.forEach(
         config ->
-            keepers.put(config.topic(), new Keeper(config, store, pages, null, random, nowMs)));
+            keepers.put(config.topic(), new PublisherOrder(config, store, pages, random, nowMs)));
     store.topics().stream()
         .filter(
             topic ->
@@ -105,12 +105,12 @@ public final class KeeperHost
 
   /** Returns the state of a topic; see {@link Keeper#status}. */
   public KeeperStatus status(String topic) {
-    return Objects.requireNonNull(keepers.get(topic)).status();
+    return Objects.requireNonNull(keepers.get(topic)).keeper.status();
   }
 
   /** Returns the manifest of a topic; see {@link Keeper#manifest}. */
   public Manifest manifest(String topic) {
-    return Objects.requireNonNull(keepers.get(topic)).manifest();
+    return Objects.requireNonNull(keepers.get(topic)).keeper.manifest();
   }
 
   /** Returns its topics, including those of their dead letters. */
@@ -140,9 +140,9 @@ public final class KeeperHost
    */
   public @Nullable List<StreamEnd> commonEnds(
       String topic, Collection<PeerId> members, long sinceMs) {
-    Keeper keeper = keepers.get(topic);
-    return keeper != null && keeper.replicator.isUpToDateSince(sinceMs, members::contains)
-        ? keeper.streams.commonEnds(members)
+    PublisherOrder order = keepers.get(topic);
+    return order != null && order.keeper.replicator.isUpToDateSince(sinceMs, members::contains)
+        ? order.commonEnds(members)
         : null;
   }
 
@@ -158,7 +158,7 @@ public final class KeeperHost
       In<Keeper.Start, DurableMessage, Keeper.Timer> in,
       long nowMs,
       Outbox<Envelope, Timer, Event> out) {
-    Objects.requireNonNull(keepers.get(topic)).handle(in, nowMs, effects);
+    Objects.requireNonNull(keepers.get(topic)).keeper.handle(in, nowMs, effects);
     tag(topic, effects, out, true);
   }
 

@@ -53,7 +53,7 @@ public final class OrderedTopics {
   private final BiFunction<String, Manifest, Keeper.Config> configs;
   private final RandomGenerator random;
   private final long startedMs;
-  private final NavigableMap<String, Keeper> keepers = new TreeMap<>();
+  private final NavigableMap<String, TopicOrder> keepers = new TreeMap<>();
   private final Map<String, Long> activeUntilMs = new LinkedHashMap<>();
 
   /** The topics with records that have been neither synced nor flushed. */
@@ -112,19 +112,19 @@ public final class OrderedTopics {
 
   /** Opens a topic, or gives it another manifest. */
   void open(String topic, Manifest manifest) {
-    Keeper known = keepers.get(topic);
+    Keeper known = has(topic) ? keeperOf(topic) : null;
     if (known == null) {
       Keeper.Config config = configs.apply(topic, manifest);
-      var keeper =
-          new Keeper(
+      var order =
+          new TopicOrder(
               config.withLeaseDelayMs(Math.max(0, startedMs + config.leaseDelayMs() - nowMs)),
               unordered.store,
               unordered.pages,
               group,
               random,
               nowMs);
-      keeper.halt(halt);
-      keepers.put(topic, keeper);
+      order.keeper.halt(halt);
+      keepers.put(topic, order);
     } else if (known.manifest().version() != manifest.version()) {
       if (!known.manifest().keepers().keySet().equals(manifest.keepers().keySet())) {
         begin(topic).subscriptions.delayNewLeases(configs.apply(topic, manifest).leaseDelayMs());
@@ -177,7 +177,7 @@ public final class OrderedTopics {
   public void halt(@Nullable Refusal reason) {
     if (halt != reason) {
       halt = reason;
-      keepers.values().forEach(keeper -> keeper.halt(reason));
+      keepers.values().forEach(order -> order.keeper.halt(reason));
     }
   }
 
@@ -210,7 +210,7 @@ public final class OrderedTopics {
                     && (halt != null || !keeperOf(active.getKey()).replicator.isBusy()));
     written.addAll(full);
     unsynced.addAll(full);
-    full.removeIf(topic -> keeperOf(topic).records.unwrittenBytes() == 0);
+    full.removeIf(topic -> recordsOf(topic).unwrittenBytes() == 0);
   }
 
   private void wake(String topic) {
@@ -224,7 +224,9 @@ public final class OrderedTopics {
 
   /** Returns the batches of a request, or null unless all are valid batches of a stream. */
   public @Nullable List<Batch> verify(StreamId stream, Append request) {
-    return keeperOf(stream.topic()).appender.verify(stream, request);
+    // The log may refuse the successor that vouches for a batch, and all readers would then stop
+    // at that batch.
+    return keeperOf(stream.topic()).appender.verify(stream, request, true);
   }
 
   /**
@@ -259,9 +261,9 @@ public final class OrderedTopics {
       run(
           topic,
           keeper -> {
-            keeper.records.add(record, isDurable);
+            recordsOf(topic).add(record, isDurable);
             keeper.scheduleSync();
-            if (keeper.records.unwrittenBytes() > 0) {
+            if (recordsOf(topic).unwrittenBytes() > 0) {
               full.add(topic);
             }
           });
@@ -275,7 +277,7 @@ public final class OrderedTopics {
 
   /** Returns the size of all records that wait for space. */
   public long unwrittenBytes() {
-    return full.stream().mapToLong(topic -> keeperOf(topic).records.unwrittenBytes()).sum();
+    return full.stream().mapToLong(topic -> recordsOf(topic).unwrittenBytes()).sum();
   }
 
   /** Makes the new records durable and readable. */
@@ -286,7 +288,7 @@ public final class OrderedTopics {
             run(
                 topic,
                 keeper -> {
-                  keeper.records.onDurable();
+                  recordsOf(topic).onDurable();
                   keeper.scheduleSync();
                 }));
     written.clear();
@@ -369,6 +371,10 @@ public final class OrderedTopics {
   }
 
   private Keeper keeperOf(String topic) {
-    return Objects.requireNonNull(keepers.get(topic));
+    return Objects.requireNonNull(keepers.get(topic)).keeper;
+  }
+
+  private RecordWriter recordsOf(String topic) {
+    return Objects.requireNonNull(keepers.get(topic)).records;
   }
 }

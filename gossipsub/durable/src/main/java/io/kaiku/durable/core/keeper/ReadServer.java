@@ -305,9 +305,7 @@ final class ReadServer {
                 });
     var extra =
         new ReplicaChanges(
-            context.group == null
-                ? context.manifestFor(request.version())
-                : context.manifest.withoutAccessLists(),
+            context.order.manifestForKeeper(request.version()),
             context.storeId,
             expiry.proposalMs(),
             definitions,

@@ -11,13 +11,13 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
 
 /** Writes the records of an ordered topic, and compares them with what the store already holds. */
 final class RecordWriter {
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
+  private final GroupView group;
 
   /** The records for which there has been no space yet. */
   private final Deque<KeptBatch> unwritten = new ArrayDeque<>(1);
@@ -28,7 +28,8 @@ final class RecordWriter {
   private long unwrittenBytes;
   private Bytes lastHash = Bytes.EMPTY;
 
-  RecordWriter(KeeperContext context, StreamIndex streams, Appender appender) {
+  RecordWriter(KeeperContext context, StreamIndex streams, Appender appender, GroupView group) {
+    this.group = group;
     this.context = context;
     this.streams = streams;
     this.appender = appender;
@@ -104,12 +105,11 @@ final class RecordWriter {
     }
     if (!context.store.held(id).intersect(Ranges.of(record.first(), record.last())).isEmpty()
         || !followsPredecessor(record)) {
-      Objects.requireNonNull(context.group)
-          .onDiverged(
-              "its store has other events of topic "
-                  + context.topic
-                  + " around offset "
-                  + LogStream.offsetOf(id, record.first()));
+      group.onDiverged(
+          "its store has other events of topic "
+              + context.topic
+              + " around offset "
+              + LogStream.offsetOf(id, record.first()));
       return false;
     }
     if (!appender.write(record)) {

@@ -42,13 +42,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class Replicator {
   private static final long POLL_MS = 500;
-  private static final long TIMEOUT_MS = 5_000;
+  static final long TIMEOUT_MS = 5_000;
   private static final Backoff TIMEOUTS = new Backoff(TIMEOUT_MS, 60_000);
 
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
-  private final RecordWriter records;
   private final Map<PeerId, Replica> replicas = new LinkedHashMap<>();
   private long lastRequest;
 
@@ -98,13 +97,8 @@ final class Replicator {
    * Creates a replicator whose requests are numbered from a value that earlier incarnations are
    * unlikely to have used.
    */
-  Replicator(
-      KeeperContext context,
-      StreamIndex streams,
-      Appender appender,
-      RecordWriter records,
-      long firstRequest) {
-    this.records = records;
+  Replicator(KeeperContext context, StreamIndex streams, Appender appender, long firstRequest) {
+
     this.context = context;
     this.streams = streams;
     this.appender = appender;
@@ -125,9 +119,8 @@ final class Replicator {
   }
 
   private boolean needsPoll(Replica replica) {
-    return context.group == null
-        || ((replica.hasNews || replica.request != 0 || isAhead(replica))
-            && context.group.hears(replica.id));
+    return context.order.needsPoll(
+        replica.id, () -> replica.hasNews || replica.request != 0 || isAhead(replica));
   }
 
   private boolean isAhead(Replica replica) {
@@ -192,10 +185,8 @@ final class Replicator {
    * hold.
    */
   boolean isUpToDate() {
-    GroupView group = context.group;
-    return group == null
-        ? isUpToDateSince(context.nowMs - TIMEOUT_MS)
-        : others().stream().allMatch(group::hears) && isUpToDateSince(Long.MIN_VALUE);
+    return others().stream().allMatch(context.order::mayRespond)
+        && isUpToDateSince(context.order.validSinceMs());
   }
 
   /** Returns whether all of them have completely answered a poll that was sent after a time. */
@@ -274,10 +265,7 @@ final class Replicator {
       if (lacking.isEmpty()) {
         ids.remove();
       } else if (replicas.values().stream()
-          .noneMatch(
-              other ->
-                  other.fetching.contains(id)
-                      && (context.group == null || context.group.hears(other.id)))) {
+          .noneMatch(other -> other.fetching.contains(id) && context.order.mayRespond(other.id))) {
         for (int i = 0; i < lacking.size() && wants.size() < Want.MAX_COUNT; i++) {
           wants.add(new Want(id, lacking.first(i), lacking.last(i)));
         }
@@ -297,7 +285,7 @@ final class Replicator {
             .getOrDefault(replica.id, Ranges.EMPTY)
             .minus(stream.gone)
             .minus(context.store.held(id));
-    return context.group == null ? lacking : lacking.intersect(Ranges.of(1, stream.stable));
+    return streams.withinLimit(stream, lacking);
   }
 
   /**
@@ -387,9 +375,7 @@ final class Replicator {
                 context.store.held(stream.id).runEnd(batch.first()) >= batch.last()
                     ? held
                     : held.minus(events));
-      } else if (batch.isRecord()
-          ? context.group != null && records.write(batch)
-          : appender.write(batch)) {
+      } else if (batch.isRecord() ? context.order.restore(batch) : appender.write(batch)) {
         progressed = true;
       } else {
         return false;

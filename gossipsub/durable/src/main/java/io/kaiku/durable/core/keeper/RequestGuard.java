@@ -18,12 +18,10 @@ import org.jspecify.annotations.Nullable;
 /** Decides whether a keeper serves a request. {@link Appender} decides that for batches. */
 final class RequestGuard {
   private final KeeperContext context;
-  private final StreamIndex streams;
   private final SubscriptionTable subscriptions;
 
-  RequestGuard(KeeperContext context, StreamIndex streams, SubscriptionTable subscriptions) {
+  RequestGuard(KeeperContext context, SubscriptionTable subscriptions) {
     this.context = context;
-    this.streams = streams;
     this.subscriptions = subscriptions;
   }
 
@@ -34,14 +32,9 @@ final class RequestGuard {
     if (denial != null) {
       return denial;
     }
-    if (context.group != null && EarlierClients.hasSent(message)) {
-      return Refusal.DENIED;
-    }
-    if (message instanceof Locate request && request.start().offset() > 0) {
-      if (context.group == null || context.isPostbox) {
-        return Refusal.NO_OFFSETS;
-      }
-      return request.start().offset() > streams.lastOffset() + 1 ? Refusal.BEYOND_END : null;
+    Refusal unfit = context.order.refusalOf(message);
+    if (unfit != null) {
+      return unfit;
     }
     if ((message instanceof Heartbeat || message instanceof Define || message instanceof Intervene)
         && !manifest.isKeeper(context.self)) {

@@ -105,10 +105,10 @@ public final class StoredCatalogue {
    * converted.
    */
   private boolean hasUnadoptedEvents(String topic, TopicEntry entry, Sequencer sequencer) {
-    Keeper keeper = unordered.keepers.get(topic);
+    PublisherOrder earlier = unordered.keepers.get(topic);
     long horizonMs = sequencer.timeMs() - entry.spec().retention().maxAgeMs();
-    return keeper != null
-        && keeper.streams.all().stream()
+    return earlier != null
+        && earlier.keeper.streams.all().stream()
             .anyMatch(
                 stream -> {
                   StreamEnd end =
@@ -174,13 +174,9 @@ public final class StoredCatalogue {
   private void open(TopicEntry entry, Roster roster) {
     unordered.abandoned.remove(entry.name());
     for (String topic : entry.names()) {
-      Keeper earlier = unordered.keepers.get(topic);
+      PublisherOrder earlier = unordered.keepers.get(topic);
       if (earlier != null) {
-        earlier.context.isSealed = true;
-        // Batches that wait for their sync are still acknowledged, so the ends must include them.
-        earlier.context.store.sync();
-        earlier.streams.onSynced();
-        earlier.streams.save();
+        earlier.seal();
       }
       if (entry.isOrdered()
           && !(topics.has(topic)

@@ -1,16 +1,13 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.StreamEnd;
-import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Limit;
-import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -30,17 +27,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The streams of a topic: what each keeper holds of them, and how far they are stable.
  *
- * <p>An event is stable once it and all before it have met the acknowledgement rule. The publisher
- * reports that. If it cannot, the keepers conclude it from what they hold. Readers get only stable
- * events, so none acts on an event that others will never see. In an ordered topic, only the log
- * makes events stable.
+ * <p>The topic's {@link Order} decides when an event is stable. Readers get only stable events, so
+ * none acts on an event that others will never see.
  */
 final class StreamIndex {
 
   /** The number of streams at which publishers cannot start more. Replication can exceed it. */
   static final int MAX_STREAMS = DurableMessage.MAX_STREAMS / 2;
-
-  private static final int MAX_STREAMS_PER_AUTHOR = MAX_STREAMS / 2;
 
   /** The changes that readers can see. */
   final ChangeLog<StreamId> readable = new ChangeLog<>();
@@ -86,9 +79,13 @@ final class StreamIndex {
     }
   }
 
-  StreamIndex(KeeperContext context, List<StreamState> saved) {
+  StreamIndex(KeeperContext context) {
     this.context = context;
     stores.put(context.self, context.storeId);
+  }
+
+  /** Reads the streams of the store. It must be the first call. */
+  void load(List<StreamState> saved) {
     for (StreamState state : saved) {
       KeptStream stream = getOrAdd(state.stream());
       stream.gone = state.gone();
@@ -112,68 +109,31 @@ final class StreamIndex {
         });
   }
 
+  Set<PeerId> authors() {
+    return byAuthor.keySet();
+  }
+
   Set<StreamId> streamsOf(PeerId author) {
     return byAuthor.getOrDefault(author, Collections.emptySet());
   }
 
   /** Returns how many events of a publisher the store holds. */
   long eventsOf(PeerId author) {
-    TopicTables tables = tables();
-    if (tables != null) {
-      return tables.eventsOf(author, context.horizonMs);
-    }
+
     return streamsOf(author).stream().mapToLong(id -> context.store.held(id).count()).sum();
-  }
-
-  long lastOffset() {
-    TopicTables tables = tables();
-    return tables == null ? 0 : tables.lastOffset(0);
-  }
-
-  private @Nullable TopicTables tables() {
-    return context.group == null ? null : context.group.tablesOf(context.topic);
   }
 
   Collection<KeptStream> all() {
     return streams.values();
   }
 
-  /** Returns why a publisher cannot start another stream, or null. */
-  @Nullable Refusal refusalOfNewStream(PeerId author) {
-    if (context.group != null) {
-      return null;
-    }
-    if (streams.size() >= MAX_STREAMS) {
-      return Refusal.STREAM_LIMIT;
-    }
-    return streamsOf(author).size() >= MAX_STREAMS_PER_AUTHOR
-        ? Refusal.PUBLISHER_STREAM_LIMIT
-        : null;
-  }
-
-  List<Limit.Usage> usage() {
-    if (context.group != null) {
-      List<Limit.Usage> usage = new ArrayList<>(context.group.usage());
-      if (context.isPostbox) {
-        usage.add(new Limit.Usage(Limit.RECIPIENTS, streams.size(), MAX_STREAMS));
-      }
-      return usage;
-    }
-    return List.of(
-        new Limit.Usage(Limit.STREAMS, streams.size(), MAX_STREAMS),
-        highestUsage(
-            Limit.PUBLISHER_STREAMS, author -> streamsOf(author).size(), MAX_STREAMS_PER_AUTHOR));
-  }
-
   /** Returns the usage of the publisher that is nearest to a limit. */
   Limit.Usage highestUsage(Limit limit, ToLongFunction<PeerId> used, long max) {
-    TopicTables tables = tables();
-    return (tables == null ? byAuthor.keySet() : tables.authors())
-        .stream()
-            .map(author -> Map.entry(author, used.applyAsLong(author)))
-            .max(Map.Entry.comparingByValue())
-            .map(most -> new Limit.Usage(limit, most.getValue(), max, most.getKey().toString()))
-            .orElse(new Limit.Usage(limit, 0, max));
+    return context.order.authors().stream()
+        .map(author -> Map.entry(author, used.applyAsLong(author)))
+        .max(Map.Entry.comparingByValue())
+        .map(most -> new Limit.Usage(limit, most.getValue(), max, most.getKey().toString()))
+        .orElse(new Limit.Usage(limit, 0, max));
   }
 
   /** Records that the store's part of a stream has changed. It is announced after the next sync. */
@@ -189,11 +149,7 @@ final class StreamIndex {
 
   private void refresh(KeptStream stream) {
     Ranges before = stream.synced;
-    stream.synced = context.store.held(stream.id);
-    if (context.group != null) {
-      // A stream can have been closed before its last batches.
-      stream.synced = stream.synced.intersect(Ranges.of(1, stream.stable));
-    }
+    stream.synced = withinLimit(stream, context.store.held(stream.id));
     stream.lastMs = Math.max(stream.lastMs, context.store.newestTimeOf(stream.id));
     context.changes.touch(new KeeperContext.StreamChange(stream.id));
     Ranges stable = Ranges.of(1, stream.stable);
@@ -216,7 +172,7 @@ final class StreamIndex {
     // A retired keeper is trusted with nothing but signed batches.
     if (context.manifest.isKeeper(keeper)) {
       markGone(stream, state.gone());
-      markStable(stream, context.group == null ? state.stable() : 0);
+      markStable(stream, context.order.stableOf(stream, state.stable()));
     }
     concludeStable(stream);
   }
@@ -260,41 +216,6 @@ final class StreamIndex {
     return true;
   }
 
-  /** Gives up the streams that have expired before this keeper could copy any of their events. */
-  void expireAbsent() {
-    for (KeptStream stream : streams.values()) {
-      if (stream.lastMs < context.horizonMs && context.store.held(stream.id).isEmpty()) {
-        markGone(stream, Ranges.of(1, stream.stable));
-      }
-    }
-  }
-
-  /**
-   * Returns where each stream ends without a gap, or null until all of some keepers hold all those
-   * events.
-   */
-  @Nullable List<StreamEnd> commonEnds(Collection<PeerId> keepers) {
-    List<StreamEnd> ends = new ArrayList<>();
-    for (KeptStream stream : streams.values()) {
-      List<Ranges> copies =
-          keepers.stream()
-              .map(
-                  keeper ->
-                      keeper.equals(context.self)
-                          ? stream.synced
-                          : stream.copies.getOrDefault(keeper, Ranges.EMPTY))
-              .toList();
-      Ranges known = copies.stream().reduce(stream.gone, Ranges::union);
-      long last = known.runEnd(stream.stable + 1);
-      Ranges needed = known.intersect(Ranges.of(1, last)).minus(stream.gone);
-      if (!copies.stream().allMatch(held -> needed.minus(held).isEmpty())) {
-        return null;
-      }
-      ends.add(new StreamEnd(stream.id, last, stream.lastMs, 0, Bytes.EMPTY));
-    }
-    return ends;
-  }
-
   void markGone(KeptStream stream, Ranges events) {
     Ranges gone = stream.gone.union(events).limit(StreamState.MAX_INTERVALS);
     if (!gone.equals(stream.gone)) {
@@ -304,30 +225,27 @@ final class StreamIndex {
     }
   }
 
+  private void concludeStable(KeptStream stream) {
+    markStable(stream, context.order.stableOf(stream, 0));
+  }
+
+  /** Removes the numbers beyond {@link Order#limitOf}. */
+  Ranges withinLimit(KeptStream stream, Ranges events) {
+    long limit = context.order.limitOf(stream);
+    return events.highest() <= limit ? events : events.intersect(Ranges.of(1, limit));
+  }
+
   private void onChanged(KeptStream stream) {
     unsaved.add(stream);
     readable.touch(stream.id);
     context.changes.touch(new KeeperContext.StreamChange(stream.id));
   }
 
-  private void concludeStable(KeptStream stream) {
-    if (context.group != null) {
-      return;
-    }
-    long stable = stream.stable;
-    for (long end = replicatedUpTo(stream, stable + 1);
-        end > stable;
-        end = replicatedUpTo(stream, stable + 1)) {
-      stable = end;
-    }
-    markStable(stream, stable);
-  }
-
   /**
    * Returns the end of a run of events that are gone or meet the rule, or the number before it if
    * there is none.
    */
-  private long replicatedUpTo(KeptStream stream, long from) {
+  long replicatedUpTo(KeptStream stream, long from) {
     if (stream.gone.contains(from)) {
       return stream.gone.runEnd(from);
     }

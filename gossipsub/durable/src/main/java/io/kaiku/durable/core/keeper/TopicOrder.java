@@ -1,0 +1,208 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
+import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Leadership;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The order of a log, whose records {@link OrderedTopics} passes in. Only the log makes events
+ * stable and durable. The group's pulses report changes, so an idle topic polls no keeper.
+ */
+final class TopicOrder implements Order {
+  final Keeper keeper;
+  final RecordWriter records;
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final GroupView group;
+  private final EarlierClients earlierClients = new EarlierClients();
+
+  TopicOrder(
+      Keeper.Config config,
+      EventStore store,
+      PageSizer<ReadServer.Client> pages,
+      GroupView group,
+      RandomGenerator random,
+      long nowMs) {
+    this.group = group;
+    context = new KeeperContext(config, store, this, nowMs);
+    streams = new StreamIndex(context);
+    keeper = new Keeper(config, context, context.load(), streams, pages, random);
+    records = new RecordWriter(context, streams, keeper.appender, group);
+  }
+
+  @Override
+  public void onDescribe(PeerId from, Describe request) {
+    if (earlierClients.onDescribe(from, request, context.nowMs)) {
+      context.out.emit(
+          new KeeperEvent.Warning(
+              "the peer "
+                  + from
+                  + " is refused, because it runs release 1.0, which cannot use an ordered topic;"
+                  + " upgrade it"));
+    }
+  }
+
+  @Override
+  public @Nullable Refusal refusalOf(DurableMessage request) {
+    if (request instanceof Locate locate && locate.start().offset() > 0) {
+      if (context.isPostbox) {
+        return Refusal.NO_OFFSETS;
+      }
+      return locate.start().offset() > lastOffset() + 1 ? Refusal.BEYOND_END : null;
+    }
+    return EarlierClients.hasSent(request) ? Refusal.DENIED : null;
+  }
+
+  @Override
+  public void onMessage(PeerId from, DurableMessage message) {
+    if (message instanceof Refused response) {
+      keeper.replicator.onDeclined(from, response.request());
+    }
+  }
+
+  @Override
+  public @Nullable Refusal refusal() {
+    return group.refusal();
+  }
+
+  @Override
+  public @Nullable Refusal refusalOfNewStream(PeerId author) {
+    return null;
+  }
+
+  @Override
+  public @Nullable Leadership leader() {
+    return group.leader();
+  }
+
+  @Override
+  public long clockMs() {
+    return group.medianClockMs();
+  }
+
+  @Override
+  public long lastOffset() {
+    TopicTables tables = group.tablesOf(context.topic);
+    return tables == null ? 0 : tables.lastOffset(0);
+  }
+
+  @Override
+  public Set<PeerId> authors() {
+    TopicTables tables = group.tablesOf(context.topic);
+    return tables == null ? streams.authors() : tables.authors();
+  }
+
+  @Override
+  public long eventsOf(PeerId author) {
+    TopicTables tables = group.tablesOf(context.topic);
+    return tables == null ? streams.eventsOf(author) : tables.eventsOf(author, context.horizonMs);
+  }
+
+  @Override
+  public boolean mayHoldEventsOf(PeerId author) {
+    return true;
+  }
+
+  @Override
+  public List<Limit.Usage> usage() {
+    List<Limit.Usage> usage = new ArrayList<>(group.usage());
+    if (context.isPostbox) {
+      usage.add(new Limit.Usage(Limit.RECIPIENTS, streams.all().size(), StreamIndex.MAX_STREAMS));
+    }
+    return usage;
+  }
+
+  @Override
+  public long ignoredVersion() {
+    return 0;
+  }
+
+  /** A stream can have been closed before its last batches. */
+  @Override
+  public long limitOf(StreamIndex.KeptStream stream) {
+    return stream.stable;
+  }
+
+  @Override
+  public long stableOf(StreamIndex.KeptStream stream, long reported) {
+    return stream.stable;
+  }
+
+  @Override
+  public boolean needsPoll(PeerId other, BooleanSupplier hasNews) {
+    return hasNews.getAsBoolean() && group.hears(other);
+  }
+
+  @Override
+  public boolean mayRespond(PeerId other) {
+    return group.hears(other);
+  }
+
+  @Override
+  public long validSinceMs() {
+    return Long.MIN_VALUE;
+  }
+
+  @Override
+  public Manifest manifestForKeeper(long version) {
+    return context.manifest.withoutAccessLists();
+  }
+
+  @Override
+  public void onReplica(PeerId other, ReplicaChanges changes) {}
+
+  @Override
+  public void onOtherTopic(PeerId other, @Nullable Manifest manifest) {}
+
+  @Override
+  public boolean restore(KeptBatch record) {
+    return records.write(record);
+  }
+
+  @Override
+  public boolean writeWaiting() {
+    records.writeWaiting();
+    return records.unwrittenBytes() == 0;
+  }
+
+  /** The keepers hold the same events, so they need to agree only on the time. */
+  @Override
+  public long agreeOnHorizon(Expiry expiry) {
+    long agreedMs = group.agreedClockMs();
+    if (agreedMs > 0) {
+      expiry.moveHorizon(expiry.proposalAt(Math.min(agreedMs, context.clockMs)));
+    }
+    // A stream can expire before this keeper has copied any of its events.
+    for (StreamIndex.KeptStream stream : streams.all()) {
+      if (stream.lastMs < context.horizonMs && context.store.held(stream.id).isEmpty()) {
+        streams.markGone(stream, Ranges.of(1, stream.stable));
+      }
+    }
+    return group.deletableBeforeMs(context.horizonMs);
+  }
+
+  @Override
+  public boolean syncsBatches() {
+    return false;
+  }
+
+  @Override
+  public void onSynced() {}
+}
