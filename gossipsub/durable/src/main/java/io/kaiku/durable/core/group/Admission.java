@@ -74,7 +74,7 @@ final class Admission {
     TopicTables tables = context.tablesOf(topic);
     if (refusal != null) {
       refuse(stream, via, Ranges.EMPTY, refusal);
-    } else if (sequencer != null && tables != null && context.knowsTime()) {
+    } else if (sequencer != null && tables != null && context.clock.knowsTime()) {
       List<Batch> batches = context.topics.verify(stream, request);
       if (batches == null) {
         refuse(stream, via, Ranges.EMPTY, Refusal.INVALID);

@@ -235,7 +235,6 @@ final class CatalogueServer {
   }
 
   GroupStatus status() {
-    Stream<GroupStatus.Member> others = context.statusOfOthers().stream();
     var topics =
         new Limit.Usage(
             Limit.TOPICS, context.catalogue.entries().size(), context.config.limits().topics());
@@ -243,9 +242,7 @@ final class CatalogueServer {
         context.membership.group,
         context.roster(),
         context.leader(),
-        Stream.concat(Stream.of(context.status()), others)
-            .limit(2L * Manifest.MAX_KEEPERS)
-            .toList(),
+        context.health.members(),
         reconfiguration.progress(),
         context.config.prefixes(),
         Stream.concat(context.usage().stream(), Stream.of(topics)).toList());

@@ -27,7 +27,6 @@ import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -60,6 +59,8 @@ final class GroupContext implements GroupView {
   final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
   final Map<PeerId, Contact> contacts = new TreeMap<>();
   final Checkpoints checkpoints = new Checkpoints(this);
+  final GroupClock clock = new GroupClock(this);
+  final MemberHealth health = new MemberHealth(this);
 
   long nowMs;
   long clockMs;
@@ -274,36 +275,6 @@ final class GroupContext implements GroupView {
         self, config.dataCentre(), mark(), storedRevision(), topics.lagging(), problem());
   }
 
-  /**
-   * Returns the status of the other keepers that are present, and of the members whose pulses the
-   * policy excludes.
-   */
-  List<GroupStatus.Member> statusOfOthers() {
-    Map<PeerId, GroupStatus.Member> others = new TreeMap<>();
-    contacts.keySet().stream()
-        .map(this::pulseOf)
-        .filter(Objects::nonNull)
-        .forEach(pulse -> others.put(pulse.status().peer(), pulse.status()));
-    Roster roster = roster();
-    if (roster != null) {
-      roster
-          .plan()
-          .keepers()
-          .forEach(
-              (keeper, dataCentre) -> {
-                Denial denial = keeper.equals(self) ? null : config.policy().denialOf(keeper);
-                if (denial != null) {
-                  Contact last = contacts.get(keeper);
-                  Mark mark = last == null ? Mark.START : last.pulse.status().mark();
-                  others.put(
-                      keeper,
-                      new GroupStatus.Member(keeper, dataCentre, mark, 0, 0, denial.text()));
-                }
-              });
-    }
-    return List.copyOf(others.values());
-  }
-
   /** Returns why the policy does not let all of some keepers keep some topics, or null. */
   @Nullable String objectionTo(Collection<PeerId> keepers, Collection<String> names) {
     for (PeerId keeper : keepers) {
@@ -367,60 +338,12 @@ final class GroupContext implements GroupView {
 
   @Override
   public long agreedClockMs() {
-    Leadership leader = leader();
-    Roster roster = roster();
-    List<Long> clocks = clocks();
-    int spare = roster == null ? -1 : clocks.size() - GroupPlan.copiesOf(roster.members());
-    // A keeper that is behind may not know yet that a retention has been raised.
-    boolean isCurrent =
-        leader != null
-            && (leads() || hears(leader.peer()))
-            && storedRevision() > 0
-            && contacts.keySet().stream()
-                .filter(this::hears)
-                .map(this::pulseOf)
-                .allMatch(
-                    pulse -> Objects.requireNonNull(pulse).status().revision() <= storedRevision());
-    return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
-  }
-
-  /** Returns whether this keeper knows the clocks of a majority. */
-  boolean knowsTime() {
-    return isMajority(clocks());
-  }
-
-  private boolean isMajority(List<Long> clocks) {
-    Roster roster = roster();
-    return roster != null && clocks.size() >= GroupPlan.copiesOf(roster.members());
+    return clock.agreedMs();
   }
 
   @Override
   public long medianClockMs() {
-    Sequencer sequencer = sequencer();
-    List<Long> clocks = clocks();
-    if (!isMajority(clocks)) {
-      return sequencer == null ? clockMs : sequencer.timeMs();
-    }
-    return Math.clamp(
-        sequencer == null ? 0 : sequencer.timeMs(),
-        clocks.get((clocks.size() - 1) / 2),
-        clocks.get(clocks.size() / 2));
-  }
-
-  private List<Long> clocks() {
-    Roster roster = roster();
-    List<Long> clocks = new ArrayList<>();
-    if (roster != null && roster.members().containsKey(self)) {
-      clocks.add(clockMs);
-    }
-    contacts.forEach(
-        (keeper, contact) -> {
-          if (roster != null && roster.members().containsKey(keeper) && hears(keeper)) {
-            clocks.add(contact.pulse.clockMs() + nowMs - contact.heardMs);
-          }
-        });
-    clocks.sort(null);
-    return clocks;
+    return clock.medianMs();
   }
 
   @Override

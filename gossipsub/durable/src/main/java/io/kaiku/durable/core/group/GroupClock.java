@@ -1,0 +1,78 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Leadership;
+import io.kaiku.durable.core.rpc.Roster;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/** The time of day by the clocks that the members report in their pulses. */
+final class GroupClock {
+  private final GroupContext context;
+
+  GroupClock(GroupContext context) {
+    this.context = context;
+  }
+
+  /** See {@link GroupView#agreedClockMs}. */
+  long agreedMs() {
+    Leadership leader = context.leader();
+    Roster roster = context.roster();
+    List<Long> clocks = clocks();
+    int spare = roster == null ? -1 : clocks.size() - GroupPlan.copiesOf(roster.members());
+    // A keeper that is behind may not know yet that a retention has been raised.
+    boolean isCurrent =
+        leader != null
+            && (context.leads() || context.hears(leader.peer()))
+            && context.storedRevision() > 0
+            && context.contacts.keySet().stream()
+                .filter(context::hears)
+                .map(context::pulseOf)
+                .allMatch(
+                    pulse ->
+                        Objects.requireNonNull(pulse).status().revision()
+                            <= context.storedRevision());
+    return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
+  }
+
+  /** Returns whether this keeper knows the clocks of a majority. */
+  boolean knowsTime() {
+    return isMajority(clocks());
+  }
+
+  private boolean isMajority(List<Long> clocks) {
+    Roster roster = context.roster();
+    return roster != null && clocks.size() >= GroupPlan.copiesOf(roster.members());
+  }
+
+  /** See {@link GroupView#medianClockMs}. */
+  long medianMs() {
+    Sequencer sequencer = context.sequencer();
+    List<Long> clocks = clocks();
+    if (!isMajority(clocks)) {
+      return sequencer == null ? context.clockMs : sequencer.timeMs();
+    }
+    return Math.clamp(
+        sequencer == null ? 0 : sequencer.timeMs(),
+        clocks.get((clocks.size() - 1) / 2),
+        clocks.get(clocks.size() / 2));
+  }
+
+  private List<Long> clocks() {
+    Roster roster = context.roster();
+    List<Long> clocks = new ArrayList<>();
+    if (roster != null && roster.members().containsKey(context.self)) {
+      clocks.add(context.clockMs);
+    }
+    context.contacts.forEach(
+        (keeper, contact) -> {
+          if (roster != null && roster.members().containsKey(keeper) && context.hears(keeper)) {
+            clocks.add(contact.pulse().clockMs() + context.nowMs - contact.heardMs());
+          }
+        });
+    clocks.sort(null);
+    return clocks;
+  }
+}
