@@ -228,8 +228,9 @@ public final class TopicPublisher
             : CompletableFuture.completedFuture(true);
     DurableModule.CALLBACKS.execute(
         () -> {
+          int timedOut = batch.count() - events.size();
           for (int index = 0; index < events.size(); index++) {
-            events.get(index).outcome.onStored(batch.stream(), index, receipt);
+            events.get(index).outcome.onStored(batch.stream(), timedOut + index, receipt);
           }
           var unused = gossiped.whenComplete((result, failure) -> release(events));
         });

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -123,7 +124,7 @@ public final class DurablePublisher
   /**
    * A batch and all before it in its stream meet the acknowledgement rule.
    *
-   * @param tokens its events, or none if their outcome has been reported as unknown
+   * @param tokens its last events; the outcome of those before them has been reported as unknown
    */
   public record Stored(Batch batch, List<Long> tokens, Receipt receipt) implements Event {}
 
@@ -341,13 +342,14 @@ public final class DurablePublisher
     stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());
     while (mayAddBatch(nowMs)) {
       List<Long> tokens = new ArrayList<>();
-      long deadlineMs = queue.getFirst().deadlineMs;
+      LongStream.Builder deadlinesMs = LongStream.builder();
       while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
         Queued event = dequeue();
         String objection = view.objectionToDevice(event.entry);
         if (objection == null) {
           writer.add(event.entry);
           tokens.add(event.token);
+          deadlinesMs.add(event.deadlineMs);
         } else {
           out.emit(new NotStored(List.of(event.token), objection, true));
         }
@@ -360,7 +362,7 @@ public final class DurablePublisher
           sender == null
               ? new StreamSender(view, batch.stream().epoch(), batch.first() - 1)
               : sender;
-      sender.add(batch, tokens, nowMs, deadlineMs);
+      sender.add(batch, tokens, nowMs, deadlinesMs.build().toArray());
       sealedMs = nowMs;
       if (sender.batches() > UNBORROWED_BATCHES) {
         sender.borrowForLatest(out);

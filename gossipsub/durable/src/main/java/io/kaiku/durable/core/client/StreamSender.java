@@ -54,22 +54,24 @@ final class StreamSender {
   private static final class Pending {
     final Batch batch;
     final long sealedMs;
-    final long deadlineMs;
     final Map<PeerId, Bytes> stores = new HashMap<>();
     final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
 
-    /** Empty once the outcome has been reported. */
+    /** The deadline of each event of the batch. */
+    final long[] deadlinesMs;
+
+    /** The last events of the batch, whose outcome has not been reported. */
     List<Long> tokens;
 
     int borrowedBytes;
     @Nullable Receipt receipt;
     long receiptVersion;
 
-    Pending(Batch batch, List<Long> tokens, long sealedMs, long deadlineMs) {
+    Pending(Batch batch, List<Long> tokens, long sealedMs, long[] deadlinesMs) {
       this.batch = batch;
       this.tokens = tokens;
       this.sealedMs = sealedMs;
-      this.deadlineMs = deadlineMs;
+      this.deadlinesMs = deadlinesMs;
     }
   }
 
@@ -136,8 +138,8 @@ final class StreamSender {
     return abandoned;
   }
 
-  void add(Batch batch, List<Long> tokens, long nowMs, long deadlineMs) {
-    pending.add(new Pending(batch, tokens, nowMs, deadlineMs));
+  void add(Batch batch, List<Long> tokens, long nowMs, long[] deadlinesMs) {
+    pending.add(new Pending(batch, tokens, nowMs, deadlinesMs));
     bytes += batch.message().encodedSize();
   }
 
@@ -297,9 +299,15 @@ final class StreamSender {
   private void reportUnknown(
       long upToDeadlineMs, Supplier<String> cause, Outbox<DurableMessage, Timer, Event> out) {
     for (Pending next : pending) {
-      if (!next.tokens.isEmpty() && next.deadlineMs <= upToDeadlineMs) {
-        out.emit(new OutcomeUnknown(next.tokens, cause.get()));
-        next.tokens = List.of();
+      int open = next.tokens.size();
+      int due = 0;
+      while (due < open
+          && next.deadlinesMs[next.deadlinesMs.length - open + due] <= upToDeadlineMs) {
+        due++;
+      }
+      if (due > 0) {
+        out.emit(new OutcomeUnknown(next.tokens.subList(0, due), cause.get()));
+        next.tokens = next.tokens.subList(due, open);
       }
     }
   }

@@ -39,6 +39,11 @@ final class Admission {
    */
   private static final long RESERVED_SHARES = 1_000;
 
+  /**
+   * A publisher's timeout. A shorter deduplication window must not turn an election into a failure.
+   */
+  private static final long MIN_RETRY_MS = 30_000;
+
   private final GroupContext context;
   private final Proposer proposer;
   private final Map<StreamId, Admitted> admitted = new HashMap<>();
@@ -151,6 +156,12 @@ final class Admission {
         Objects.requireNonNull(
                 sequencer.entries().get(DeadLetterRecord.originOf(batch.stream().topic())))
             .spec();
+    // The application may have published these events again, and their IDs may be forgotten by now.
+    if (context.clock.earliestMs() - batch.header().timeMs()
+            > Math.max(spec.deduplicationMs(), MIN_RETRY_MS)
+        && hasIds(batch, tables)) {
+      return Refusal.TOO_LATE;
+    }
     if (GroupPlan.shortfallOf(sequencer.roster().members(), spec.copies(), spec.dataCentres())
         != null) {
       return Refusal.RULE_UNMET;
@@ -159,9 +170,7 @@ final class Admission {
       return Refusal.DISK_FULL;
     }
     CatalogueConfig.Limits limits = context.config.limits();
-    if (sequencer.ids() >= limits.ids()
-        && IntStream.range(0, batch.count())
-            .anyMatch(index -> !tables.idOf(batch.entry(index)).isEmpty())) {
+    if (sequencer.ids() >= limits.ids() && hasIds(batch, tables)) {
       return Refusal.ID_LIMIT;
     }
     // Running publishers have room beyond the limit, because their next batches release their
@@ -175,6 +184,11 @@ final class Admission {
       return Refusal.LOG_LIMIT;
     }
     return proposer.hasRoom() ? null : Refusal.BUSY;
+  }
+
+  private static boolean hasIds(Batch batch, TopicTables tables) {
+    return IntStream.range(0, batch.count())
+        .anyMatch(index -> !tables.idOf(batch.entry(index)).isEmpty());
   }
 
   /** Handles the result of a committed batch, which any keeper may have admitted. */

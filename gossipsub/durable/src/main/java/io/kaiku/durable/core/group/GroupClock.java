@@ -69,10 +69,26 @@ final class GroupClock {
     context.contacts.forEach(
         (keeper, contact) -> {
           if (roster != null && roster.members().containsKey(keeper) && context.hears(keeper)) {
-            clocks.add(contact.pulse().clockMs() + context.nowMs - contact.heardMs());
+            clocks.add(clockOf(contact));
           }
         });
     clocks.sort(null);
     return clocks;
+  }
+
+  /**
+   * Returns the earliest clock of any keeper that was recently heard. No publisher's timestamp is
+   * earlier.
+   */
+  long earliestMs() {
+    long earliestMs = context.clockMs;
+    for (GroupContext.Contact contact : context.contacts.values()) {
+      earliestMs = Math.min(earliestMs, clockOf(contact));
+    }
+    return earliestMs;
+  }
+
+  private long clockOf(GroupContext.Contact contact) {
+    return contact.pulse().clockMs() + context.nowMs - contact.heardMs();
   }
 }
