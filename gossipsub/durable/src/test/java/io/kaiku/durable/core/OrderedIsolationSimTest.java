@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -120,5 +121,26 @@ class OrderedIsolationSimTest {
                 0,
                 batches.stream().map(batch -> batch.message().encoded()).toList()));
     world.run(100);
+  }
+
+  @Test
+  void anImportLeavesEventIdsForTheOtherTopics() {
+    var shared = new DurableWorld(1);
+    shared.limits = new CatalogueConfig.Limits(64 << 10, 5_000, 16, 80, 10_000);
+    shared.startOrdered(1, DurableWorld.SPEC).operator().declare("import", DurableWorld.SPEC);
+    SimPublisher importer = shared.addPublisher(publisher -> publisher.topic = "import");
+    SimPublisher other = shared.addPublisher();
+    for (SimPublisher publisher : List.of(importer, other)) {
+      assertThat(shared.keeper(0).status().refusal()).isNull();
+      for (int i = 0; i < 100; i++) {
+        shared.run(100);
+        publisher.publishWithIdOf(null);
+      }
+    }
+
+    assertThat(importer.stored).isEqualTo(80);
+    assertThat(other.stored).isEqualTo(10);
+    assertThat(shared.keeper(0).groupStatus().usage())
+        .contains(new Limit.Usage(Limit.EVENT_IDS, 90, 80, "import"));
   }
 }

@@ -132,7 +132,8 @@ public record GroupReport(
         .forEach(
             usage ->
                 warnings.add(
-                    new Limit.Usage(usage.limit(), usage.used(), usage.max(), "the group").text()));
+                    new Limit.Usage(usage.limit(), usage.used(), usage.max(), "the group").text()
+                        + (usage.holder().isEmpty() ? "" : "; most belong to " + usage.holder())));
     return List.copyOf(warnings);
   }
 

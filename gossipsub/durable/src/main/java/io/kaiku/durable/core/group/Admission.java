@@ -33,11 +33,6 @@ import org.jspecify.annotations.Nullable;
  * repeated ones from the tables, and proposes the new ones that its limits allow.
  */
 final class Admission {
-  /**
-   * Each topic may use the producer limit divided by this number, even if other topics have reached
-   * the limit.
-   */
-  private static final long RESERVED_SHARES = 1_000;
 
   /**
    * A publisher's timeout. A shorter deduplication window must not turn an election into a failure.
@@ -169,14 +164,10 @@ final class Admission {
     if (context.storedRevision() != sequencer.revision()) {
       return Refusal.DISK_FULL;
     }
-    CatalogueConfig.Limits limits = context.config.limits();
-    if (sequencer.ids() >= limits.ids() && hasIds(batch, tables)) {
+    if (context.limits.idsOf(tables, sequencer).isReached() && hasIds(batch, tables)) {
       return Refusal.ID_LIMIT;
     }
-    // Running publishers have room beyond the limit, because their next batches release their
-    // earlier ones.
-    if (sequencer.producers() >= (tables.knows(batch.stream()) ? 2L : 1L) * limits.producers()
-        && RESERVED_SHARES * tables.producers() >= limits.producers()
+    if (context.limits.excludesProducer(batch.stream(), tables, sequencer)
         && !(admittedEvents == 0 && tables.releasesBatch(batch.stream(), stable))) {
       return Refusal.PRODUCER_LIMIT;
     }

@@ -11,7 +11,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
-import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
@@ -22,7 +21,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -235,9 +233,6 @@ final class CatalogueServer {
   }
 
   GroupStatus status() {
-    var topics =
-        new Limit.Usage(
-            Limit.TOPICS, context.catalogue.entries().size(), context.config.limits().topics());
     return new GroupStatus(
         context.membership.group,
         context.roster(),
@@ -245,7 +240,7 @@ final class CatalogueServer {
         context.health.members(),
         reconfiguration.progress(),
         context.config.prefixes(),
-        Stream.concat(context.usage().stream(), Stream.of(topics)).toList());
+        context.limits.usage());
   }
 
   /**

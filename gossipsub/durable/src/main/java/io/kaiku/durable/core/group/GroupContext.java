@@ -59,6 +59,7 @@ final class GroupContext implements GroupView {
   final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
   final Map<PeerId, Contact> contacts = new TreeMap<>();
   final Checkpoints checkpoints = new Checkpoints(this);
+  final SharedLimits limits = new SharedLimits(this);
   final GroupClock clock = new GroupClock(this);
   final MemberHealth health = new MemberHealth(this);
 
@@ -359,15 +360,8 @@ final class GroupContext implements GroupView {
   }
 
   @Override
-  public List<Limit.Usage> usage() {
-    Sequencer sequencer = sequencer();
-    CatalogueConfig.Limits limits = config.limits();
-    return sequencer == null
-        ? List.of()
-        : List.of(
-            new Limit.Usage(Limit.EVENT_IDS, sequencer.ids(), limits.ids()),
-            new Limit.Usage(Limit.PRODUCERS, sequencer.producers(), limits.producers()),
-            checkpoints.usage());
+  public List<Limit.Usage> usageOf(String topic) {
+    return limits.usageOf(topic);
   }
 
   @Override

@@ -44,8 +44,8 @@ public interface GroupView {
    */
   long deletableBeforeMs(long horizonMs);
 
-  /** Returns the usage of the limits that all topics share. */
-  List<Limit.Usage> usage();
+  /** Returns the usage of the limits that a topic shares with the others. */
+  List<Limit.Usage> usageOf(String topic);
 
   /** Reports that the store has other records than the group. */
   void onDiverged(String evidence);

@@ -122,7 +122,7 @@ final class TopicOrder implements Order {
 
   @Override
   public List<Limit.Usage> usage() {
-    List<Limit.Usage> usage = new ArrayList<>(group.usage());
+    List<Limit.Usage> usage = new ArrayList<>(group.usageOf(context.topic));
     if (context.isPostbox) {
       usage.add(new Limit.Usage(Limit.RECIPIENTS, streams.all().size(), StreamIndex.MAX_STREAMS));
     }

@@ -14,6 +14,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -111,6 +112,14 @@ public final class Sequencer {
   /** Returns the number of event IDs in all tables. */
   public long ids() {
     return ids;
+  }
+
+  /** Returns the topic that remembers the most event IDs, or an empty string. */
+  public String topicWithMostIds() {
+    return topics.entrySet().stream()
+        .max(Comparator.comparingInt(topic -> topic.getValue().ids()))
+        .map(Map.Entry::getKey)
+        .orElse("");
   }
 
   /** Returns the number of batches in all tables of producers. */

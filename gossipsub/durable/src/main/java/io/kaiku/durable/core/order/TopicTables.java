@@ -76,6 +76,11 @@ public final class TopicTables {
     return quotas.eventsOf(author, horizonMs);
   }
 
+  /** Returns the number of remembered event IDs. */
+  public int ids() {
+    return ids.size();
+  }
+
   /** Returns the number of batches in the producer table. */
   public int producers() {
     return producers.size();

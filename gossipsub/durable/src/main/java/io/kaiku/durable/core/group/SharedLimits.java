@@ -1,0 +1,85 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import java.util.List;
+
+/**
+ * Divides the tables of a group among its topics, so that one cannot use up what the others need.
+ */
+final class SharedLimits {
+  /**
+   * Each topic may use the producer limit divided by this number, even if other topics have reached
+   * the limit.
+   */
+  private static final long RESERVED_SHARES = 1_000;
+
+  /**
+   * The limit of event IDs divided by this number is a reserve for the topics that have not filled
+   * it.
+   */
+  private static final long ID_RESERVE_DIVISOR = 4;
+
+  private final GroupContext context;
+
+  SharedLimits(GroupContext context) {
+    this.context = context;
+  }
+
+  /**
+   * Returns a topic's event IDs. It may have what the others leave of the limit, or half of what
+   * they leave of the limit and the reserve together.
+   */
+  Limit.Usage idsOf(TopicTables tables, Sequencer sequencer) {
+    long limit = context.config.limits().ids();
+    long left = limit - (sequencer.ids() - tables.ids());
+    long share = Math.max(left, (left + limit / ID_RESERVE_DIVISOR) / 2);
+    return new Limit.Usage(Limit.EVENT_IDS, tables.ids(), Math.max(1, share));
+  }
+
+  /**
+   * Running publishers have room beyond the limit, because their next batches release their earlier
+   * ones.
+   */
+  boolean excludesProducer(StreamId stream, TopicTables tables, Sequencer sequencer) {
+    long limit = context.config.limits().producers();
+    return sequencer.producers() >= (tables.knows(stream) ? 2 : 1) * limit
+        && RESERVED_SHARES * tables.producers() >= limit;
+  }
+
+  List<Limit.Usage> usageOf(String topic) {
+    Sequencer sequencer = context.sequencer();
+    TopicTables tables = context.tablesOf(topic);
+    return sequencer == null || tables == null
+        ? List.of()
+        : List.of(idsOf(tables, sequencer), producers(sequencer), context.checkpoints.usage());
+  }
+
+  /**
+   * Returns the usage of the whole group. A high number of event IDs has its largest topic as the
+   * holder.
+   */
+  List<Limit.Usage> usage() {
+    CatalogueConfig.Limits limits = context.config.limits();
+    var topics = new Limit.Usage(Limit.TOPICS, context.catalogue.entries().size(), limits.topics());
+    Sequencer sequencer = context.sequencer();
+    if (sequencer == null) {
+      return List.of(topics);
+    }
+    var ids = new Limit.Usage(Limit.EVENT_IDS, sequencer.ids(), limits.ids());
+    return List.of(
+        ids.isHigh()
+            ? new Limit.Usage(ids.limit(), ids.used(), ids.max(), sequencer.topicWithMostIds())
+            : ids,
+        producers(sequencer),
+        context.checkpoints.usage(),
+        topics);
+  }
+
+  private Limit.Usage producers(Sequencer sequencer) {
+    return new Limit.Usage(
+        Limit.PRODUCERS, sequencer.producers(), context.config.limits().producers());
+  }
+}
