@@ -84,6 +84,7 @@ final class LogServer implements LogStateMachine.Observer {
   private final AtomicBoolean noticeDue = new AtomicBoolean();
   private final AtomicBoolean roleCheckDue = new AtomicBoolean();
   private volatile long nextNoticeNanos = System.nanoTime();
+  private volatile boolean hasStarted;
   private long purgedIndex = -1;
   private Runnable stopEvictor = () -> {};
 
@@ -138,10 +139,16 @@ final class LogServer implements LogStateMachine.Observer {
     SegmentCache.allowEviction(division.getRaftLog(), closedIndex);
     division.getRaftLog().updateCommitIndex(storage.watermark.bound().committed(), 0, false);
     inbound.open();
+    hasStarted = true;
   }
 
   long replica() {
     return storage.identity.voter().replica();
+  }
+
+  /** Ratis knows the voters of its files only after its start. */
+  boolean isBlank() {
+    return hasStarted && division.getRaftConf().getAllPeers().isEmpty();
   }
 
   boolean hasVoter(PeerId peer) {

@@ -324,6 +324,12 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
+  public Condition condition() {
+    LogServer current = server;
+    return current != null && current.isBlank() ? Condition.BLANK : Condition.NORMAL;
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     if (entry.size() > MAX_ENTRY_BYTES) {
       throw new IllegalArgumentException(

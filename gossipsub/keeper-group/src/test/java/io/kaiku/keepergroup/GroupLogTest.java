@@ -166,9 +166,12 @@ class GroupLogTest {
     assertThat(founder.voter()).isEqualTo(fresh).isNotEqualTo(damaged);
     assertThat(founder.directory.identity().isFounder()).isFalse();
     assertThat(founder.directory.aside()).isNotEmptyDirectory();
+    Wait.until(
+        "it knows that it has no vote", () -> founder.log.condition() == GroupLog.Condition.BLANK);
     saveSnapshot(group.without(founder), index);
     TestKeeper.setVoters(group.members, group.members);
     founder.awaitEntry(group.commit("second"));
+    assertThat(founder.log.condition()).isEqualTo(GroupLog.Condition.NORMAL);
     assertThat(founder.snapshot).isEqualTo(new Snapshot(index, TABLES));
   }
 

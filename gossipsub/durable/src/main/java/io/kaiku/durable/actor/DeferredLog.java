@@ -49,6 +49,11 @@ final class DeferredLog implements GroupLog {
   }
 
   @Override
+  public Condition condition() {
+    return opened == null ? Condition.NORMAL : opened.condition();
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     log().propose(term, entry);
   }

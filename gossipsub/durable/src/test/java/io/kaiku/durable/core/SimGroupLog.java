@@ -113,7 +113,7 @@ final class SimGroupLog implements GroupLog {
 
   @Override
   public long replica() {
-    return files.replica;
+    return isFull() ? 0 : files.replica;
   }
 
   @Override
@@ -124,6 +124,11 @@ final class SimGroupLog implements GroupLog {
   @Override
   public boolean isFull() {
     return keeper.isLogFull;
+  }
+
+  @Override
+  public Condition condition() {
+    return files.last().voters().isEmpty() ? Condition.BLANK : Condition.NORMAL;
   }
 
   @Override
@@ -211,6 +216,9 @@ final class SimGroupLog implements GroupLog {
       return;
     }
     keeper.later(TICK_MS, this::tick);
+    if (isFull()) {
+      follow(NO_LEADER);
+    }
     if (!isRunning()) {
       return;
     }

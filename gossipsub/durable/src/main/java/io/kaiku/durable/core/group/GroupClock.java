@@ -4,16 +4,60 @@ import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The time of day by the clocks that the members report in their pulses. */
 final class GroupClock {
+  private static final long MINUTE_MS = 60_000;
+
   private final GroupContext context;
+
+  /** The median minus the monotonic time, when a majority was last heard. */
+  private @Nullable Long offsetMs;
 
   GroupClock(GroupContext context) {
     this.context = context;
+  }
+
+  void tick() {
+    if (knowsTime()) {
+      offsetMs = medianMs() - context.nowMs;
+    }
+  }
+
+  /** See {@link GroupView#medianClockMs}. */
+  long medianMs() {
+    Sequencer sequencer = context.sequencer();
+    List<Long> clocks = clocks();
+    if (!isMajority(clocks)) {
+      return sequencer == null ? context.clockMs : sequencer.timeMs();
+    }
+    long expectedMs =
+        Math.max(
+            sequencer == null ? 0 : sequencer.timeMs(),
+            offsetMs == null ? 0 : context.nowMs + offsetMs);
+    return Math.clamp(
+        expectedMs, clocks.get((clocks.size() - 1) / 2), clocks.get(clocks.size() / 2));
+  }
+
+  /**
+   * Returns how the clock of this keeper or a present one is wrong, or an empty string if it is
+   * within a minute.
+   */
+  String problemOf(PeerId keeper) {
+    GroupContext.Contact contact = context.contacts.get(keeper);
+    long leadMs = (contact == null ? context.clockMs : clockOf(contact)) - medianMs();
+    if (!knowsTime() || Math.abs(leadMs) < MINUTE_MS) {
+      return "";
+    }
+    return "its clock is "
+        + (Math.abs(leadMs) + MINUTE_MS / 2) / MINUTE_MS
+        + (leadMs > 0 ? " min ahead of" : " min behind")
+        + " the time of its group; correct the clock";
   }
 
   /** See {@link GroupView#agreedClockMs}. */
@@ -45,19 +89,6 @@ final class GroupClock {
   private boolean isMajority(List<Long> clocks) {
     Roster roster = context.roster();
     return roster != null && clocks.size() >= GroupPlan.copiesOf(roster.members());
-  }
-
-  /** See {@link GroupView#medianClockMs}. */
-  long medianMs() {
-    Sequencer sequencer = context.sequencer();
-    List<Long> clocks = clocks();
-    if (!isMajority(clocks)) {
-      return sequencer == null ? context.clockMs : sequencer.timeMs();
-    }
-    return Math.clamp(
-        sequencer == null ? 0 : sequencer.timeMs(),
-        clocks.get((clocks.size() - 1) / 2),
-        clocks.get(clocks.size() / 2));
   }
 
   private List<Long> clocks() {

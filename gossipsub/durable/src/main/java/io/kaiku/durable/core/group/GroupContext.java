@@ -314,6 +314,11 @@ final class GroupContext implements GroupView {
       case Role.Waiting waiting -> config.logs() == null ? config.whyNoLogs() : "";
       case Role.Lone lone when lone.isInDoubt(nowMs) -> lone.explainDoubt();
       case Role.Member member when member.isRemoved -> "it has been removed from its group";
+      case Role.Member member
+          when member.leader == null
+              && membership.mark.index() > 0
+              && member.log.condition() == GroupLog.Condition.BLANK ->
+          MemberHealth.NO_VOTE;
       case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
       case Role.Member member -> member.log.failure().orElse("");
       case Role.Applying working -> "";

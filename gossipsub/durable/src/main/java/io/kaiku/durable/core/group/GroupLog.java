@@ -70,6 +70,17 @@ public interface GroupLog extends AutoCloseable {
   /** A proposal has failed, although it may still be committed. */
   record Dropped() implements Event {}
 
+  /** What the keeper must know about a log, beyond its events. */
+  enum Condition {
+    NORMAL,
+    /** The copy is new, and has no vote until a leader has filled it. */
+    BLANK
+  }
+
+  default Condition condition() {
+    return Condition.NORMAL;
+  }
+
   /** Removes and returns the next event, or returns null. */
   @Nullable Event poll();
 

@@ -285,6 +285,8 @@ public final class KeeperPeer
       return;
     }
     applier.settle();
+    context.clock.tick();
+    context.health.tick();
     context.topics.tick();
     if (context.isLone()) {
       context.topics.syncWritten();
@@ -326,13 +328,10 @@ public final class KeeperPeer
   }
 
   private void reportTrouble() {
-    String current =
-        problem()
-            .orElseGet(
-                () ->
-                    context.leads() || (context.leader() == null && needsCatalogue())
-                        ? reconfiguration.progress()
-                        : "");
+    String current = problem().orElseGet(() -> context.clock.problemOf(context.self));
+    if (current.isEmpty() && (context.leads() || (context.leader() == null && needsCatalogue()))) {
+      current = reconfiguration.progress();
+    }
     if (!current.equals(trouble)) {
       trouble = current;
       troubleSinceMs = context.nowMs;

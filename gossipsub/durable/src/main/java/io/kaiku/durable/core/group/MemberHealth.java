@@ -1,16 +1,22 @@
 package io.kaiku.durable.core.group;
 
+import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Mark;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -19,16 +25,48 @@ import org.jspecify.annotations.Nullable;
  * judgements.
  */
 final class MemberHealth {
+  /** Other keepers recognise this problem in a pulse, so its text must not change. */
+  static final String NO_VOTE =
+      "it has lost its log, and has no vote until a leader sends it a new one";
+
+  /**
+   * A member is behind if it lacks an entry that the leader had applied this long before the
+   * member's pulse.
+   */
+  private static final long MAX_LAG_MS = 2_000;
+
+  private static final long HISTORY_MS = 10_000;
+
+  private static final String BEHIND =
+      " is behind the leader; wait until it has caught up before you stop another keeper";
+
   private final GroupContext context;
+
+  /** The index that the leader had applied at each recent tick. */
+  private final NavigableMap<Long, Long> leaderIndexes = new TreeMap<>();
 
   MemberHealth(GroupContext context) {
     this.context = context;
   }
 
-  /** Returns the status of this keeper, and then of the others. */
+  void tick() {
+    Leadership leader = context.leader();
+    GroupStatus.Member status =
+        leader == null || context.isLone() ? null : context.statusOf(leader.peer());
+    if (status != null) {
+      leaderIndexes.put(context.nowMs, status.mark().index());
+    }
+    leaderIndexes.headMap(context.nowMs - HISTORY_MS).clear();
+  }
+
+  /**
+   * Returns the status of this keeper and then of the others, with the problems that only a
+   * comparison shows.
+   */
   List<GroupStatus.Member> members() {
     return Stream.concat(Stream.of(context.status()), statusOfOthers().stream())
         .limit(2L * Manifest.MAX_KEEPERS)
+        .map(this::withObservedProblem)
         .toList();
   }
 
@@ -85,6 +123,9 @@ final class MemberHealth {
     if (status.revision() < roster.version()) {
       return " applies the log";
     }
+    if (isBehind(status)) {
+      return BEHIND;
+    }
     return status.laggingTopics() == 0
         ? null
         : " copies " + status.laggingTopics() + " of the topics";
@@ -110,5 +151,77 @@ final class MemberHealth {
     return isForeign
         ? " has ordered topics of its own or of another group; start it with an empty store"
         : " opens its log";
+  }
+
+  private GroupStatus.Member withObservedProblem(GroupStatus.Member status) {
+    Roster roster = context.roster();
+    PeerId keeper = status.peer();
+    if (roster == null || !roster.members().containsKey(keeper) || !status.problem().isEmpty()) {
+      return status;
+    }
+    if (hasLostVote(keeper)) {
+      return status.withProblem(NO_VOTE);
+    }
+    return status.withProblem(isBehind(status) ? "it" + BEHIND : context.clock.problemOf(keeper));
+  }
+
+  private boolean isBehind(GroupStatus.Member status) {
+    if (leaderIndexes.isEmpty()) {
+      return false;
+    }
+    GroupContext.Contact contact = context.contacts.get(status.peer());
+    long dueMs = (contact == null ? context.nowMs : contact.heardMs()) - MAX_LAG_MS;
+    var due =
+        Objects.requireNonNullElse(leaderIndexes.floorEntry(dueMs), leaderIndexes.firstEntry());
+    return status.mark().index() < due.getValue();
+  }
+
+  /** Returns whether a member has said that it has lost its log, or its whole store. */
+  private boolean hasLostVote(PeerId keeper) {
+    if (keeper.equals(context.self)) {
+      return NO_VOTE.equals(context.fault());
+    }
+    Pulse pulse = context.pulseOf(keeper);
+    return pulse != null
+        && (NO_VOTE.equals(pulse.status().problem())
+            || (pulse.group().isEmpty() && pulse.status().revision() == 0));
+  }
+
+  /**
+   * Returns why the group has no leader, and what to do. Forcing can lose events, so it is advised
+   * only when all members have responded.
+   */
+  String explainNoLeader(Roster roster) {
+    String waiting = "the group waits for a leader, which needs a majority of its keepers";
+    Set<PeerId> keepers = roster.members().keySet();
+    String absent =
+        keepers.stream()
+            .filter(keeper -> !keeper.equals(context.self) && context.pulseOf(keeper) == null)
+            .map(PeerId::toString)
+            .collect(Collectors.joining(" and "));
+    if (!absent.isEmpty()) {
+      return waiting + "; reconnect or start " + absent;
+    }
+    long votes = keepers.stream().filter(keeper -> !hasLostVote(keeper)).count();
+    // A roster that is changing, or older than another keeper's catalogue, may not name the voters.
+    if (votes >= GroupPlan.copiesOf(roster.members())
+        || !roster.isSettled()
+        || members().stream().anyMatch(other -> other.revision() > context.membership.revision)) {
+      return waiting;
+    }
+    GroupStatus.Member best =
+        members().stream()
+            .filter(member -> keepers.contains(member.peer()))
+            .max(
+                Comparator.<GroupStatus.Member>comparingLong(member -> member.mark().index())
+                    .thenComparing(member -> !hasLostVote(member.peer()))
+                    .thenComparing(GroupStatus.Member::peer))
+            .orElseThrow();
+    return "no majority can form, because only "
+        + votes
+        + " of "
+        + keepers.size()
+        + " keepers have a vote; stop all, and run kaiku group force on the data directory of "
+        + best.peer();
   }
 }

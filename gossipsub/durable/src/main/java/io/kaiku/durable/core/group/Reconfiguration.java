@@ -50,7 +50,7 @@ final class Reconfiguration {
           + " with kaiku group add";
     }
     return context.leader() == null || context.sequencer() == null || context.voters().isEmpty()
-        ? "the group waits for a leader, which needs a majority of its keepers"
+        ? context.health.explainNoLeader(roster)
         : next(roster).text;
   }
 

@@ -30,8 +30,8 @@ public interface GroupView {
   long agreedClockMs();
 
   /**
-   * Returns the median of the members' clocks. The time of the log breaks a tie, and stands in
-   * while no majority is heard.
+   * Returns the median of the members' clocks. The previous median, advanced by the monotonic
+   * clock, breaks a tie. The time of the log stands in while no majority is heard.
    */
   long medianClockMs();
 

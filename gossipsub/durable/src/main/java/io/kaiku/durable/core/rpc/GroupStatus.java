@@ -37,6 +37,10 @@ public record GroupStatus(
    */
   public record Member(
       PeerId peer, String dataCentre, Mark mark, long revision, int laggingTopics, String problem) {
+    public Member withProblem(String other) {
+      return new Member(peer, dataCentre, mark, revision, laggingTopics, other);
+    }
+
     Wire.MemberStatus toWire() {
       return Wire.MemberStatus.newBuilder()
           .setPeer(ValueEncoder.peer(peer))
