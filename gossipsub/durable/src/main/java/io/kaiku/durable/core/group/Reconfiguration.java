@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Moves a group towards its plan. Subscriptions and old events are not in the log, so the members
  * change one at a time, and only when all remaining members have copied that data. New members are
- * added before old ones are removed.
+ * added before old ones are removed, unless those are absent.
  */
 final class Reconfiguration {
   /** How long a step has to take effect before it is tried again. */
@@ -118,6 +118,15 @@ final class Reconfiguration {
         roster.plan().keepers().keySet().stream()
             .filter(keeper -> !roster.members().containsKey(keeper))
             .toList();
+    // One more voter would raise the majority of an odd number, and so make the group depend on it.
+    boolean removesFirst =
+        context.voters().size() % 2 == 1
+            && context.voters().stream()
+                .map(GroupLog.Voter::peer)
+                .anyMatch(
+                    keeper ->
+                        !roster.plan().keepers().containsKey(keeper)
+                            && context.statusOf(keeper) == null);
     if (!missing.isEmpty() && context.voters().size() <= roster.plan().keepers().size()) {
       // A group of two has a majority only with both members, so a group does not begin to grow
       // while a new keeper is absent.
@@ -126,10 +135,12 @@ final class Reconfiguration {
           return Step.waiting("the keeper " + keeper + context.health.absenceOf(keeper));
         }
       }
-      return change(
-          "the keeper " + missing.getFirst() + " copies the log",
-          null,
-          context.health.voterOf(missing.getFirst()));
+      if (!removesFirst) {
+        return change(
+            "the keeper " + missing.getFirst() + " copies the log",
+            null,
+            context.health.voterOf(missing.getFirst()));
+      }
     }
     GroupLog.Voter leaving =
         context.voters().stream()
