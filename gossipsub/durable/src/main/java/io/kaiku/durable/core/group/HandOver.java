@@ -1,10 +1,12 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import java.util.Comparator;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -19,10 +21,24 @@ final class HandOver {
    */
   private static final long HAND_OVER_MS = 3_000;
 
+  /**
+   * The wait for a preferred site that has lost the leadership again. It doubles with each relapse.
+   */
+  private static final Backoff AFTER_RELAPSE = new Backoff(30_000, 600_000);
+
+  /** How long the preferred site must lead until its losses are forgotten. */
+  private static final long PROBATION_MS = 120_000;
+
   private final GroupContext context;
   private long handOverMs = Long.MAX_VALUE;
   private long handOverIndex;
   private boolean hasResigned;
+
+  // Each member counts the losses, because any of them may lead next. A new plan resets them.
+  private @Nullable GroupPlan observedPlan;
+  private boolean wasInPlace;
+  private long inPlaceSinceMs;
+  private int losses;
 
   HandOver(GroupContext context) {
     this.context = context;
@@ -38,11 +54,39 @@ final class HandOver {
     handOverMs = Long.MAX_VALUE;
   }
 
+  /** Counts how often the preferred site loses the leadership. */
+  void observe() {
+    Roster roster = context.roster();
+    if (roster == null || context.leader() == null) {
+      return;
+    }
+    boolean isInPlace = isLeaderInPlace(roster);
+    if (!roster.plan().equals(observedPlan)) {
+      observedPlan = roster.plan();
+      losses = 0;
+      cancel();
+    } else if (wasInPlace && !isInPlace) {
+      losses = context.nowMs - inPlaceSinceMs < PROBATION_MS ? losses + 1 : 1;
+    }
+    inPlaceSinceMs = wasInPlace ? inPlaceSinceMs : context.nowMs;
+    wasInPlace = isInPlace;
+  }
+
+  private long waitMs() {
+    return losses < 2 ? HAND_OVER_MS : AFTER_RELAPSE.delayMs(losses - 2);
+  }
+
   /** Returns what the leadership waits for, or an empty string. */
   String progress(Roster roster) {
     return isLeaderInPlace(roster)
         ? ""
-        : "the leader moves to " + roster.plan().preferredDataCentre();
+        : "the leader moves to "
+            + roster.plan().preferredDataCentre()
+            + (losses < 2
+                ? ""
+                : ", which has repeatedly lost the lead, once it has been stable for "
+                    + waitMs() / 1_000
+                    + " s");
   }
 
   private boolean isLeaderInPlace(Roster roster) {
@@ -67,18 +111,22 @@ final class HandOver {
             || context.storedRevision() != sequencer.revision();
     boolean mustGo = isUrgent || !roster.plan().keepers().containsKey(context.self);
     GroupLog.Voter successor = mustGo || !isLeaderInPlace(roster) ? successor(roster) : null;
+    boolean isEligibleAnew = handOverMs == Long.MAX_VALUE;
     if (successor == null
         || !(isUrgent || context.health.lagOf(successor.peer(), roster) == null)
         || !(mustGo || isPreferred(successor.peer(), roster))) {
       handOverMs = Long.MAX_VALUE;
-    } else if (handOverMs == Long.MAX_VALUE || context.nowMs >= handOverMs) {
+    } else if (isEligibleAnew
+        || context.nowMs >= handOverMs
+        || (isUrgent && handOverMs - context.nowMs > RETRY_MS)) {
       // A hand-over pauses the group until the successor has the whole log, so it must be keeping
       // up.
       if (isUrgent
           || (context.nowMs >= handOverMs && statusOf(successor).mark().index() >= handOverIndex)) {
         log.handOver(successor);
       }
-      handOverMs = context.nowMs + (isUrgent ? RETRY_MS : HAND_OVER_MS);
+      long delayMs = isEligibleAnew && !mustGo ? waitMs() : HAND_OVER_MS;
+      handOverMs = context.nowMs + (isUrgent ? RETRY_MS : delayMs);
       handOverIndex = sequencer.mark().index();
     }
   }

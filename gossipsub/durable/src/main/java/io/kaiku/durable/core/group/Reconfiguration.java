@@ -60,6 +60,7 @@ final class Reconfiguration {
   }
 
   void tick() {
+    handOver.observe();
     Sequencer sequencer = context.leading();
     if (sequencer == null
         || !(context.role() instanceof Role.Member member)
