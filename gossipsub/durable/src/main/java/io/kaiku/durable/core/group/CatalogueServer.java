@@ -260,39 +260,45 @@ final class CatalogueServer {
                         + " would order it by publisher; set kaiku.durable.topic.order = topic");
               }
             });
-    Sequencer sequencer = context.leading();
-    if (sequencer == null) {
-      return;
+    Sequencer sequencer = context.sequencer();
+    if (sequencer != null
+        && (context.leads() || context.storedRevision() == sequencer.revision())) {
+      context.config.configured().forEach((name, configured) -> apply(name, configured, sequencer));
     }
-    context
-        .config
-        .configured()
-        .forEach(
-            (name, configured) -> {
-              TopicEntry entry = sequencer.entries().get(name);
-              TopicSpec spec = configured.spec();
-              if (entry == null) {
-                if (configured.isOrdered()) {
-                  carryOut(name, rules.create(name, spec, sequencer));
-                }
-              } else if (entry.isOrdered() && !entry.spec().equals(spec)) {
-                if (spec.settingsVersion()
-                    >= entry.spec().settingsVersion() + (context.isLone() ? 0 : 1)) {
-                  carryOut(
-                      name,
-                      rules.put(
-                          entry.version(),
-                          new TopicEntry(name, 0, 0, spec, entry.origin()),
-                          sequencer));
-                } else {
-                  context.warn(
-                      name,
-                      "its settings are ignored, because they differ from those of version "
-                          + entry.spec().settingsVersion()
-                          + ", which the topic has; give them a higher version");
-                }
-              }
-            });
+  }
+
+  private void apply(String name, CatalogueConfig.Configured configured, Sequencer sequencer) {
+    TopicEntry entry = sequencer.entries().get(name);
+    TopicSpec spec = configured.spec();
+    if (entry == null) {
+      if (configured.isOrdered() && context.leads()) {
+        carryOut(name, rules.create(name, spec, sequencer));
+      }
+    } else if (entry.isOrdered() && !entry.spec().equals(spec)) {
+      String objection = objectionTo(spec, entry.spec());
+      if (objection != null) {
+        context.warn(name, "its settings are ignored, because they differ from " + objection);
+      } else if (context.leads()) {
+        carryOut(
+            name,
+            rules.put(
+                entry.version(), new TopicEntry(name, 0, 0, spec, entry.origin()), sequencer));
+      }
+    }
+  }
+
+  /** Version 1 is the default, so it shows no intention to replace what a manager has defined. */
+  private @Nullable String objectionTo(TopicSpec settings, TopicSpec current) {
+    if (current.settingsVersion() == 0
+        && settings.settingsVersion() <= 1
+        && !settings.withSettingsVersion(0).equals(current)) {
+      return "what was defined at run time; remove the topic from them, or set version = 2";
+    }
+    return settings.settingsVersion() >= current.settingsVersion() + (context.isLone() ? 0 : 1)
+        ? null
+        : "those of version "
+            + current.settingsVersion()
+            + ", which the topic has; give them a higher version";
   }
 
   private void carryOut(String name, CatalogueRules.Decision decision) {
