@@ -35,8 +35,17 @@ class LogVolume {
     }
   }
 
+  /**
+   * A {@code FileStore} reads the table of mounts, so it is asked only to tell an error from a full
+   * disk.
+   */
   long usableBytes(Path directory) throws IOException {
-    return Files.getFileStore(directory).getUsableSpace();
+    long bytes = directory.toFile().getUsableSpace();
+    return bytes > 0 ? bytes : Files.getFileStore(directory).getUsableSpace();
+  }
+
+  long totalBytes(Path directory) {
+    return directory.toFile().getTotalSpace();
   }
 
   /** Gives a complete file its final name, durably. */

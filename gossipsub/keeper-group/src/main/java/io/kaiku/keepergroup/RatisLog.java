@@ -51,6 +51,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   private final RaftTransport transport;
   private final Runnable wakeUp;
   private final LogEvents events;
+  private final Headroom headroom;
   private final Thread thread =
       Thread.ofPlatform().daemon().name("kaiku-raft").unstarted(this::run);
   private final Semaphore signal = new Semaphore(0);
@@ -74,6 +75,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
     this.transport = transport;
     this.wakeUp = wakeUp;
     this.events = new LogEvents(wakeUp);
+    this.headroom = new Headroom(directory);
     // Founding a group again would give it a second history.
     this.mayFound = options.founds && options.appliedIndex == 0;
   }
@@ -185,6 +187,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
       while (!closed && !fate.isStopped()) {
         writeSnapshot(current);
         current.check();
+        headroom.sample();
         var unused = signal.tryAcquire(ServerWatchdog.CHECK_MS, TimeUnit.MILLISECONDS);
       }
       if (!fate.isStopped()) {
@@ -326,7 +329,10 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   @Override
   public Condition condition() {
     LogServer current = server;
-    return current != null && current.isBlank() ? Condition.BLANK : Condition.NORMAL;
+    if (current != null && current.isBlank()) {
+      return Condition.BLANK;
+    }
+    return headroom.isUsed() ? Condition.LOW_ON_SPACE : Condition.NORMAL;
   }
 
   @Override

@@ -9,6 +9,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 final class FaultyVolume extends LogVolume {
   final List<String> synced = new CopyOnWriteArrayList<>();
   volatile boolean isFull;
+  volatile long freeBytes = Long.MAX_VALUE;
   volatile Runnable beforeSync = () -> {};
 
   @Override
@@ -22,6 +23,6 @@ final class FaultyVolume extends LogVolume {
 
   @Override
   long usableBytes(Path directory) {
-    return isFull ? 0 : Long.MAX_VALUE;
+    return isFull ? 0 : freeBytes;
   }
 }

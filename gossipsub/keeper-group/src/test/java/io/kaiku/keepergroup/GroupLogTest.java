@@ -225,6 +225,18 @@ class GroupLogTest {
   }
 
   @Test
+  void reportsALackOfSpaceWhileItStillCommits() {
+    group.members.forEach(member -> member.volume.freeBytes = 1 << 20);
+    Member leader = group.leader();
+    Wait.until("it reports", () -> leader.log.condition() == GroupLog.Condition.LOW_ON_SPACE);
+
+    assertThat(group.commit("delete")).isPositive();
+
+    leader.volume.freeBytes = Long.MAX_VALUE;
+    Wait.until("it has space", () -> leader.log.condition() == GroupLog.Condition.NORMAL);
+  }
+
+  @Test
   void neitherSkipsNorHoardsEntriesForAKeeperThatDoesNotPoll() {
     Member slow = group.without(group.leader()).getFirst();
     slow.isStalled = true;

@@ -128,6 +128,9 @@ final class SimGroupLog implements GroupLog {
 
   @Override
   public Condition condition() {
+    if (keeper.isLowOnSpace) {
+      return Condition.LOW_ON_SPACE;
+    }
     return files.last().voters().isEmpty() ? Condition.BLANK : Condition.NORMAL;
   }
 

@@ -65,6 +65,8 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** Whether its log has stopped for lack of space, although its store still works. */
   boolean isLogFull;
 
+  boolean isLowOnSpace;
+
   /** Whether it acts as the leader until it hears of another leader. */
   boolean clingsToLead;
 

@@ -2,7 +2,7 @@ package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.GroupPlan;
-import io.kaiku.durable.core.rpc.Leadership;
+import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
@@ -62,23 +62,31 @@ final class GroupClock {
 
   /** See {@link GroupView#agreedClockMs}. */
   long agreedMs() {
-    Leadership leader = context.leader();
     Roster roster = context.roster();
     List<Long> clocks = clocks();
-    int spare = roster == null ? -1 : clocks.size() - GroupPlan.copiesOf(roster.members());
-    // A keeper that is behind may not know yet that a retention has been raised.
-    boolean isCurrent =
-        leader != null
-            && (context.leads() || context.hears(leader.peer()))
-            && context.storedRevision() > 0
-            && context.contacts.keySet().stream()
-                .filter(context::hears)
-                .map(context::pulseOf)
-                .allMatch(
-                    pulse ->
-                        Objects.requireNonNull(pulse).status().revision()
-                            <= context.storedRevision());
-    return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
+    return roster != null && isMajority(clocks) && isCurrent(roster)
+        ? clocks.get(clocks.size() - GroupPlan.copiesOf(roster.members()))
+        : 0;
+  }
+
+  /**
+   * A keeper that is behind may not know yet that a retention has been raised. The leader would
+   * know, and so would one of all members. Expiry thus goes on when full disks leave no leader.
+   */
+  private boolean isCurrent(Roster roster) {
+    List<Pulse> pulses =
+        context.contacts.keySet().stream()
+            .filter(context::isPresent)
+            .map(context::pulseOf)
+            .map(Objects::requireNonNull)
+            .toList();
+    boolean wouldKnow =
+        context.leads()
+            || pulses.stream().anyMatch(pulse -> pulse.verdict() == Pulse.Verdict.WANTED)
+            || clocks().size() == roster.members().size();
+    return wouldKnow
+        && context.storedRevision() > 0
+        && pulses.stream().allMatch(pulse -> pulse.status().revision() <= context.storedRevision());
   }
 
   /** Returns whether this keeper knows the clocks of a majority. */
@@ -99,7 +107,7 @@ final class GroupClock {
     }
     context.contacts.forEach(
         (keeper, contact) -> {
-          if (roster != null && roster.members().containsKey(keeper) && context.hears(keeper)) {
+          if (roster != null && roster.members().containsKey(keeper) && context.isPresent(keeper)) {
             clocks.add(clockOf(contact));
           }
         });

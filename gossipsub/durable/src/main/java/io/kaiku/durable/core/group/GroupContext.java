@@ -320,26 +320,35 @@ final class GroupContext implements GroupView {
               && member.log.condition() == GroupLog.Condition.BLANK ->
           MemberHealth.NO_VOTE;
       case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
-      case Role.Member member -> member.log.failure().orElse("");
+      case Role.Member member ->
+          member.log.failure().orElse(member.isLowOnSpace() ? Refusal.DISK_FULL.text() : "");
       case Role.Applying working -> "";
     };
   }
 
   @Override
   public @Nullable Refusal refusal() {
-    if (role instanceof Role.Member member && member.log.failure().isPresent()) {
+    if (!(role instanceof Role.Member member)) {
+      return null;
+    }
+    if (member.log.failure().isPresent()) {
       return member.log.isFull() ? Refusal.DISK_FULL : Refusal.STORE_FAILED;
     }
-    return null;
+    if (member.isLowOnSpace()) {
+      return Refusal.DISK_FULL;
+    }
+    return leads() && health.dependsOnFullDisk() ? Refusal.LOG_LIMIT : null;
   }
 
   @Override
   public boolean hears(PeerId keeper) {
+    return isPresent(keeper) && Objects.requireNonNull(pulseOf(keeper)).replica() != 0;
+  }
+
+  /** Returns whether another member has recently sent a pulse, even if its log has failed. */
+  boolean isPresent(PeerId keeper) {
     Pulse pulse = pulseOf(keeper);
-    return pulse != null
-        && membership.isMember()
-        && pulse.group().equals(membership.group)
-        && pulse.replica() != 0;
+    return pulse != null && membership.isMember() && pulse.group().equals(membership.group);
   }
 
   @Override

@@ -74,7 +74,9 @@ public interface GroupLog extends AutoCloseable {
   enum Condition {
     NORMAL,
     /** The copy is new, and has no vote until a leader has filled it. */
-    BLANK
+    BLANK,
+    /** Its disk has only the space left that deletions and changes of limits need. */
+    LOW_ON_SPACE
   }
 
   default Condition condition() {

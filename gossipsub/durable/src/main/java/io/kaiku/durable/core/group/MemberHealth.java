@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Mark;
 import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
@@ -223,5 +224,20 @@ final class MemberHealth {
         + keepers.size()
         + " keepers have a vote; stop all, and run kaiku group force on the data directory of "
         + best.peer();
+  }
+
+  /** Returns whether this leader has a majority only with members that report a full disk. */
+  boolean dependsOnFullDisk() {
+    int full = 0;
+    int withSpace = 1;
+    for (GroupLog.Voter voter : context.voters()) {
+      Pulse pulse = context.hears(voter.peer()) ? context.pulseOf(voter.peer()) : null;
+      if (pulse != null && pulse.status().problem().equals(Refusal.DISK_FULL.text())) {
+        full++;
+      } else if (pulse != null) {
+        withSpace++;
+      }
+    }
+    return full > 0 && withSpace <= context.voters().size() / 2;
   }
 }

@@ -137,6 +137,10 @@ sealed interface Role {
       this.log = log;
     }
 
+    boolean isLowOnSpace() {
+      return log.condition() == GroupLog.Condition.LOW_ON_SPACE;
+    }
+
     @Override
     public @Nullable Leadership leader() {
       return leader;

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public interface GroupView {
   @Nullable Leadership leader();
 
-  /** Returns why this keeper's copy of the log takes no entries, or null. */
+  /** Returns why the log takes no events at this keeper, or null. */
   @Nullable Refusal refusal();
 
   /**
@@ -25,7 +25,7 @@ public interface GroupView {
 
   /**
    * Returns the latest time of day that the clocks of a majority have reached, or 0 if no majority
-   * or no leader is reachable, or this keeper's catalogue may be out of date.
+   * is reachable, or this keeper's catalogue may be out of date.
    */
   long agreedClockMs();
 

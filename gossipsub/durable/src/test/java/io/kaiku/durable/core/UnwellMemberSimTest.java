@@ -1,0 +1,126 @@
+package io.kaiku.durable.core;
+
+import static io.kaiku.durable.core.DurableWorld.TOPIC;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** One member that is dead, unstable or misconfigured does not harm its group. */
+class UnwellMemberSimTest {
+  private final DurableWorld world = DurableWorld.ordered(1, 3);
+  private final SimOperator operator = world.operator();
+  private final SimPublisher publisher = world.addPublisher();
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theSuccessorOfADeadKeeperMayFailAtAnyStage(boolean losesDisk) {
+    for (int afterMs = 0; afterMs <= 4_000; afterMs += 400) {
+      var group = DurableWorld.ordered(afterMs, 3);
+      SimPublisher client = group.addPublisher();
+      client.store(5);
+      group.keeper(2).wipe();
+      SimKeeper successor = group.run(4_000).addKeeper("ap");
+      GroupPlan plan = SimOperator.planOf(group.running(), "");
+      group.operator().perform(group.operator().requestFor(plan));
+      group.run(afterMs);
+      successor.kill();
+      if (losesDisk) {
+        successor.wipe();
+      }
+      group.run(3_000);
+
+      assertThat(client.store(1)).isLessThan(1_000);
+
+      successor.start();
+      group.operator().await(plan);
+      group.assertComplete(successor);
+    }
+  }
+
+  @Test
+  void theLeadReturnsToAFlappingSiteOnlyWhenThatIsStable() {
+    SimKeeper flapping = world.keeper(1);
+    operator.moveTo(SimOperator.planOf(world.keepers, flapping.dataCentre));
+    long term = flapping.logFiles.term;
+    for (int cut = 0; cut < 8; cut++) {
+      world.partition(flapping);
+      world.run(4_000).net.heal();
+      world.run(12_000);
+    }
+
+    assertThat(world.awaitLeader().logFiles.term - term).isLessThanOrEqualTo(3);
+    assertThat(world.awaitLeader().groupStatus().progress()).contains("stable for 30 s");
+    assertThat(world.run(30_000).awaitLeader()).isSameAs(flapping);
+  }
+
+  @Test
+  void onlySettingsWithAVersionReplaceADefinitionFromRunTime() {
+    var year = new Manifest.Retention(365 * DurableWorld.DAY_MS, Long.MAX_VALUE, false);
+    operator.perform(
+        CatalogueRequest.change(
+            TOPIC,
+            operator.find(TOPIC).version(),
+            DurableWorld.specOf(year, Manifest.Access.OPEN)));
+    SimKeeper careless = world.followers().getFirst();
+    careless.order = SimKeeper.Order.TOPIC;
+    careless.restart(careless.manifest);
+    world.run(3_000);
+    List<String> warningsAsFollower = careless.warnings();
+
+    operator.moveTo(SimOperator.planOf(world.keepers, careless.dataCentre));
+    world.run(3_000);
+    assertThat(operator.find(TOPIC).spec().retention()).isEqualTo(year);
+    assertThat(warningsAsFollower).anyMatch(text -> text.contains("defined at run time"));
+
+    careless.restart(careless.manifest.withVersion(2));
+    world.run(15_000);
+    assertThat(operator.find(TOPIC).spec().retention()).isEqualTo(DurableWorld.WEEK);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void eventsExpireAtMembersWhoseLogsHaveNoSpace(int count) {
+    var hour = new Manifest.Retention(TopicSpec.MIN_AGE_MS, Long.MAX_VALUE, false);
+    operator.perform(
+        CatalogueRequest.change(
+            TOPIC,
+            operator.find(TOPIC).version(),
+            DurableWorld.specOf(hour, Manifest.Access.OPEN)));
+    publisher.store(5);
+    world.encodesMessages = false;
+    world.run(1_000).keepers.stream().limit(count).forEach(keeper -> keeper.isLogFull = true);
+
+    world.run(TopicSpec.MIN_AGE_MS + 60_000);
+
+    assertThat(world.keepers).allMatch(keeper -> keeper.status().held() == 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void aMajorityThatIsLowOnSpaceRefusesEventsButDeletesTopics(int count) {
+    long version = operator.declare("large", DurableWorld.SPEC).version();
+    world.keepers.stream().limit(count).forEach(keeper -> keeper.isLowOnSpace = true);
+    world.run(5_000);
+
+    if (count == 1) {
+      publisher.store(1);
+    } else {
+      assertThat(publisher.refusal()).contains(Refusal.DISK_FULL.text());
+      assertThat(publisher.unknown).isEmpty();
+    }
+    operator.perform(CatalogueRequest.delete("large", version));
+    assertThat(world.run(1_000).keepers).noneMatch(keeper -> keeper.machine().keeps("large"));
+
+    world.keepers.forEach(keeper -> keeper.isLowOnSpace = false);
+    world.run(4_000);
+    publisher.store(1);
+  }
+}
