@@ -45,6 +45,7 @@ enum DurableFault {
   DISK_READ_ONLY,
   DISK_FAILING,
   DISK_SLOW,
+  DISK_HUNG,
   KEEPER_CUT_OFF,
   PARTITION,
   ONE_WAY_PARTITION,
@@ -161,6 +162,15 @@ enum DurableFault {
           trial.publishUntil(0.5);
         } finally {
           delays.forEach(SyncFault::close);
+        }
+      }
+      case DISK_HUNG -> {
+        cluster.diskOf(KEEPER_EU).freeze();
+        try {
+          holdWithoutKeeper(trial, SILENT);
+          trial.awaitLogged(VICTIM, "the keeper makes no progress");
+        } finally {
+          cluster.diskOf(KEEPER_EU).thaw();
         }
       }
       case KEEPER_CUT_OFF -> {

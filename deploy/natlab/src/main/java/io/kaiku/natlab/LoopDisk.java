@@ -58,6 +58,15 @@ final class LoopDisk {
     run("umount \"$root\"; mount -o loop \"$image\" \"$root\"");
   }
 
+  /** Blocks all writes until {@link #thaw}, as a volume that is detached does. */
+  void freeze() {
+    run("fsfreeze --freeze \"$root\"");
+  }
+
+  void thaw() {
+    run("fsfreeze --unfreeze \"$root\"");
+  }
+
   /** Takes all free space. */
   void fill() {
     run("fallocate -l 16G \"$root/filler\" || true");

@@ -326,6 +326,13 @@ final class LogServer implements LogStateMachine.Observer {
   }
 
   /**
+   * Returns false if a write was pending at the last two checks, and none has completed in between.
+   */
+  boolean isWriting() {
+    return watchdog.isWriting();
+  }
+
+  /**
    * Deletes the segments that a snapshot replaces. Segments that a follower still needs are kept
    * until the next snapshot.
    */

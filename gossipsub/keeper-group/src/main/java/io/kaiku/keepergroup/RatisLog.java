@@ -48,7 +48,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
   private final LogDirectory directory;
   private final Options options;
-  private final RaftTransport transport;
+  private final StallGuard transport;
   private final Runnable wakeUp;
   private final LogEvents events;
   private final Headroom headroom;
@@ -72,7 +72,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
       LogDirectory directory, Options options, RaftTransport transport, Runnable wakeUp) {
     this.directory = directory;
     this.options = options;
-    this.transport = transport;
+    this.transport = new StallGuard(transport);
     this.wakeUp = wakeUp;
     this.events = new LogEvents(wakeUp);
     this.headroom = new Headroom(directory);
@@ -137,6 +137,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
     } finally {
       IN_USE.remove(directory.root());
+      transport.log.unwatch(); // Checking a long log takes its time.
     }
   }
 
@@ -187,6 +188,9 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
       while (!closed && !fate.isStopped()) {
         writeSnapshot(current);
         current.check();
+        if (current.isWriting()) {
+          transport.log.record();
+        }
         headroom.sample();
         var unused = signal.tryAcquire(ServerWatchdog.CHECK_MS, TimeUnit.MILLISECONDS);
       }
@@ -318,7 +322,14 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
   @Override
   public Optional<String> failure() {
-    return Optional.ofNullable(failure);
+    return failure == null && transport.log.isStalled()
+        ? Optional.of("the group's log in " + directory.root() + " hangs; check the disk")
+        : Optional.ofNullable(failure);
+  }
+
+  @Override
+  public void keepAlive() {
+    transport.keeper.record();
   }
 
   @Override
@@ -328,6 +339,9 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
   @Override
   public Condition condition() {
+    if (transport.log.isStalled()) {
+      return Condition.HUNG;
+    }
     LogServer current = server;
     if (current != null && current.isBlank()) {
       return Condition.BLANK;

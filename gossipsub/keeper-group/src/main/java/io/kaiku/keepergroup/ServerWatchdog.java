@@ -87,6 +87,10 @@ final class ServerWatchdog {
     return keeper.persists(leads && isUnaware && !events.isEmpty(), events.polls()) || isIsolated;
   }
 
+  boolean isWriting() {
+    return writes.elapsedMs <= CHECK_MS;
+  }
+
   Stream<FollowerLink> responsiveVoters() {
     return rpc.followers()
         .filter(

@@ -14,6 +14,7 @@ import java.lang.ref.WeakReference;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Lock;
 import java.util.stream.Stream;
 import org.apache.ratis.server.RaftServer;
@@ -26,6 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 @Execution(ExecutionMode.CONCURRENT)
 class GroupLogTest {
@@ -266,6 +269,41 @@ class GroupLogTest {
     Leader useless = other.leader;
 
     Wait.until("its term ends", () -> !other.leader.equals(useless));
+  }
+
+  /** The threads that can wait for a disk. */
+  enum Hung {
+    KEEPER,
+    WRITER,
+    SNAPSHOTS
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aLeaderThatHangsIsReplacedAndReturns(Hung thread) {
+    // The next entry needs a new segment, and so a sync of the directory.
+    long index = group.commit("x".repeat(5_000));
+    Member old = group.leader();
+    var disk = new CompletableFuture<Boolean>();
+    try {
+      old.volume.beforeSync = thread == Hung.KEEPER ? () -> {} : disk::join;
+      switch (thread) {
+        case KEEPER -> old.log.keepAlive();
+        case WRITER -> old.log.propose(old.leader.term(), Bytes.utf8("stuck"));
+        case SNAPSHOTS -> old.log.saveSnapshot(index, TABLES);
+      }
+
+      index = TestKeeper.commit(group.without(old), Bytes.utf8("later"));
+
+      if (thread != Hung.KEEPER) {
+        Wait.until("it reports", () -> old.log.condition() == GroupLog.Condition.HUNG);
+        assertThat(old.log.failure()).isPresent();
+      }
+    } finally {
+      disk.complete(true);
+    }
+    old.awaitEntry(index);
+    Wait.until("it is well", () -> old.log.failure().isEmpty());
   }
 
   static void saveSnapshot(List<Member> members, long index) {

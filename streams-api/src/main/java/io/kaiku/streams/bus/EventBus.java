@@ -147,7 +147,8 @@ public final class EventBus implements AutoCloseable {
   /**
    * Returns why the store of the topics that this service keeps has failed, if it has. The service
    * then refuses their events, so its health check should fail. It reopens the store by itself,
-   * after which the result is empty again. A full disk is not a failure.
+   * after which the result is empty again. A disk or a database that does not respond for about
+   * eight seconds is a failure too, but a full disk is not.
    */
   public Optional<String> storeFailure() {
     return PeerAccess.durableOf(peer).module().storeFailure();

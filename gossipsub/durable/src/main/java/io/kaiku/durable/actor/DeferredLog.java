@@ -54,6 +54,11 @@ final class DeferredLog implements GroupLog {
   }
 
   @Override
+  public void keepAlive() {
+    log().keepAlive();
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     log().propose(term, entry);
   }

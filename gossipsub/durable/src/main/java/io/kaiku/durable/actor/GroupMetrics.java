@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** Exports the state of a keeper's catalogue and group. Only one thread at a time may call it. */
+/** Exports the state of a keeper's catalogue and group. Thread-safe. */
 final class GroupMetrics {
   private final PeerId self;
   private final String peerTag;
@@ -35,11 +35,19 @@ final class GroupMetrics {
     this.isExported = isExported && Metrics.isEnabled();
   }
 
-  void onLoss() {
+  synchronized void onLoss() {
     losses++;
   }
 
-  void update(GroupStatus status, boolean isHalted) {
+  /** Corrects the gauges that a keeper cannot update while it hangs. */
+  synchronized void onHang() {
+    if (isExported) {
+      set(MetricNames.KEEPER_HALTED, Map.of(), 1);
+      set(MetricNames.KEEPER_GROUP_IS_LEADER, Map.of(), 0);
+    }
+  }
+
+  synchronized void update(GroupStatus status, boolean isHalted) {
     if (!isExported) {
       return;
     }
@@ -88,7 +96,7 @@ final class GroupMetrics {
         .accept(Map.of(peerTag, (double) number));
   }
 
-  void close() {
+  synchronized void close() {
     gauges.values().forEach(gauge -> gauge.accept(Map.of()));
   }
 }

@@ -62,6 +62,7 @@ final class KeeperActor
   private final Optional<DiskMonitor> disk;
   private final RollbackDetector rollbacks = new RollbackDetector();
   private final KeeperLog log = new KeeperLog();
+  private final KeeperWatchdog watchdog = new KeeperWatchdog();
   private final LongConsumer syncTimes = Metrics.timer(MetricNames.KEEPER_SYNC, Map.of());
 
   /** The pending timers of the current keeper. Those of a replaced keeper are ignored. */
@@ -89,7 +90,8 @@ final class KeeperActor
             this::isManager,
             finder,
             this::context,
-            () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)));
+            () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)),
+            watchdog::onProgress);
     this.managers = managers;
     this.mirror = mirror;
     this.connections =
@@ -179,7 +181,9 @@ final class KeeperActor
   @Override
   Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> createMachine(
       ProtocolContext current) {
-    if (context != null) {
+    if (context == null) {
+      watchdog.start(current.tools().alarms(), groupMetrics::onHang);
+    } else {
       isEnded = true;
       try {
         replaceKeeper();
@@ -194,6 +198,7 @@ final class KeeperActor
   private synchronized void step(
       In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in,
       Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out) {
+    watchdog.onProgress();
     if (isEnded || (in instanceof In.Fired(KeeperHost.Timer timer) && !timers.remove(timer))) {
       return;
     }
@@ -276,6 +281,8 @@ final class KeeperActor
   }
 
   private void upkeep() {
+    watchdog.onProgress();
+    watchdog.onLogChecked(keeper.hang());
     connections.maintain(keeper, sampleGroup().roster(), context());
     rollbacks.forgetDeleted(Envelope.GROUP, store.current());
     schedule(UPKEEP_MS, this::upkeep);
@@ -356,7 +363,7 @@ final class KeeperActor
 
   /** Returns why the store is unavailable, if it is. Thread-safe. */
   Optional<String> failure() {
-    return store.failure();
+    return store.failure().or(watchdog::hang);
   }
 
   /** Returns a recent {@link KeeperPeer#problem}. Thread-safe. */
@@ -366,6 +373,7 @@ final class KeeperActor
 
   /** Closes the keeper and its store, and removes the metrics. The actor must have ended. */
   synchronized void close() {
+    watchdog.close();
     isEnded = true;
     try {
       keeper.close();

@@ -73,12 +73,14 @@ final class KeeperSetup {
    *
    * @param context is first called when the keeper runs
    * @param wakeUp see {@link GroupLogProvider#factory}
+   * @param onOpen runs for each ordered topic that is opened, because one step can open thousands
    */
   CatalogueConfig catalogue(
       BiPredicate<PeerId, CatalogueRequest> managers,
       KeeperFinder finder,
       Supplier<ProtocolContext> context,
-      Runnable wakeUp) {
+      Runnable wakeUp,
+      Runnable onOpen) {
     SortedMap<String, CatalogueConfig.Configured> configured = new TreeMap<>();
     for (String topic : kept) {
       ManifestSettings manifest = settings.of(topic);
@@ -106,7 +108,10 @@ final class KeeperSetup {
         configured,
         settings.catalogue.prefixes(),
         new Policy(managers, finder, rights, settings),
-        this::orderedTopic,
+        (topic, manifest) -> {
+          onOpen.run();
+          return orderedTopic(topic, manifest);
+        },
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
         whyNoGroup(),

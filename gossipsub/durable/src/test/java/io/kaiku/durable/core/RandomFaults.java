@@ -38,7 +38,7 @@ final class RandomFaults {
     SimKeeper keeper =
         world.leader().filter(leader -> random.nextBoolean()).orElse(world.any(world.keepers));
     SimProcess<?, ?, ?> process = random.nextBoolean() ? keeper : world.any(world.processes);
-    switch (random.nextInt(21)) {
+    switch (random.nextInt(23)) {
       case 0 -> process.kill();
       case 1 -> keeper.cutPower();
       case 2 -> world.keepers.forEach(SimKeeper::cutPower);
@@ -68,6 +68,8 @@ final class RandomFaults {
         keeper.disk.crashAfter(random.nextInt(100));
         attempt(keeper::start);
       }
+      case 20 -> keeper.hang();
+      case 21 -> keeper.isLowOnSpace = true;
       default -> {
         process.kill();
         attempt(process::start);
@@ -114,6 +116,7 @@ final class RandomFaults {
   private void repair(SimKeeper keeper) {
     keeper.syncMs = 2;
     keeper.isLogStalled = false;
+    keeper.isLowOnSpace = false;
     keeper.clingsToLead = false;
     keeper.disk.capacity(Long.MAX_VALUE);
     keeper.disk.crashAfter(Integer.MAX_VALUE);

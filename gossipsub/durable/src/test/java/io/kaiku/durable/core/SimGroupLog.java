@@ -36,6 +36,7 @@ final class SimGroupLog implements GroupLog {
   private Set<PeerId> allowed = Collections.emptySet();
   private Leader leader = NO_LEADER;
   private long heardMs;
+  private long aliveMs = Long.MAX_VALUE;
   private long timeoutMs;
   private long firstOfTerm;
   private boolean isClosed;
@@ -135,6 +136,15 @@ final class SimGroupLog implements GroupLog {
   }
 
   @Override
+  public void keepAlive() {
+    aliveMs = world.net.nowMs();
+  }
+
+  private boolean isStalled() {
+    return world.net.nowMs() - STALL_MS > aliveMs;
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     assertThat(entry.size()).isBetween(1, MAX_ENTRY_BYTES);
     if (!world.disturbsProposals || world.random.nextInt(4) > 0) {
@@ -211,7 +221,11 @@ final class SimGroupLog implements GroupLog {
   }
 
   private boolean isRunning() {
-    return !isClosed && keeper.isAlive() && !keeper.isFrozen() && !isFull() && equals(keeper.log);
+    return !isClosed
+        && keeper.isAlive()
+        && (keeper.isHung || !keeper.isFrozen())
+        && !isFull()
+        && equals(keeper.log);
   }
 
   private void tick() {
@@ -225,7 +239,11 @@ final class SimGroupLog implements GroupLog {
     if (!isRunning()) {
       return;
     }
-    if (leads() && (keeper.clingsToLead || hasRecentQuorum())) {
+    if (isStalled()) {
+      if (leads()) {
+        follow(NO_LEADER);
+      }
+    } else if (leads() && (keeper.clingsToLead || hasRecentQuorum())) {
       replicate();
     } else if (leads() || world.net.nowMs() - heardMs > timeoutMs) {
       follow(NO_LEADER);
@@ -264,7 +282,7 @@ final class SimGroupLog implements GroupLog {
         votes.put(voter, other);
       }
     }
-    if (votes.containsKey(self) && files.last().hasQuorum(votes::containsKey)) {
+    if (!isStalled() && votes.containsKey(self) && files.last().hasQuorum(votes::containsKey)) {
       long term =
           1 + votes.values().stream().mapToLong(other -> other.files.term).max().orElseThrow();
       for (SimGroupLog other : votes.values()) {

@@ -67,6 +67,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
 
   boolean isLowOnSpace;
 
+  /** Whether its log goes on while it is frozen, as when only its store hangs. */
+  boolean isHung;
+
   /** Whether it acts as the leader until it hears of another leader. */
   boolean clingsToLead;
 
@@ -247,6 +250,17 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
 
   void giveUp() {
     receive(world.publishers.getFirst().id, new Inspect(1, true, true));
+  }
+
+  void hang() {
+    isHung = true;
+    freeze();
+  }
+
+  @Override
+  void thaw() {
+    isHung = false;
+    super.thaw();
   }
 
   void cutPower() {

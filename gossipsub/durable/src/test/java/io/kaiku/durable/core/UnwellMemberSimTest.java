@@ -123,4 +123,16 @@ class UnwellMemberSimTest {
     world.run(4_000);
     publisher.store(1);
   }
+
+  @Test
+  void aLeaderWhoseStoreHangsIsReplacedWithinTenSeconds() {
+    publisher.store(1);
+    SimKeeper hung = world.awaitLeader();
+    hung.hang();
+
+    assertThat(publisher.store(1)).isLessThan(10_000);
+
+    hung.thaw();
+    world.run(2_000).assertComplete(hung);
+  }
 }

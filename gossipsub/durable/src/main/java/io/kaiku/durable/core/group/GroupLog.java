@@ -21,6 +21,9 @@ public interface GroupLog extends AutoCloseable {
   /** The largest entry. */
   int MAX_ENTRY_BYTES = 3 << 20;
 
+  /** How long a keeper or its log may make no progress. */
+  long STALL_MS = 6_000;
+
   /** Opens logs. */
   interface Factory {
     /**
@@ -76,12 +79,22 @@ public interface GroupLog extends AutoCloseable {
     /** The copy is new, and has no vote until a leader has filled it. */
     BLANK,
     /** Its disk has only the space left that deletions and changes of limits need. */
-    LOW_ON_SPACE
+    LOW_ON_SPACE,
+    /**
+     * Its disk or one of its threads does not respond, which is also a {@link GroupLog#failure}.
+     */
+    HUNG
   }
 
   default Condition condition() {
     return Condition.NORMAL;
   }
+
+  /**
+   * Shows that the keeper runs. Once it has been called, a member neither leads nor stands for
+   * election while the last call is more than {@link #STALL_MS} ago.
+   */
+  default void keepAlive() {}
 
   /** Removes and returns the next event, or returns null. */
   @Nullable Event poll();

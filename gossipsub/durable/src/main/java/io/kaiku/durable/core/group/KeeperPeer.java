@@ -391,6 +391,7 @@ public final class KeeperPeer
   }
 
   private void applyCommitted(Role.Member member) {
+    member.log.keepAlive();
     int bytes = 0;
     try {
       for (GroupLog.Event event;
@@ -497,6 +498,14 @@ public final class KeeperPeer
   /** Returns why it cannot serve its ordered topics. */
   public Optional<String> problem() {
     return Optional.of(context.problem()).filter(text -> !text.isEmpty() && needsCatalogue());
+  }
+
+  /** Returns why its group's log does not respond, if that is so. */
+  public Optional<String> hang() {
+    return context.role() instanceof Role.Member member
+            && member.log.condition() == GroupLog.Condition.HUNG
+        ? member.log.failure()
+        : Optional.empty();
   }
 
   /** Leaves the log, and saves what makes the next start quick. It does not close the store. */
