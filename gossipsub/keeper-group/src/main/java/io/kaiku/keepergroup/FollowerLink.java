@@ -7,8 +7,10 @@ import io.kaiku.kernel.limit.Backoff;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
@@ -43,6 +45,11 @@ final class FollowerLink {
    * Larger requests are never delayed, because they show that throughput matters more than latency.
    */
   private static final int MAX_STAGGERED_BYTES = 512 << 10;
+
+  private static final long TRANSFER_CHECK_MS = 100;
+
+  /** A link may be as slow as 1 Mbit/s. */
+  private static final int MIN_BYTES_PER_CHECK = 12_500;
 
   final LogAppender appender;
 
@@ -89,6 +96,7 @@ final class FollowerLink {
         long sentMs = nowMs();
         CompletableFuture<Bytes> response = send(RaftFrames.encodeAppend(request));
         onSent(request);
+        awaitTransfer(response, request.getSerializedSize());
         AppendEntriesReplyProto reply = appendReply(response);
         repliedMs = nowMs();
         roundTripMs = repliedMs - sentMs;
@@ -96,6 +104,27 @@ final class FollowerLink {
         return reply;
       } catch (IOException e) {
         onFailure(e);
+      }
+    }
+  }
+
+  /**
+   * Waits while a large request may still be on its way. The follower cannot reply meanwhile, so
+   * anything else that it sends, such as its pulses, counts as a response.
+   */
+  private void awaitTransfer(CompletableFuture<Bytes> response, int bytes)
+      throws InterruptedException {
+    for (long checks = bytes / MIN_BYTES_PER_CHECK; checks > 0; checks--) {
+      long before = transport.receivedBytes(peer);
+      try {
+        response.get(TRANSFER_CHECK_MS, TimeUnit.MILLISECONDS);
+        return;
+      } catch (ExecutionException e) {
+        return; // The caller reads the failure.
+      } catch (TimeoutException e) {
+        if (transport.receivedBytes(peer) != before) {
+          appender.getFollower().updateLastRpcResponseTime();
+        }
       }
     }
   }
@@ -122,10 +151,9 @@ final class FollowerLink {
   InstallSnapshotReplyProto install(InstallSnapshotRequestProto request)
       throws InterruptedException {
     try {
-      var reply =
-          OutboundRpc.replyOf(
-              InstallSnapshotReplyProto.parser(),
-              send(List.of(RaftFrames.encode(RaftFrames.SNAPSHOT, request))));
+      var response = send(List.of(RaftFrames.encode(RaftFrames.SNAPSHOT, request)));
+      awaitTransfer(response, request.getSerializedSize());
+      var reply = OutboundRpc.replyOf(InstallSnapshotReplyProto.parser(), response);
       if (reply.getResult() == InstallSnapshotResult.NOT_LEADER) {
         throw deposed(reply.getTerm());
       }
@@ -175,15 +203,7 @@ final class FollowerLink {
   private void awaitReady(RaftRpcRequestProto header, long term) throws InterruptedException {
     while (needsProbe) {
       try {
-        appendReply(
-            send(
-                RaftFrames.encodeAppend(
-                    AppendEntriesRequestProto.newBuilder()
-                        .setServerRequest(header)
-                        .setLeaderTerm(term)
-                        .setLeaderCommit(-1)
-                        .setInitializing(true)
-                        .build())));
+        appendReply(send(RaftFrames.encodeAppend(RaftFrames.probe(header, term))));
         appender.getFollower().updateLastRpcResponseTime();
       } catch (IOException e) {
         onFailure(e);

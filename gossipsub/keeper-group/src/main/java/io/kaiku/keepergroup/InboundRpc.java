@@ -24,6 +24,7 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.util.LifeCycle;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the requests of other members, passes them to Ratis, and makes its replies durable.
@@ -31,6 +32,7 @@ import org.apache.ratis.util.LifeCycle;
  */
 final class InboundRpc {
   private static final long WAIT_MS = 200;
+  private static final long HEARTBEAT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final RaftServer.Division division;
   private final RaftServer server;
@@ -45,6 +47,14 @@ final class InboundRpc {
   private final Semaphore turn = new Semaphore(1, true);
 
   private volatile boolean isOpen;
+
+  /**
+   * A probe from the last leader whose request has succeeded, or null. Raft tolerates any repeated
+   * message.
+   */
+  private volatile @Nullable AppendEntriesRequestProto heartbeat;
+
+  private volatile long heartbeatNanos;
 
   /** Rejects a request that has not harmed the server. */
   private static final class Rejection extends Exception {
@@ -94,6 +104,35 @@ final class InboundRpc {
         fate.fail(e);
       }
       return RaftFrames.refusal("its log has failed");
+    }
+  }
+
+  /**
+   * Returns whether a peer is the leader and its last heartbeat is old. If so, {@link
+   * #repeatHeartbeat} must follow.
+   */
+  boolean needsHeartbeat(PeerId from) {
+    AppendEntriesRequestProto last = heartbeat;
+    if (last == null
+        || System.nanoTime() - heartbeatNanos < HEARTBEAT_NANOS
+        || !RaftIds.belongsTo(last.getServerRequest().getRequestorId(), from)) {
+      return false;
+    }
+    heartbeatNanos = System.nanoTime();
+    return true;
+  }
+
+  /** Restarts the election timeout, unless a request in progress does that. */
+  void repeatHeartbeat() {
+    if (turn.tryAcquire()) {
+      try {
+        requireRunning();
+        var unused = await(server.appendEntriesAsync(Objects.requireNonNull(heartbeat)));
+      } catch (Rejection | IOException | ExecutionException | InterruptedException e) {
+        // The server is stopping, or the leader's own request meets the same failure.
+      } finally {
+        turn.release();
+      }
     }
   }
 
@@ -156,6 +195,10 @@ final class InboundRpc {
       throws Rejection, IOException, ExecutionException, InterruptedException {
     RaftLog log = division.getRaftLog();
     AppendEntriesReplyProto reply = await(server.appendEntriesAsync(request));
+    if (reply.getResult() == AppendResult.SUCCESS) {
+      heartbeatNanos = System.nanoTime();
+      heartbeat = RaftFrames.probe(request.getServerRequest(), request.getLeaderTerm());
+    }
     boolean hasEntries = request.getEntriesCount() > 0;
     if (hasEntries && reply.getResult() == AppendResult.SUCCESS) {
       // Ratis does not wait for entries that it already has, such as its own from an earlier term.

@@ -156,6 +156,13 @@ final class LogServer implements LogStateMachine.Observer {
         .anyMatch(voter -> RaftIds.belongsTo(voter.getId().toByteString(), peer));
   }
 
+  /** Lets the parts of a long request stand in for the heartbeats that wait behind it. */
+  void onReceiving(PeerId from) {
+    if (inbound.needsHeartbeat(from)) {
+      commands.execute(inbound::repeatHeartbeat);
+    }
+  }
+
   void propose(long term, Bytes entry) {
     int weight = entry.size() + LogEvents.ENTRY_OVERHEAD;
     if (fate.isStopped() || !proposedBytes.tryAcquire(weight)) {

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteOutput;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -149,5 +150,15 @@ final class RaftFrames {
     public void writeLazy(ByteBuffer buffer) {
       write(buffer);
     }
+  }
+
+  /** Returns a heartbeat that changes neither the log nor the commit index. */
+  static AppendEntriesRequestProto probe(RaftRpcRequestProto header, long term) {
+    return AppendEntriesRequestProto.newBuilder()
+        .setServerRequest(header)
+        .setLeaderTerm(term)
+        .setLeaderCommit(-1)
+        .setInitializing(true)
+        .build();
   }
 }

@@ -14,12 +14,18 @@ interface RaftTransport extends AutoCloseable {
 
     /** Returns the response. It may block, and is called by several threads. */
     Bytes respond(PeerId from, Bytes request);
+
+    /** Reports that a part of a request has arrived. It must not block. */
+    void onReceiving(PeerId from);
   }
 
   void listen(Responder responder);
 
   /** Sends the parts of one request without blocking. The future fails if the peer stays silent. */
   CompletableFuture<Bytes> call(PeerId to, List<Bytes> request);
+
+  /** Returns a number that changes whenever anything arrives from a peer, in any protocol. */
+  long receivedBytes(PeerId from);
 
   @Override
   void close();

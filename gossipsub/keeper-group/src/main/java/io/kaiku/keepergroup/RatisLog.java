@@ -310,6 +310,11 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
+  public void onReceiving(PeerId from) {
+    Optional.ofNullable(server).ifPresent(current -> current.onReceiving(from));
+  }
+
+  @Override
   public @Nullable Event poll() {
     return events.poll();
   }

@@ -50,6 +50,11 @@ final class StallGuard implements RaftTransport {
   }
 
   @Override
+  public long receivedBytes(PeerId from) {
+    return transport.receivedBytes(from);
+  }
+
+  @Override
   public void listen(Responder responder) {
     transport.listen(responder);
   }

@@ -100,6 +100,11 @@ final class SubstreamTransport implements RaftTransport {
   }
 
   @Override
+  public long receivedBytes(PeerId from) {
+    return swarm.connections(from).stream().mapToLong(one -> one.stats().bytesIn()).sum();
+  }
+
+  @Override
   public void close() {
     handler.close();
     threads.shutdown();
@@ -140,6 +145,14 @@ final class SubstreamTransport implements RaftTransport {
       } catch (RejectedExecutionException e) {
         abort(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
         reader.release(request.size());
+      }
+    }
+
+    @Override
+    public void onPartialFrame() {
+      PeerId peer = substream.connection().remotePeer();
+      if (members.apply(peer) == null) {
+        responder.onReceiving(peer);
       }
     }
 

@@ -13,7 +13,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -82,6 +84,10 @@ final class TestGroup implements AutoCloseable {
     final LogDirectory directory;
     final AtomicLong receivedBytes = new AtomicLong();
     volatile boolean isCutOff;
+
+    /** The speed at which it receives requests. */
+    volatile int bytesPer20Ms = Integer.MAX_VALUE;
+
     volatile Consumer<Bytes> onSend = request -> {};
 
     private final ExecutorService requests = Executors.newSingleThreadExecutor();
@@ -104,6 +110,10 @@ final class TestGroup implements AutoCloseable {
 
     Bytes respond(PeerId from, Bytes request) {
       receivedBytes.addAndGet(request.size());
+      for (int left = request.size(); left > bytesPer20Ms; left -= bytesPer20Ms) {
+        responder.onReceiving(from);
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
+      }
       return responder.respond(from, request);
     }
 
@@ -121,6 +131,12 @@ final class TestGroup implements AutoCloseable {
         return CompletableFuture.failedFuture(new IOException("it is cut off"));
       }
       return CompletableFuture.supplyAsync(() -> target.respond(id, request), target.requests);
+    }
+
+    /** Members that are connected send pulses all the time. */
+    @Override
+    public long receivedBytes(PeerId from) {
+      return isCutOff || members.get(PEERS.indexOf(from)).isCutOff ? 0 : System.nanoTime();
     }
 
     @Override

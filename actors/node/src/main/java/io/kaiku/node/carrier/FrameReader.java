@@ -25,6 +25,9 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
     /** Receives a message, which uses credit until {@link FrameReader#release} is called. */
     void onFrame(Bytes message);
 
+    /** Reports that more bytes of a message have arrived, but not all. */
+    default void onPartialFrame() {}
+
     /**
      * Reports that the stream has ended at a message boundary, after all messages were delivered.
      */
@@ -213,6 +216,9 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
       Bytes message = decoder.poll();
       if (message == null) {
         needsInput = true;
+        if (decoder.isMidFrame()) {
+          sink.onPartialFrame();
+        }
       } else {
         deliver(message);
       }
