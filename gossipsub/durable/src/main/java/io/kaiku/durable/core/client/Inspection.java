@@ -20,17 +20,16 @@ import org.jspecify.annotations.Nullable;
 /** Collects the status of a topic from all its keepers, including the retired ones. */
 public final class Inspection
     implements Machine<Inspection.Request, DurableMessage, Inspection.Timer, Inspection.Result> {
-  private static final long TICK_MS = 250;
   private static final long RETRY_MS = 1_000;
 
   /** How long it waits for the other keepers once the manifest is known. */
   private static final long TIMEOUT_MS = 3_000;
 
   private final KeeperView view;
+  private final RequestLoop loop;
   private final Map<PeerId, KeeperStatus> reports = new LinkedHashMap<>();
   private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
   private boolean givesUp;
-  private long deadlineMs = Long.MAX_VALUE;
   private long retryMs = Long.MIN_VALUE;
   private boolean ended;
 
@@ -67,6 +66,7 @@ public final class Inspection
 
   public Inspection(ClientConfig config) {
     this.view = new KeeperView(config);
+    this.loop = new RequestLoop(view);
   }
 
   @Override
@@ -77,43 +77,44 @@ public final class Inspection
     if (ended) {
       return;
     }
-    view.observe(in, nowMs, out);
+    loop.handle(in, nowMs, out, Timer.TICK);
     switch (in) {
-      case In.Do(Request request) -> {
-        givesUp = request.givesUp;
-        deadlineMs = nowMs + KeeperView.PATIENCE_MS;
-      }
+      case In.Do(Request request) -> givesUp = request.givesUp;
       case In.Received(PeerId from, Report report)
-          when report.client() == view.client && awaited().contains(from) ->
-          reports.put(from, report.status());
+          when report.client() == view.client && awaited().contains(from) -> {
+        reports.put(from, report.status());
+        refusals.remove(from);
+      }
       case In.Received(PeerId from, Refused refused)
           when refused.client() == view.client && awaited().contains(from) ->
           refusals.put(from, refused.refusal());
       default -> {}
     }
-    if (in instanceof In.Do || in instanceof In.Fired) {
-      out.after(TICK_MS, Timer.TICK);
-      view.tick(nowMs, out);
-    }
     Manifest manifest = view.manifest();
-    if (nowMs >= deadlineMs - view.impatienceMs(nowMs)
-        || (manifest != null && awaited().isEmpty())) {
+    if (loop.isOverdue(nowMs) || (manifest != null && awaited().isEmpty())) {
       ended = true;
       out.emit(result(nowMs));
     } else if (manifest != null && (nowMs >= retryMs || in instanceof In.PeerUp)) {
       retryMs = nowMs + RETRY_MS;
-      deadlineMs = Math.min(deadlineMs, nowMs + TIMEOUT_MS);
+      loop.endBy(nowMs + TIMEOUT_MS);
       awaited().stream().filter(manifest.retired()::contains).forEach(out::dial);
       awaited().forEach(keeper -> out.send(keeper, new Inspect(view.client, givesUp, true)));
     }
   }
 
+  /**
+   * Other refusals are a part of the status, but a pending policy says nothing about the keeper.
+   */
   private List<PeerId> awaited() {
     Manifest manifest = view.manifest();
     return manifest == null
         ? List.of()
         : Stream.concat(view.keepers().stream(), manifest.retired().stream())
-            .filter(keeper -> !reports.containsKey(keeper) && !refusals.containsKey(keeper))
+            .filter(
+                keeper ->
+                    !reports.containsKey(keeper)
+                        && (!refusals.containsKey(keeper)
+                            || refusals.get(keeper) == Refusal.POLICY_PENDING))
             .toList();
   }
 

@@ -31,16 +31,14 @@ import org.jspecify.annotations.Nullable;
 public final class Intervention
     implements Machine<
         Intervention.Request, DurableMessage, Intervention.Timer, Intervention.Result> {
-  private static final long TICK_MS = 250;
   private static final int PORTION = 256;
 
   private final KeeperView view;
+  private final RequestLoop loop;
   private final List<InterventionState> states = new ArrayList<>();
   private final Map<PeerId, List<InterventionState>> responses = new LinkedHashMap<>();
-  private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
   private @Nullable Request request;
   private boolean isSent;
-  private long deadlineMs;
 
   /** The only command, which must be given once. See {@link Intervene}. */
   public record Request(
@@ -66,6 +64,7 @@ public final class Intervention
 
   public Intervention(ClientConfig config) {
     this.view = new KeeperView(config);
+    this.loop = new RequestLoop(view);
   }
 
   @Override
@@ -75,16 +74,12 @@ public final class Intervention
       Outbox<DurableMessage, Timer, Result> out) {
     if (in instanceof In.Do(Request first)) {
       request = first;
-      deadlineMs = nowMs + KeeperView.PATIENCE_MS;
     }
     Request given = request;
     if (given == null) {
       return;
     }
-    view.observe(in, nowMs, out);
-    if (in instanceof In.Do || in instanceof In.Fired) {
-      out.after(TICK_MS, Timer.TICK);
-      view.tick(nowMs, out);
+    if (loop.handle(in, nowMs, out, Timer.TICK)) {
       isSent = false;
     } else if (in instanceof In.Received(PeerId from, DurableMessage.Response response)
         && response.client() == view.client) {
@@ -120,10 +115,8 @@ public final class Intervention
   }
 
   private void onResponse(Request given, PeerId from, DurableMessage.Response message, long nowMs) {
-    if (message instanceof Refused refused
-        && refused.refusal() != Refusal.POLICY_PENDING
-        && view.keepers().contains(from)) {
-      refusals.put(from, refused.refusal());
+    if (message instanceof Refused refused) {
+      loop.onRefused(from, refused.refusal());
     } else if (message instanceof Intervened response
         && response.request() == states.size()
         && response.states().size() == portionOf(given)
@@ -141,7 +134,7 @@ public final class Intervention
                   .toList())) {
         responses.clear();
         isSent = false;
-        deadlineMs = nowMs + KeeperView.PATIENCE_MS;
+        loop.onProgress(nowMs);
       }
     }
   }
@@ -177,11 +170,11 @@ public final class Intervention
     if (states.size() == given.size()) {
       return new Done(List.copyOf(states));
     }
-    if (!refusals.isEmpty() && view.blocksMajority(refusals.keySet())) {
-      Refusal refusal = refusals.values().iterator().next();
+    Refusal refusal = loop.finalRefusal();
+    if (refusal != null) {
       return new Failed("the keepers refuse, because " + refusal.text(), refusal.isDenial());
     }
-    if (nowMs < deadlineMs - view.impatienceMs(nowMs)) {
+    if (!loop.isOverdue(nowMs)) {
       return null;
     }
     boolean isFull =

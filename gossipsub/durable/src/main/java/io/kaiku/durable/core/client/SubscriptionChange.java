@@ -20,7 +20,6 @@ import io.kaiku.kernel.machine.Outbox;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -50,19 +49,16 @@ public final class SubscriptionChange
   /** The start of a subscription that receives only the events that are not stable yet. */
   public static final long NOW = Batch.MAX_NUMBER + 1;
 
-  private static final long TICK_MS = 250;
-
   private final KeeperView view;
+  private final RequestLoop loop;
   private final RandomGenerator random;
   private final Set<PeerId> responded = new HashSet<>();
-  private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
   private final Map<PeerId, Generation> generations = new HashMap<>();
   private final Map<StreamId, Long> start = new TreeMap<>();
   private @Nullable Request request;
   private @Nullable Definition definition;
   private Phase phase = Phase.LOCATE;
   private long retryMs = Long.MIN_VALUE;
-  private long deadlineMs = Long.MAX_VALUE;
 
   /** What to do. */
   public enum Kind {
@@ -158,6 +154,7 @@ public final class SubscriptionChange
 
   SubscriptionChange(KeeperView view, RandomGenerator random) {
     this.view = view;
+    this.loop = new RequestLoop(view);
     this.random = random;
   }
 
@@ -171,18 +168,13 @@ public final class SubscriptionChange
     }
     if (in instanceof In.Do(Request given)) {
       begin(given);
-      deadlineMs = nowMs + KeeperView.PATIENCE_MS;
     }
-    view.observe(in, nowMs, out);
-    if (in instanceof In.Do || in instanceof In.Fired) {
-      out.after(TICK_MS, Timer.TICK);
-      view.tick(nowMs, out);
-
-    } else if (in instanceof In.Received(PeerId from, DurableMessage message)) {
+    loop.handle(in, nowMs, out, Timer.TICK);
+    if (in instanceof In.Received(PeerId from, DurableMessage message)) {
       onResponse(from, message);
     }
     Result result = step(nowMs, out);
-    if (result == null && nowMs >= deadlineMs - view.impatienceMs(nowMs)) {
+    if (result == null && loop.isOverdue(nowMs)) {
       phase = Phase.DONE;
       result =
           new Rejected(
@@ -224,12 +216,8 @@ public final class SubscriptionChange
           when isAwaited(response.client(), response.request())
               && view.counts(from, response.version()) ->
           responded.add(from);
-      case Refused response
-          when isAwaited(response.client(), response.request())
-              && response.refusal() != Refusal.STORE_FAILED
-              && response.refusal() != Refusal.POLICY_PENDING
-              && response.refusal() != Refusal.RETIRED ->
-          refusals.put(from, response.refusal());
+      case Refused response when isAwaited(response.client(), response.request()) ->
+          loop.onRefused(from, response.refusal());
       default -> {}
     }
   }
@@ -244,10 +232,10 @@ public final class SubscriptionChange
       return null;
     }
     Result result = null;
+    Refusal refusal = loop.finalRefusal();
     if (request.start.offset() > 0 && !view.isOrdered()) {
       result = new Rejected(Refusal.NO_OFFSETS.text(), false);
-    } else if (view.blocksMajority(refusals.keySet())) {
-      Refusal refusal = refusals.values().iterator().next();
+    } else if (refusal != null) {
       result = new Rejected("the keepers refuse, because " + refusal.text(), refusal.isDenial());
     } else if (isUnsettled(request)) {
       // The keepers agree within a second, unless the only one that has it fails.
