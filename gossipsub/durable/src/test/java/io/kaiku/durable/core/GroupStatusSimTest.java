@@ -97,7 +97,7 @@ class GroupStatusSimTest {
           .contains(Math.abs(minutes) + " min " + (minutes < 0 ? "behind" : "ahead"));
       assertThat(problemOf(world.keeper(1 - index), reporter)).isEmpty();
     }
-    assertThat(wrong.warnings()).anyMatch(text -> text.contains("correct the clock"));
+    assertThat(wrong.warnings()).anyMatch(text -> text.contains("check the clocks"));
   }
 
   private static String problemOf(SimKeeper keeper, SimKeeper reporter) {

@@ -63,12 +63,7 @@ class UnwellMemberSimTest {
 
   @Test
   void onlySettingsWithAVersionReplaceADefinitionFromRunTime() {
-    var year = new Manifest.Retention(365 * DurableWorld.DAY_MS, Long.MAX_VALUE, false);
-    operator.perform(
-        CatalogueRequest.change(
-            TOPIC,
-            operator.find(TOPIC).version(),
-            DurableWorld.specOf(year, Manifest.Access.OPEN)));
+    var year = retainFor(365 * DurableWorld.DAY_MS);
     SimKeeper careless = world.followers().getFirst();
     careless.order = SimKeeper.Order.TOPIC;
     careless.restart(careless.manifest);
@@ -88,12 +83,7 @@ class UnwellMemberSimTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
   void eventsExpireAtMembersWhoseLogsHaveNoSpace(int count) {
-    var hour = new Manifest.Retention(TopicSpec.MIN_AGE_MS, Long.MAX_VALUE, false);
-    operator.perform(
-        CatalogueRequest.change(
-            TOPIC,
-            operator.find(TOPIC).version(),
-            DurableWorld.specOf(hour, Manifest.Access.OPEN)));
+    retainFor(TopicSpec.MIN_AGE_MS);
     publisher.store(5);
     world.encodesMessages = false;
     world.run(1_000).keepers.stream().limit(count).forEach(keeper -> keeper.isLogFull = true);
@@ -134,5 +124,32 @@ class UnwellMemberSimTest {
 
     hung.thaw();
     world.run(2_000).assertComplete(hung);
+  }
+
+  @Test
+  void aMemberThatHasMissedALongerRetentionExpiresNothingWhileTheOthersStart() {
+    retainFor(TopicSpec.MIN_AGE_MS);
+    publisher.store(5);
+    world.encodesMessages = false;
+    world.run(1_000).keeper(2).isLogFull = true;
+    retainFor(DurableWorld.DAY_MS);
+    world.run(TopicSpec.MIN_AGE_MS + 60_000);
+
+    for (SimKeeper keeper : world.keepers.subList(0, 2)) {
+      keeper.isLogStalled = true;
+      keeper.restart(keeper.manifest);
+    }
+
+    assertThat(world.run(30_000).keepers).allMatch(keeper -> keeper.status().held() == 5);
+  }
+
+  private Manifest.Retention retainFor(long maxAgeMs) {
+    var retention = new Manifest.Retention(maxAgeMs, Long.MAX_VALUE, false);
+    operator.perform(
+        CatalogueRequest.change(
+            TOPIC,
+            operator.find(TOPIC).version(),
+            DurableWorld.specOf(retention, Manifest.Access.OPEN)));
+    return retention;
   }
 }

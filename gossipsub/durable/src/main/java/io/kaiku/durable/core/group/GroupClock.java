@@ -57,7 +57,7 @@ final class GroupClock {
     return "its clock is "
         + (Math.abs(leadMs) + MINUTE_MS / 2) / MINUTE_MS
         + (leadMs > 0 ? " min ahead of" : " min behind")
-        + " the time of its group; correct the clock";
+        + " the time of its group; check the clocks of all members";
   }
 
   /** See {@link GroupView#agreedClockMs}. */
@@ -79,11 +79,18 @@ final class GroupClock {
             .filter(context::isPresent)
             .map(context::pulseOf)
             .map(Objects::requireNonNull)
+            // A member that has not replayed its log reports no revision.
+            .filter(pulse -> pulse.status().revision() > 0)
             .toList();
     boolean wouldKnow =
         context.leads()
             || pulses.stream().anyMatch(pulse -> pulse.verdict() == Pulse.Verdict.WANTED)
-            || clocks().size() == roster.members().size();
+            || roster.members().keySet().stream()
+                .allMatch(
+                    member ->
+                        member.equals(context.self)
+                            || pulses.stream()
+                                .anyMatch(pulse -> pulse.status().peer().equals(member)));
     return wouldKnow
         && context.storedRevision() > 0
         && pulses.stream().allMatch(pulse -> pulse.status().revision() <= context.storedRevision());
