@@ -64,6 +64,25 @@ class GroupStatusSimTest {
     world.run(6_000).assertComplete(survivor);
   }
 
+  @Test
+  void itNamesNoMemberToForceIfTheIntactLogMayBeBehind() {
+    SimKeeper intact = world.followers().getFirst();
+    intact.kill();
+    publisher.store(5);
+    world
+        .run(2_000)
+        .running()
+        .forEach(
+            keeper -> {
+              keeper.kill();
+              keeper.logFiles = null;
+            });
+    world.keepers.forEach(SimKeeper::start);
+    world.run(6_000);
+
+    assertThat(intact.groupStatus().progress()).contains("kaiku group force on each");
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
   void itDoesNotAdviseForceWhileAMemberMayReturnWithItsLog(int lostLogs) {

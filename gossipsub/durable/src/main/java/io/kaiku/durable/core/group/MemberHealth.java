@@ -10,7 +10,6 @@ import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -210,20 +209,30 @@ final class MemberHealth {
         || members().stream().anyMatch(other -> other.revision() > context.membership.revision)) {
       return waiting;
     }
-    GroupStatus.Member best =
+    // An intact log can reach beyond all that was applied, and a store can be ahead of another's
+    // log.
+    long applied =
+        members().stream().mapToLong(member -> member.mark().index()).max().orElseThrow();
+    String target =
         members().stream()
-            .filter(member -> keepers.contains(member.peer()))
-            .max(
-                Comparator.<GroupStatus.Member>comparingLong(member -> member.mark().index())
-                    .thenComparing(member -> !hasLostVote(member.peer()))
-                    .thenComparing(GroupStatus.Member::peer))
-            .orElseThrow();
+            .filter(
+                member ->
+                    votes == 1
+                        && keepers.contains(member.peer())
+                        && !hasLostVote(member.peer())
+                        && member.mark().index() == applied
+                        && member.laggingTopics() == 0
+                        && context.statusOf(member.peer()) != null)
+            .findAny()
+            .map(member -> "that of " + member.peer())
+            .orElse("each, and keep only the one with the highest offsets and no losses");
     return "no majority can form, because only "
         + votes
         + " of "
         + keepers.size()
-        + " keepers have a vote; stop all, and run kaiku group force on the data directory of "
-        + best.peer();
+        + " keepers have a vote; unless the lost volumes can return, stop all keepers, back up"
+        + " their data directories, and run kaiku group force on "
+        + target;
   }
 
   /** Returns whether this leader has a majority only with members that report a full disk. */
