@@ -80,6 +80,7 @@ spec:
             failureThreshold: 300
           livenessProbe:
             httpGet: {path: /livez, port: admin}
+            failureThreshold: 12 # a keeper that hangs has already given up the lead, and may only be slow
             timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: admin}

@@ -123,6 +123,7 @@ startupProbe:
   failureThreshold: {{ .startSeconds }}
 livenessProbe:
   httpGet: {path: /livez, port: admin}
+  failureThreshold: 12 # a keeper that hangs has already given up the lead, and may only be slow
   timeoutSeconds: 5
 readinessProbe:
   httpGet: {path: /readyz, port: admin}

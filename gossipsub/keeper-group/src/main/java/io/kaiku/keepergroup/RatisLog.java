@@ -327,7 +327,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
   @Override
   public Optional<String> failure() {
-    return failure == null && transport.log.isStalled()
+    return failure == null && transport.log.hangs()
         ? Optional.of("the group's log in " + directory.root() + " hangs; check the disk")
         : Optional.ofNullable(failure);
   }
@@ -344,7 +344,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
   @Override
   public Condition condition() {
-    if (transport.log.isStalled()) {
+    if (transport.log.hangs()) {
       return Condition.HUNG;
     }
     LogServer current = server;

@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -22,9 +23,11 @@ final class StallGuard implements RaftTransport {
   /** Something that is watched from its first sign of progress on. */
   static final class Progress {
     private volatile @Nullable Long lastNanos;
+    private volatile @Nullable Long noticedNanos;
 
     void record() {
       lastNanos = System.nanoTime();
+      noticedNanos = null;
     }
 
     void unwatch() {
@@ -35,6 +38,17 @@ final class StallGuard implements RaftTransport {
       Long last = lastNanos;
       return last != null
           && TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - last) > GroupLog.STALL_MS;
+    }
+
+    /**
+     * Returns whether it is still stalled a second after that was noticed, which rules out a pause
+     * of the whole process.
+     */
+    boolean hangs() {
+      Long noticed =
+          isStalled() ? Objects.requireNonNullElseGet(noticedNanos, System::nanoTime) : null;
+      noticedNanos = noticed;
+      return noticed != null && System.nanoTime() - noticed > TimeUnit.SECONDS.toNanos(1);
     }
   }
 

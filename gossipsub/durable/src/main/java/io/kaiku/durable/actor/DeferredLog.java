@@ -55,7 +55,9 @@ final class DeferredLog implements GroupLog {
 
   @Override
   public void keepAlive() {
-    log().keepAlive();
+    if (opened != null) {
+      opened.keepAlive();
+    }
   }
 
   @Override

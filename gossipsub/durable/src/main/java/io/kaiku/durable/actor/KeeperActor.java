@@ -90,8 +90,7 @@ final class KeeperActor
             this::isManager,
             finder,
             this::context,
-            () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)),
-            watchdog::onProgress);
+            () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)));
     this.managers = managers;
     this.mirror = mirror;
     this.connections =
@@ -123,6 +122,7 @@ final class KeeperActor
   private KeeperPeer open() {
     var opened =
         new KeeperPeer(topics, catalogue, store.current(), new SecureRandom(), monotonicMs());
+    opened.reportProgressTo(watchdog::onProgress);
     mirror.updateAll(opened);
     problem = opened.problem().orElse(null);
     return opened;

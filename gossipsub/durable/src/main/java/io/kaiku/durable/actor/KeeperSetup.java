@@ -73,14 +73,12 @@ final class KeeperSetup {
    *
    * @param context is first called when the keeper runs
    * @param wakeUp see {@link GroupLogProvider#factory}
-   * @param onOpen runs for each ordered topic that is opened, because one step can open thousands
    */
   CatalogueConfig catalogue(
       BiPredicate<PeerId, CatalogueRequest> managers,
       KeeperFinder finder,
       Supplier<ProtocolContext> context,
-      Runnable wakeUp,
-      Runnable onOpen) {
+      Runnable wakeUp) {
     SortedMap<String, CatalogueConfig.Configured> configured = new TreeMap<>();
     for (String topic : kept) {
       ManifestSettings manifest = settings.of(topic);
@@ -108,10 +106,7 @@ final class KeeperSetup {
         configured,
         settings.catalogue.prefixes(),
         new Policy(managers, finder, rights, settings),
-        (topic, manifest) -> {
-          onOpen.run();
-          return orderedTopic(topic, manifest);
-        },
+        this::orderedTopic,
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
         whyNoGroup(),

@@ -63,6 +63,7 @@ final class GroupContext implements GroupView {
   final GroupClock clock = new GroupClock(this);
   final MemberHealth health = new MemberHealth(this);
 
+  Runnable progressListener = () -> {};
   long nowMs;
   long clockMs;
 
@@ -376,6 +377,14 @@ final class GroupContext implements GroupView {
   @Override
   public List<Limit.Usage> usageOf(String topic) {
     return limits.usageOf(topic);
+  }
+
+  @Override
+  public void onProgress() {
+    progressListener.run();
+    if (role instanceof Role.Member member) {
+      member.log.keepAlive();
+    }
   }
 
   @Override

@@ -467,6 +467,11 @@ public final class KeeperPeer
     }
   }
 
+  /** Sets what runs between the parts of a long step, such as a sync of thousands of topics. */
+  public void reportProgressTo(Runnable listener) {
+    context.progressListener = listener;
+  }
+
   /** Returns all topics that it keeps now, including those of their dead letters. */
   public List<String> topics() {
     return Stream.concat(context.unordered.topics().stream(), context.topics.names().stream())

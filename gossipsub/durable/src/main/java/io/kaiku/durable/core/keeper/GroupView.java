@@ -47,6 +47,9 @@ public interface GroupView {
   /** Returns the usage of the limits that a topic shares with the others. */
   List<Limit.Usage> usageOf(String topic);
 
+  /** Reports that a part of a long step is done, so that the keeper does not count as hung. */
+  void onProgress();
+
   /** Reports that the store has other records than the group. */
   void onDiverged(String evidence);
 }

@@ -47,6 +47,7 @@ public final class OrderedTopics {
   private static final long ACTIVE_MS = 12_000;
 
   private static final long IDLE_TICK_MS = 20_000;
+  private static final int TOPICS_PER_SYNC = 256;
 
   final KeeperHost unordered;
   private final GroupView group;
@@ -112,6 +113,7 @@ public final class OrderedTopics {
 
   /** Opens a topic, or gives it another manifest. */
   void open(String topic, Manifest manifest) {
+    group.onProgress();
     Keeper known = has(topic) ? keeperOf(topic) : null;
     if (known == null) {
       Keeper.Config config = configs.apply(topic, manifest);
@@ -139,6 +141,7 @@ public final class OrderedTopics {
   }
 
   void remove(String topic) {
+    group.onProgress();
     keepers.remove(topic);
     activeUntilMs.remove(topic);
     written.remove(topic);
@@ -150,6 +153,7 @@ public final class OrderedTopics {
 
   /** Sets the ends of a topic's streams. The ends of the closed streams are made durable first. */
   void setEnds(String topic, Collection<StreamEnd> ends) {
+    group.onProgress();
     run(
         topic,
         keeper -> {
@@ -282,7 +286,7 @@ public final class OrderedTopics {
 
   /** Makes the new records durable and readable. */
   public void syncWritten() {
-    unordered.store.sync(written);
+    sync(written);
     written.forEach(
         topic ->
             run(
@@ -304,8 +308,16 @@ public final class OrderedTopics {
   public void syncAll() {
     syncWritten();
     unsynced.forEach(topic -> keeperOf(topic).streams.save());
-    unordered.store.sync(unsynced);
+    sync(unsynced);
     unsynced.clear();
+  }
+
+  private void sync(Set<String> topics) {
+    List<String> all = List.copyOf(topics);
+    for (int from = 0; from < all.size(); from += TOPICS_PER_SYNC) {
+      unordered.store.sync(all.subList(from, Math.min(all.size(), from + TOPICS_PER_SYNC)));
+      group.onProgress();
+    }
   }
 
   /**
