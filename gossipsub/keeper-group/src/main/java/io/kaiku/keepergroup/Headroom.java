@@ -28,7 +28,8 @@ final class Headroom {
   /** Measures the disk. Only the log's thread calls it. */
   void sample() throws IOException {
     long bytes = Math.min(MAX_BYTES, directory.volume().totalBytes(directory.root()) / PARTS);
-    isUsed = directory.volume().usableBytes(directory.root()) < bytes;
+    // The margin keeps equal disks from passing the leadership around as segments come and go.
+    isUsed = directory.volume().usableBytes(directory.root()) < bytes + (isUsed ? bytes / 2 : 0);
     if (isUsed && warnings.record(1, TimeUnit.NANOSECONDS.toMillis(System.nanoTime())) > 0) {
       LOG.warn(
           "the disk of {} has no space left for events, because the group's log needs the last {}"

@@ -109,6 +109,9 @@ class UnwellMemberSimTest {
     operator.perform(CatalogueRequest.delete("large", version));
     assertThat(world.run(1_000).keepers).noneMatch(keeper -> keeper.machine().keeps("large"));
 
+    world.addKeeper("eu");
+    operator.moveTo(SimOperator.planOf(world.keepers.subList(1, 4), ""));
+
     world.keepers.forEach(keeper -> keeper.isLowOnSpace = false);
     world.run(4_000);
     publisher.store(1);

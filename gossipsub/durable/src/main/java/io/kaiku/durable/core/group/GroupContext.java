@@ -322,7 +322,7 @@ final class GroupContext implements GroupView {
           MemberHealth.NO_VOTE;
       case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
       case Role.Member member ->
-          member.log.failure().orElse(member.isLowOnSpace() ? Refusal.DISK_FULL.text() : "");
+          member.log.failure().orElse(member.isLowOnSpace() ? MemberHealth.LOW_ON_SPACE : "");
       case Role.Applying working -> "";
     };
   }

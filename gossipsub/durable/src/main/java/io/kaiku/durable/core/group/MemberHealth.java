@@ -29,6 +29,10 @@ final class MemberHealth {
   static final String NO_VOTE =
       "it has lost its log, and has no vote until a leader sends it a new one";
 
+  /** Other keepers recognise this text too. Such a member still works, and only takes no events. */
+  static final String LOW_ON_SPACE =
+      Refusal.DISK_FULL.text() + ", except for the space that its log needs";
+
   /**
    * A member is behind if it lacks an entry that the leader had applied this long before the
    * member's pulse.
@@ -117,7 +121,7 @@ final class MemberHealth {
     if (status == null || context.config.policy().denialOf(keeper) != null) {
       return absenceOf(keeper);
     }
-    if (!status.problem().isEmpty()) {
+    if (!status.problem().isEmpty() && !LOW_ON_SPACE.equals(status.problem())) {
       return " cannot work: " + status.problem();
     }
     if (status.revision() < roster.version()) {
@@ -241,7 +245,7 @@ final class MemberHealth {
     int withSpace = 1;
     for (GroupLog.Voter voter : context.voters()) {
       Pulse pulse = context.hears(voter.peer()) ? context.pulseOf(voter.peer()) : null;
-      if (pulse != null && pulse.status().problem().equals(Refusal.DISK_FULL.text())) {
+      if (pulse != null && pulse.status().problem().startsWith(Refusal.DISK_FULL.text())) {
         full++;
       } else if (pulse != null) {
         withSpace++;
