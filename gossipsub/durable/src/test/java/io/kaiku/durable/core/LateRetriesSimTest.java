@@ -71,4 +71,17 @@ class LateRetriesSimTest {
     assertThat(cutOff.failures()).hasSize(1);
     assertThat(cutOff.stored).isEqualTo(5);
   }
+
+  @Test
+  void anOutageOfAllKeepersDoesNotUseUpTheWindow() {
+    cutOff.store(1);
+    world.keepers.forEach(SimKeeper::freeze);
+    cutOff.publishWithIdOf(null);
+    world.run(100).keepers.forEach(SimKeeper::kill);
+    world.run(2 * WINDOW_MS).keepers.forEach(SimKeeper::start);
+
+    world.run(10_000);
+
+    assertThat(cutOff.stored).isEqualTo(2);
+  }
 }

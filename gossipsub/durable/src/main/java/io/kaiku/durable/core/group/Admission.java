@@ -152,8 +152,7 @@ final class Admission {
                 sequencer.entries().get(DeadLetterRecord.originOf(batch.stream().topic())))
             .spec();
     // The application may have published these events again, and their IDs may be forgotten by now.
-    if (context.clock.earliestMs() - batch.header().timeMs()
-            > Math.max(spec.deduplicationMs(), MIN_RETRY_MS)
+    if (proposer.ageSince(batch.header().timeMs()) > Math.max(spec.deduplicationMs(), MIN_RETRY_MS)
         && hasIds(batch, tables)) {
       return Refusal.TOO_LATE;
     }

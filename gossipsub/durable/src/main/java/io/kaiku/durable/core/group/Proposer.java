@@ -49,6 +49,11 @@ final class Proposer {
   private long number;
   private long ageOffsetMs;
 
+  // The running time has stood still from the last entry of the previous reign until this one
+  // began.
+  private long previousEntryMs;
+  private long reignSinceMs;
+
   /** Counts the times that commands may have been lost. */
   private long generation;
 
@@ -65,6 +70,8 @@ final class Proposer {
     reign = context.random.nextLong();
     Sequencer sequencer = context.sequencer();
     ageOffsetMs = (sequencer == null ? 0 : sequencer.ageMs()) - context.nowMs;
+    previousEntryMs = sequencer == null ? 0 : sequencer.timeMs();
+    reignSinceMs = context.nowMs;
     dropAll();
   }
 
@@ -87,6 +94,13 @@ final class Proposer {
 
   long ageMs() {
     return context.nowMs + ageOffsetMs;
+  }
+
+  /** Returns at least the running time that has passed since a publisher's timestamp. */
+  long ageSince(long timeMs) {
+    return Math.min(
+        context.clock.earliestMs() - timeMs,
+        Math.max(0, previousEntryMs - timeMs) + context.nowMs - reignSinceMs);
   }
 
   boolean hasRoom() {
