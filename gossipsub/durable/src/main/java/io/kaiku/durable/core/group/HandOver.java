@@ -38,6 +38,7 @@ final class HandOver {
   private @Nullable GroupPlan observedPlan;
   private boolean wasInPlace;
   private long inPlaceSinceMs;
+  private long stableSinceMs;
   private int losses;
 
   HandOver(GroupContext context) {
@@ -64,16 +65,20 @@ final class HandOver {
     if (!roster.plan().equals(observedPlan)) {
       observedPlan = roster.plan();
       losses = 0;
-      cancel();
     } else if (wasInPlace && !isInPlace) {
       losses = context.nowMs - inPlaceSinceMs < PROBATION_MS ? losses + 1 : 1;
     }
     inPlaceSinceMs = wasInPlace ? inPlaceSinceMs : context.nowMs;
     wasInPlace = isInPlace;
+    if (isInPlace
+        || roster.members().keySet().stream()
+            .noneMatch(keeper -> isPreferred(keeper, roster) && context.statusOf(keeper) != null)) {
+      stableSinceMs = context.nowMs;
+    }
   }
 
   private long waitMs() {
-    return losses < 2 ? HAND_OVER_MS : AFTER_RELAPSE.delayMs(losses - 2);
+    return losses < 2 ? 0 : AFTER_RELAPSE.delayMs(losses - 2);
   }
 
   /** Returns what the leadership waits for, or an empty string. */
@@ -111,22 +116,20 @@ final class HandOver {
             || context.storedRevision() != sequencer.revision();
     boolean mustGo = isUrgent || !roster.plan().keepers().containsKey(context.self);
     GroupLog.Voter successor = mustGo || !isLeaderInPlace(roster) ? successor(roster) : null;
-    boolean isEligibleAnew = handOverMs == Long.MAX_VALUE;
     if (successor == null
         || !(isUrgent || context.health.lagOf(successor.peer(), roster) == null)
-        || !(mustGo || isPreferred(successor.peer(), roster))) {
+        || !(mustGo
+            || (isPreferred(successor.peer(), roster)
+                && context.nowMs - stableSinceMs >= waitMs()))) {
       handOverMs = Long.MAX_VALUE;
-    } else if (isEligibleAnew
-        || context.nowMs >= handOverMs
-        || (isUrgent && handOverMs - context.nowMs > RETRY_MS)) {
+    } else if (handOverMs == Long.MAX_VALUE || context.nowMs >= handOverMs) {
       // A hand-over pauses the group until the successor has the whole log, so it must be keeping
       // up.
       if (isUrgent
           || (context.nowMs >= handOverMs && statusOf(successor).mark().index() >= handOverIndex)) {
         log.handOver(successor);
       }
-      long delayMs = isEligibleAnew && !mustGo ? waitMs() : HAND_OVER_MS;
-      handOverMs = context.nowMs + (isUrgent ? RETRY_MS : delayMs);
+      handOverMs = context.nowMs + (isUrgent ? RETRY_MS : HAND_OVER_MS);
       handOverIndex = sequencer.mark().index();
     }
   }
