@@ -72,7 +72,7 @@ final class Founding {
     membership.roster =
         new Roster(
             ++membership.revision, alone.keepers(), plan, !context.catalogue.entries().isEmpty());
-    context.system.saveTwice();
+    context.system.saveNewGroup();
   }
 
   /** Proposes the founder's tables. */

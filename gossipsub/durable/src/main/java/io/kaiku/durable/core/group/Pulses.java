@@ -182,7 +182,7 @@ final class Pulses {
   private void join(Bytes group, PeerId leader) {
     if (group.size() == GroupLog.ID_BYTES && context.config.logs() != null) {
       context.membership.group = group;
-      context.system.saveTwice();
+      context.system.saveNewGroup();
       context.becomeMember();
       context.emit(
           Envelope.GROUP, new KeeperEvent.Notice("it joins the keeper group of " + leader));

@@ -100,6 +100,18 @@ final class SystemTopic {
     }
   }
 
+  /**
+   * Saves that the keeper has become a member. Without space for that, it must start again from
+   * what the store has.
+   */
+  void saveNewGroup() {
+    try {
+      saveTwice();
+    } catch (StoreException.Full e) {
+      throw new StoreException.Failed(String.valueOf(e.getMessage()), e);
+    }
+  }
+
   /** Writes a checkpoint, and deletes those before the previous one. */
   void checkpoint(Bytes tables) {
     List<StreamId> earlier = topic().streams();
