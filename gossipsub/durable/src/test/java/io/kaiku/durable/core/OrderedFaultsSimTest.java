@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -267,10 +268,29 @@ class OrderedFaultsSimTest {
           .matches(Verdict::isAtLeastOnce)
           .returns(0L, Verdict::fenced);
       assertThat(world.members).extracting(member -> member.failure).containsOnly("");
+      if (planned.size() >= 3) {
+        verifyLiveness();
+      }
       world.members.forEach(SimMember::kill);
       world.publishers.forEach(SimPublisher::kill);
       planned.forEach(this::verifyCopy);
       assertThat(world.keepers).flatMap(SimKeeper::losses).isEmpty();
+    }
+
+    /** While a majority is well, publishing and consuming succeed within a bounded time. */
+    private void verifyLiveness() {
+      world.processes.forEach(process -> process.clockErrorMs = 0);
+      world.run(Leases.DURATION_MS);
+      operator.await(SimOperator.planOf(planned, ""));
+      SimKeeper unwell = random.nextBoolean() ? world.awaitLeader() : world.any(planned);
+      faults.afflict(unwell);
+      world.run(10_000);
+
+      assertThat(world.publishers.getFirst().store(1)).as("time to publish").isLessThan(5_000);
+      assertThat(world.runUntil("the event is handled", () -> world.checker.verdict().lost() == 0))
+          .as("time to consume")
+          .isLessThan(15_000);
+      faults.cure(unwell);
     }
 
     private void verifyCopy(SimKeeper keeper) {

@@ -77,6 +77,29 @@ final class RandomFaults {
     }
   }
 
+  /** Injects a lasting fault that concerns only one keeper. */
+  void afflict(SimKeeper keeper) {
+    switch (random.nextInt(8)) {
+      case 0 -> keeper.kill();
+      case 1 -> keeper.freeze();
+      case 2 -> keeper.hang();
+      case 3 -> keeper.crawl(random.nextLong(2_000, 8_000));
+      case 4 -> keeper.isLowOnSpace = true;
+      case 5 -> keeper.isLogFull = true;
+      case 6 -> keeper.mutedTo = peer -> true;
+      default -> keeper.clockErrorMs = clockErrorMs();
+    }
+  }
+
+  /** Ends the fault of {@link #afflict} with a restart. */
+  void cure(SimKeeper keeper) {
+    keeper.kill();
+    repair(keeper);
+    keeper.mutedTo = peer -> false;
+    keeper.thaw();
+    start(keeper);
+  }
+
   /** Destroys data of one member. The group must have three or more. */
   void destroy() {
     backup = backup == null ? victim.disk.copy() : backup;
@@ -116,6 +139,7 @@ final class RandomFaults {
   private void repair(SimKeeper keeper) {
     keeper.syncMs = 2;
     keeper.isLogStalled = false;
+    keeper.isLogFull = false;
     keeper.isLowOnSpace = false;
     keeper.clingsToLead = false;
     keeper.disk.capacity(Long.MAX_VALUE);

@@ -257,6 +257,19 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     freeze();
   }
 
+  /**
+   * Lets it run only once in each interval until it is killed, as when each sync takes that long.
+   */
+  void crawl(long intervalMs) {
+    hang();
+    later(
+        intervalMs,
+        () -> {
+          thaw();
+          later(10, () -> crawl(intervalMs));
+        });
+  }
+
   @Override
   void thaw() {
     isHung = false;

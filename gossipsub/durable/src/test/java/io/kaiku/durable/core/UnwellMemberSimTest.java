@@ -155,4 +155,16 @@ class UnwellMemberSimTest {
             DurableWorld.specOf(retention, Manifest.Access.OPEN)));
     return retention;
   }
+
+  @ParameterizedTest
+  @ValueSource(longs = {1_600, 2_500, 4_000, 5_500, 7_000})
+  void aSlowLeaderIsReplaced(long stepMs) {
+    SimKeeper slow = world.run(1_000).awaitLeader();
+    slow.crawl(stepMs);
+
+    world.run(12_000);
+
+    assertThat(world.awaitLeader()).isNotSameAs(slow);
+    assertThat(publisher.store(1)).isLessThan(1_000);
+  }
 }

@@ -52,6 +52,7 @@ final class GroupContext implements GroupView {
   final Bytes storeId;
   final RandomGenerator random;
   final SystemTopic system;
+  final Sluggishness pace;
   final Membership membership;
   final KeeperHost unordered;
   final OrderedTopics topics;
@@ -89,6 +90,7 @@ final class GroupContext implements GroupView {
     this.storeId = store.id();
     this.random = random;
     this.nowMs = nowMs;
+    this.pace = new Sluggishness(nowMs);
     this.clockMs = config.clock().applyAsLong(nowMs);
     this.system = new SystemTopic(store);
     this.membership = system.membership;
@@ -321,6 +323,8 @@ final class GroupContext implements GroupView {
               && member.log.condition() == GroupLog.Condition.BLANK ->
           MemberHealth.NO_VOTE;
       case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
+      case Role.Member member when pace.isSluggish() ->
+          "it is very slow; check its disk, its database and its processor";
       case Role.Member member ->
           member.log.failure().orElse(member.isLowOnSpace() ? MemberHealth.LOW_ON_SPACE : "");
       case Role.Applying working -> "";

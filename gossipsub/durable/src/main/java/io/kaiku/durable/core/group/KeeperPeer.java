@@ -230,7 +230,13 @@ public final class KeeperPeer
           onForwarded(topic, client, from, inner);
         }
       }
-      case Announce(Pulse pulse) -> pulses.onPulse(from, pulse);
+      case Announce(Pulse pulse) -> {
+        pulses.onPulse(from, pulse);
+        if (context.pace.isSluggish()) {
+          // By its next tick, this pulse may be too old to choose a successor by.
+          reconfiguration.tick();
+        }
+      }
       case Manage request -> server.onManage(from, null, request);
       case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
       case Locate request
@@ -279,6 +285,7 @@ public final class KeeperPeer
   private void tick() {
     context.out.after(
         OrderedTopics.TICK_MS, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK));
+    context.pace.tick(context.nowMs);
     updateHalt();
     pulses.tick();
     if (hasFailed) {
