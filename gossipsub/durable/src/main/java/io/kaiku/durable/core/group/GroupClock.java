@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.group;
 
+import io.kaiku.durable.core.keeper.GroupView;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Pulse;
