@@ -15,7 +15,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -110,10 +109,6 @@ final class TestGroup implements AutoCloseable {
 
     Bytes respond(PeerId from, Bytes request) {
       receivedBytes.addAndGet(request.size());
-      for (int left = request.size(); left > bytesPer20Ms; left -= bytesPer20Ms) {
-        responder.onReceiving(from);
-        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
-      }
       return responder.respond(from, request);
     }
 
@@ -130,7 +125,12 @@ final class TestGroup implements AutoCloseable {
       if (isCutOff || target.isCutOff || target.responder == null) {
         return CompletableFuture.failedFuture(new IOException("it is cut off"));
       }
-      return CompletableFuture.supplyAsync(() -> target.respond(id, request), target.requests);
+      var later = CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS, target.requests);
+      CompletableFuture<?> transfer = CompletableFuture.completedFuture(true);
+      for (int left = request.size(); left > target.bytesPer20Ms; left -= target.bytesPer20Ms) {
+        transfer = transfer.thenRunAsync(() -> target.responder.onReceiving(id), later);
+      }
+      return transfer.thenApplyAsync(done -> target.respond(id, request), target.requests);
     }
 
     /** Members that are connected send pulses all the time. */
