@@ -2,6 +2,7 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -83,5 +84,24 @@ class LateRetriesSimTest {
     world.run(10_000);
 
     assertThat(cutOff.stored).isEqualTo(2);
+  }
+
+  @Test
+  void aLoneKeeperWithoutACheckpointRemembersTheIdsFromBeforeAJumpOfItsClock() {
+    var lone = new DurableWorld(1);
+    lone.limits = CatalogueConfig.Limits.DEFAULT;
+    SimPublisher publisher = lone.startOrdered(1, DurableWorld.SPEC).addPublisher();
+    var event = publisher.publishWithIdOf(null);
+    publisher.awaitResults();
+    lone.keeper(0).clockErrorMs = DurableWorld.DAY_MS;
+    publisher.store(1);
+    lone.keeper(0).cutPower();
+    lone.keeper(0).start();
+    lone.run(5_000);
+
+    publisher.publishWithIdOf(event);
+    publisher.awaitResults();
+
+    assertThat(publisher.receipts.getLast().isDuplicate(0)).isTrue();
   }
 }

@@ -161,15 +161,21 @@ final class TableRecovery {
 
   /**
    * Returns an event up to which the records are too old to matter, so that a lost checkpoint does
-   * not cost a read of all of them.
+   * not cost a read of all of them. It goes by the running time, as the tables do, because the
+   * clock may have jumped.
    */
   private long lastIrrelevant(StreamId stream, long last) {
-    long sinceMs = store.newestTimeOf(stream) - tables.memoryMs();
+    long sinceMs = ageOf(stream, last, 0) - tables.memoryMs();
     long back = 1;
-    while (back < last && store.timeOf(stream, last - back) >= sinceMs) {
+    while (back < last && ageOf(stream, last - back, sinceMs) >= sinceMs) {
       back *= 2;
     }
     return Math.max(0, last - back);
+  }
+
+  private long ageOf(StreamId stream, long number, long ifMissingMs) {
+    KeptBatch record = number == 0 ? null : KeptBatch.read(store, stream, number);
+    return record == null ? ifMissingMs : record.header().ageMs();
   }
 
   private void replay(StreamId stream, long after, long last) {
