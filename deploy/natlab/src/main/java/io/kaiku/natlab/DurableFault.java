@@ -168,7 +168,7 @@ enum DurableFault {
         cluster.diskOf(KEEPER_EU).freeze();
         try {
           holdWithoutKeeper(trial, SILENT);
-          trial.awaitLogged(VICTIM, "the keeper makes no progress");
+          trial.awaitLogged(VICTIM, "check the disk");
         } finally {
           cluster.diskOf(KEEPER_EU).thaw();
         }
