@@ -167,4 +167,22 @@ class UnwellMemberSimTest {
     assertThat(world.awaitLeader()).isNotSameAs(slow);
     assertThat(publisher.store(1)).isLessThan(1_000);
   }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aMemberThatIsLowOnSpaceTakesOverFromALeaderThatLeavesOrIsSlow(boolean leaves) {
+    world.keepers.forEach(keeper -> keeper.isLowOnSpace = true);
+    SimKeeper leader = world.run(5_000).awaitLeader();
+
+    if (leaves) {
+      operator.perform(operator.requestFor(SimOperator.planOf(world.followers(), "")));
+    } else {
+      leader.crawl(2_000);
+    }
+
+    SimKeeper successor = world.run(12_000).awaitLeader();
+    long term = successor.logFiles.term;
+    assertThat(successor).isNotSameAs(leader);
+    assertThat(world.run(20_000).awaitLeader().logFiles.term).isEqualTo(term);
+  }
 }

@@ -141,7 +141,7 @@ final class HandOver {
             voter ->
                 voter.equals(context.health.voterOf(voter.peer()))
                     && roster.plan().keepers().containsKey(voter.peer())
-                    && canTakeOver(statusOf(voter)))
+                    && canTakeOver(statusOf(voter), roster))
         .max(
             Comparator.<GroupLog.Voter, Boolean>comparing(
                     voter -> context.health.lagOf(voter.peer(), roster) == null)
@@ -150,8 +150,16 @@ final class HandOver {
         .orElse(null);
   }
 
-  /** A topic that no member may keep must not tie the other topics to a failing leader. */
-  private boolean canTakeOver(GroupStatus.Member member) {
+  private boolean canTakeOver(GroupStatus.Member member, Roster roster) {
+    if (MemberHealth.LOW_ON_SPACE.equals(member.problem())) {
+      // It takes no events, but it can lead the changes that free space.
+      String own = context.fault();
+      return hasResigned
+          || !roster.plan().keepers().containsKey(context.self)
+          || !(own.isEmpty() || MemberHealth.LOW_ON_SPACE.equals(own));
+    }
+    // A topic that no member may keep must not tie the other topics to a failing leader.
+
     return member.problem().isEmpty()
         || ((hasResigned || !context.fault().isEmpty()) && context.lacksOnlySameRight(member));
   }
