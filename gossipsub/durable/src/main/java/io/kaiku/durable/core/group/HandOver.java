@@ -43,6 +43,7 @@ final class HandOver {
 
   HandOver(GroupContext context) {
     this.context = context;
+    this.stableSinceMs = context.nowMs;
   }
 
   void resign() {
