@@ -323,7 +323,7 @@ final class GroupContext implements GroupView {
               && member.log.condition() == GroupLog.Condition.BLANK ->
           MemberHealth.NO_VOTE;
       case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
-      case Role.Member member when pace.isSluggish() ->
+      case Role.Member member when pace.isSluggish() && member.log.failure().isEmpty() ->
           "it is very slow; check its disk, its database and its processor";
       case Role.Member member ->
           member.log.failure().orElse(member.isLowOnSpace() ? MemberHealth.LOW_ON_SPACE : "");
