@@ -72,7 +72,8 @@ final class GroupClock {
 
   /**
    * A keeper that is behind may not know yet that a retention has been raised. The leader would
-   * know, and so would one of all members. Expiry thus goes on when full disks leave no leader.
+   * know, and so would at least one member if all of them respond. Expiry thus goes on when full
+   * disks leave no leader.
    */
   private boolean isCurrent(Roster roster) {
     List<Pulse> pulses =
