@@ -11,7 +11,6 @@ import io.kaiku.keepergroup.TestGroup.Member;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -171,6 +170,7 @@ class GroupLogTest {
     assertThat(founder.directory.aside()).isNotEmptyDirectory();
     Wait.until(
         "it knows that it has no vote", () -> founder.log.condition() == GroupLog.Condition.BLANK);
+
     saveSnapshot(group.without(founder), index);
     TestKeeper.setVoters(group.members, group.members);
     founder.awaitEntry(group.commit("second"));
@@ -311,12 +311,19 @@ class GroupLogTest {
       member.awaitEntry(index);
       member.log.saveSnapshot(index, TABLES);
     }
+    // The file appears before its directory is synced, but the log offers it only afterwards.
     Wait.until(
         "the snapshots are saved",
-        () ->
-            members.stream()
-                .allMatch(
-                    member ->
-                        Files.exists(member.directory.snapshots().resolve(Long.toString(index)))));
+        () -> members.stream().allMatch(member -> snapshotIndexOf(member) == index));
+  }
+
+  private static long snapshotIndexOf(Member member) {
+    try {
+      var server = (LogServer) SegmentCache.read(member.log, "server");
+      var snapshot = server == null ? null : server.machine.getLatestSnapshot();
+      return snapshot == null ? -1 : snapshot.getIndex();
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError(e.getMessage(), e);
+    }
   }
 }
