@@ -7,6 +7,7 @@ import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -58,8 +59,8 @@ final class SubscriptionReader {
   private final SubscriptionMember member;
   private final ReadGuard guard;
   private final ReadPacer pacer = new ReadPacer();
-  private final Queue<In<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer>>
-      inbox = new ArrayDeque<>();
+  private final Queue<In<SubscriptionMember.Command, DurableMessage, Tick>> inbox =
+      new ArrayDeque<>();
 
   private @Nullable Manifest manifest;
   private long tickMs = Long.MAX_VALUE;
@@ -126,7 +127,7 @@ final class SubscriptionReader {
       if (Sockets.nowMs() >= deadlineMs) {
         stop(new IOException("it was not read to its end within the timeout: " + delay));
       } else if (Sockets.nowMs() >= tickMs) {
-        step(new In.Fired<>(SubscriptionMember.Timer.TICK));
+        step(new In.Fired<>(Tick.TICK));
         sockets.flush();
       } else if (!runTasks()) {
         receive();
@@ -236,9 +237,8 @@ final class SubscriptionReader {
     step(new In.Do<>(command));
   }
 
-  private void step(In<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer> in)
-      throws IOException {
-    var out = new Outbox<DurableMessage, SubscriptionMember.Timer, MemberEvent>();
+  private void step(In<SubscriptionMember.Command, DurableMessage, Tick> in) throws IOException {
+    var out = new Outbox<DurableMessage, Tick, MemberEvent>();
     member.handle(in, Sockets.nowMs(), out);
     for (var effect : out.effects()) {
       switch (effect) {

@@ -2,6 +2,8 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.CatalogueSession;
 import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.RequestEvent;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.kernel.id.PeerId;
@@ -14,9 +16,7 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** A client that runs one operation on a catalogue or a group. Cancelling its result ends it. */
-final class CatalogueCall<R>
-    extends Client<
-        CatalogueSession.Operation<R>, CatalogueSession.Timer, CatalogueSession.Event<R>> {
+final class CatalogueCall<R> extends Client<CatalogueSession.Operation<R>, Tick, RequestEvent<R>> {
   final CompletableFuture<R> result = new CompletableFuture<>();
 
   private final CatalogueSession.Operation<R> operation;
@@ -42,12 +42,8 @@ final class CatalogueCall<R>
   }
 
   @Override
-  Machine<
-          CatalogueSession.Operation<R>,
-          DurableMessage,
-          CatalogueSession.Timer,
-          CatalogueSession.Event<R>>
-      createMachine(ClientConfig config, RandomGenerator random) {
+  Machine<CatalogueSession.Operation<R>, DurableMessage, Tick, RequestEvent<R>> createMachine(
+      ClientConfig config, RandomGenerator random) {
     var session = new CatalogueSession<R>(config);
     return (in, nowMs, out) -> guard(() -> session.handle(in, nowMs, out));
   }
@@ -67,15 +63,15 @@ final class CatalogueCall<R>
   }
 
   @Override
-  void onEvent(CatalogueSession.Event<R> event) {
+  void onEvent(RequestEvent<R> event) {
     switch (event) {
-      case CatalogueSession.Progress<R>(String text) ->
+      case RequestEvent.Progress<R>(String text) ->
           guard(() -> progress.accept(Printable.replaceControls(text, '?')));
-      case CatalogueSession.Done<R>(R value) -> {
+      case RequestEvent.Done<R>(R value) -> {
         beforeCompletion.accept(value);
         result.complete(value);
       }
-      case CatalogueSession.Failed<R>(CatalogueReply.Outcome outcome, String cause) ->
+      case RequestEvent.Failed<R>(CatalogueReply.Outcome outcome, String cause) ->
           result.completeExceptionally(
               DurableFailure.of(outcome, Printable.replaceControls(cause, '?')));
     }

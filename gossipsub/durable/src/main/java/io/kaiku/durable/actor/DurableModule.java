@@ -370,48 +370,23 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   @Override
   public CompletionStage<Definition> change(String topic, SubscriptionChange.Request request) {
-    return start(new TopicRequest<>(this, topic, SubscriptionChange::new, request))
-        .result
-        .thenApply(
-            result ->
-                switch (result) {
-                  case SubscriptionChange.Done(Definition definition) -> definition;
-                  case SubscriptionChange.NotFound() ->
-                      throw new DurableFailure(
-                          DurableFailure.Kind.NOT_FOUND,
-                          "the subscription " + request.name() + " does not exist");
-                  case SubscriptionChange.Rejected(String cause, boolean isDenied) ->
-                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
-                });
+    return run(topic, SubscriptionChange::new, request);
   }
 
   @Override
   public CompletionStage<List<InterventionState>> intervene(
       String topic, Intervention.Request request) {
-    return start(
-            new TopicRequest<>(this, topic, (config, random) -> new Intervention(config), request))
-        .result
-        .thenApply(
-            result ->
-                switch (result) {
-                  case Intervention.Done(List<InterventionState> states) -> states;
-                  case Intervention.Failed(String cause, boolean isDenied) ->
-                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
-                });
+    return run(topic, (config, random) -> new Intervention(config), request);
   }
 
   @Override
   public CompletionStage<Inspection.Reports> inspect(String topic, Inspection.Request request) {
-    return start(
-            new TopicRequest<>(this, topic, (config, random) -> new Inspection(config), request))
-        .result
-        .thenApply(
-            result ->
-                switch (result) {
-                  case Inspection.Reports reports -> reports;
-                  case Inspection.Failed(String cause, boolean isDenied) ->
-                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
-                });
+    return run(topic, (config, random) -> new Inspection(config), request);
+  }
+
+  private <C, R> CompletionStage<R> run(
+      String topic, TopicRequest.Factory<C, R> factory, C request) {
+    return start(new TopicRequest<>(this, topic, factory, request)).result.copy();
   }
 
   /**

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.consumer.HandlerRunner;
@@ -17,8 +18,7 @@ import java.util.random.RandomGenerator;
  * The actor of one member of a subscription at the keepers. After a crash it joins again as a new
  * member.
  */
-final class SubscriptionClient
-    extends Client<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
+final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, MemberEvent> {
   private static final long RELEASE_INTERVAL_MS = 100;
 
   final MemberHost host;
@@ -77,8 +77,8 @@ final class SubscriptionClient
   }
 
   @Override
-  Machine<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent>
-      createMachine(ClientConfig config, RandomGenerator random) {
+  Machine<SubscriptionMember.Command, DurableMessage, Tick, MemberEvent> createMachine(
+      ClientConfig config, RandomGenerator random) {
     var member = new SubscriptionMember(config, options, random, host.trialLock());
     HandlerRunner<MemberJob> runner =
         host.run(

@@ -2,13 +2,14 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.rpc.StartPoint;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.random.RandomGenerator;
 
 /** A replay from the keepers. */
-public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Replay.Event>
+public final class TopicReplay extends Client<Replay.Demand, Tick, Replay.Event>
     implements TopicBackend.Reader {
   private static final long READ_AHEAD_BYTES = 2 << 20;
 

@@ -1,32 +1,32 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
-import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.kernel.machine.Machine;
+import io.kaiku.durable.core.client.RequestEvent;
+import io.kaiku.durable.core.client.RequestLoop;
+import io.kaiku.durable.core.client.Tick;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BiFunction;
 import java.util.random.RandomGenerator;
 
 /** A client whose machine takes one command and emits one result. */
-final class TopicRequest<C, T, E> extends Client<C, T, E> {
-  final CompletableFuture<E> result = new CompletableFuture<>();
+final class TopicRequest<C, R> extends Client<C, Tick, RequestEvent<R>> {
+  final CompletableFuture<R> result = new CompletableFuture<>();
 
-  private final BiFunction<ClientConfig, RandomGenerator, Machine<C, DurableMessage, T, E>> factory;
+  private final Factory<C, R> factory;
   private final C request;
 
-  TopicRequest(
-      DurableModule module,
-      String topic,
-      BiFunction<ClientConfig, RandomGenerator, Machine<C, DurableMessage, T, E>> factory,
-      C request) {
+  interface Factory<C, R> {
+    RequestLoop<C, R> create(ClientConfig config, RandomGenerator random);
+  }
+
+  TopicRequest(DurableModule module, String topic, Factory<C, R> factory, C request) {
     super(module, topic, "request");
     this.factory = factory;
     this.request = request;
   }
 
   @Override
-  Machine<C, DurableMessage, T, E> createMachine(ClientConfig config, RandomGenerator random) {
-    return factory.apply(config, random);
+  RequestLoop<C, R> createMachine(ClientConfig config, RandomGenerator random) {
+    return factory.create(config, random);
   }
 
   @Override
@@ -35,9 +35,13 @@ final class TopicRequest<C, T, E> extends Client<C, T, E> {
   }
 
   @Override
-  void onEvent(E event) {
+  void onEvent(RequestEvent<R> event) {
     finish();
-    result.complete(event);
+    if (event instanceof RequestEvent.Done<R>(R value)) {
+      result.complete(value);
+    } else if (event instanceof RequestEvent.Failed<R> failed) {
+      result.completeExceptionally(DurableFailure.of(failed.outcome(), failed.cause()));
+    }
   }
 
   @Override

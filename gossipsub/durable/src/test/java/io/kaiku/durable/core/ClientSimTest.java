@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.log.LogStore;
@@ -44,14 +46,14 @@ import org.junit.jupiter.api.Test;
 
 /** Checks what clients do about missing, silent and conflicting keepers. */
 class ClientSimTest {
-  private static SimClient<Replay.Demand, Replay.Timer, Replay.Event> replay(DurableWorld world) {
+  private static SimClient<Replay.Demand, Tick, Replay.Event> replay(DurableWorld world) {
     return new SimClient<>(
         world,
         (config, own) -> new Replay(config, SubscriptionChange.BEGINNING, false),
         new Replay.Demand(Long.MAX_VALUE));
   }
 
-  private static Inspection.Result inspect(DurableWorld world) {
+  private static RequestEvent<Inspection.Reports> inspect(DurableWorld world) {
     var client =
         new SimClient<>(
             world, (config, own) -> new Inspection(config), new Inspection.Request(false));
@@ -123,7 +125,7 @@ class ClientSimTest {
     long beforeMs = publisher.clockMs(world.net.nowMs());
     world.publishFor(2_000).run(2_000).keeper(2).kill();
 
-    var result = (Inspection.Reports) inspect(world);
+    var result = ((RequestEvent.Done<Inspection.Reports>) inspect(world)).result();
 
     assertThat(result.reports())
         .containsOnlyKeys(world.keeper(0).id, world.keeper(1).id)

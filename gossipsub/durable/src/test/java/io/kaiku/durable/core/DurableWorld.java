@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.EventRef;
@@ -306,15 +309,15 @@ final class DurableWorld {
     net.partition(peer -> ids.contains(peer.id()));
   }
 
-  SubscriptionChange.Result change(Kind kind, long startMs) {
+  RequestEvent<Definition> change(Kind kind, long startMs) {
     return change(kind, StartPoint.atTime(startMs));
   }
 
-  SubscriptionChange.Result change(Kind kind, StartPoint start) {
+  RequestEvent<Definition> change(Kind kind, StartPoint start) {
     return change(new SubscriptionChange.Request(kind, "billing", List.of(), start));
   }
 
-  SubscriptionChange.Result change(SubscriptionChange.Request request) {
+  RequestEvent<Definition> change(SubscriptionChange.Request request) {
     var client = new SimClient<>(this, SubscriptionChange::new, request);
     runUntil("a change has a result", () -> !client.events.isEmpty());
     client.kill();
@@ -330,8 +333,8 @@ final class DurableWorld {
             new Intervention.Request("billing", true, skip, retries));
     runUntil("an intervention has a result", () -> !client.events.isEmpty());
     client.kill();
-    assertThat(client.events.getFirst()).isInstanceOf(Intervention.Done.class);
-    return ((Intervention.Done) client.events.getFirst()).states();
+    assertThat(client.events.getFirst()).isInstanceOf(RequestEvent.Done.class);
+    return ((RequestEvent.Done<List<InterventionState>>) client.events.getFirst()).result();
   }
 
   /** Replays until nothing more arrives. */
@@ -349,7 +352,7 @@ final class DurableWorld {
   }
 
   /** Starts a replay that ends. */
-  SimClient<Replay.Demand, Replay.Timer, Replay.Event> startReplay(String topic, StartPoint start) {
+  SimClient<Replay.Demand, Tick, Replay.Event> startReplay(String topic, StartPoint start) {
     return new SimClient<>(
         this,
         topic,

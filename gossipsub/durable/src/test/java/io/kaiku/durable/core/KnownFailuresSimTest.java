@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -185,7 +186,7 @@ class KnownFailuresSimTest {
   @Test
   void noEventIsSkippedBetweenTheReplayAndLiveDelivery() {
     world.net.latency(Latency.uniform(1, 100));
-    List<SimClient<Replay.Demand, Replay.Timer, Replay.Event>> replays = new ArrayList<>();
+    List<SimClient<Replay.Demand, Tick, Replay.Event>> replays = new ArrayList<>();
     for (int i = 0; i < 400; i++) {
       publisher.publish(1);
       world.run(7);

@@ -2,7 +2,7 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -85,7 +85,7 @@ class LimitsSimTest {
     world.run(2_000);
 
     assertThat(member.failure).contains("no room for further positions");
-    assertThat(world.change(Kind.DELETE, 0)).isInstanceOf(SubscriptionChange.Done.class);
+    assertThat(world.change(Kind.DELETE, 0)).isInstanceOf(RequestEvent.Done.class);
   }
 
   /** Fills the state to exactly 64 MiB, with entries of a kind that keepers ignore. */

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.CatalogueOperations;
 import io.kaiku.durable.core.client.CatalogueSession;
+import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -148,8 +149,7 @@ class OrderedRecoverySimTest {
     world.keepers.forEach(world::assertComplete);
   }
 
-  private static CatalogueSession.Event<Optional<TopicEntry>> find(
-      DurableWorld world, String topic) {
+  private static RequestEvent<Optional<TopicEntry>> find(DurableWorld world, String topic) {
     var client =
         new SimClient<>(
             world,
@@ -184,7 +184,7 @@ class OrderedRecoverySimTest {
     assertThat(old)
         .allSatisfy(
             keeper -> assertThat(keeper.losses()).singleElement().asString().contains("by force"));
-    assertThat(find(world, TOPIC)).isInstanceOf(CatalogueSession.Done.class);
+    assertThat(find(world, TOPIC)).isInstanceOf(RequestEvent.Done.class);
     assertThat(find(world, "new")).asString().contains("does not exist");
     old.forEach(SimKeeper::wipe);
     old.forEach(SimKeeper::start);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
@@ -23,7 +24,7 @@ class RequestLoopSimTest {
   void everyChangeWaitsOutAPassingRefusal(Refusal refusal) {
     refuseForASecond(refusal);
     assertThat(world.change(SubscriptionChange.Kind.OPEN, DurableWorld.BEGINNING))
-        .isInstanceOf(SubscriptionChange.Done.class);
+        .isInstanceOf(RequestEvent.Done.class);
 
     world.addPublisher().store(1);
     var stored =
@@ -44,7 +45,7 @@ class RequestLoopSimTest {
             world, (config, random) -> new Inspection(config), new Inspection.Request(false));
     world.runUntil("there is a result", () -> !client.events.isEmpty());
 
-    var result = (Inspection.Reports) client.events.getFirst();
+    var result = ((RequestEvent.Done<Inspection.Reports>) client.events.getFirst()).result();
     assertThat(result.reports()).hasSize(1);
     assertThat(result.refusals()).isEmpty();
   }

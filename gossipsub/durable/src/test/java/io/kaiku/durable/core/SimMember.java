@@ -5,6 +5,7 @@ import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.client.TrialLock;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Envelope;
@@ -25,8 +26,7 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 
 /** A member of a subscription, whose handlers take time and can fail. */
-final class SimMember
-    extends SimProcess<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
+final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, MemberEvent> {
   final List<Event> handled = new ArrayList<>();
   final List<Event> deadLetters = new ArrayList<>();
   final List<MemberJob> givenUp = new ArrayList<>();
@@ -64,8 +64,7 @@ final class SimMember
   }
 
   @Override
-  Machine<SubscriptionMember.Command, Envelope, SubscriptionMember.Timer, MemberEvent> create(
-      RandomGenerator random) {
+  Machine<SubscriptionMember.Command, Envelope, Tick, MemberEvent> create(RandomGenerator random) {
     ready = false;
     stopped = false;
     failure = "";

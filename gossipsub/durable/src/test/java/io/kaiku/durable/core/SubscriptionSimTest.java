@@ -2,9 +2,12 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
@@ -215,7 +218,7 @@ class SubscriptionSimTest {
     long total = world.publishFor(2_000).settle().acknowledged();
     world.keeper(2).kill();
 
-    assertThat(world.change(Kind.RESET, timeMs)).isInstanceOf(SubscriptionChange.Done.class);
+    assertThat(world.change(Kind.RESET, timeMs)).isInstanceOf(RequestEvent.Done.class);
     world.keeper(2).start();
     assertThat(world.settle().repeated()).isEqualTo(total - before);
     assertThat(member.failure).isEmpty();
@@ -249,7 +252,7 @@ class SubscriptionSimTest {
     var request =
         new SubscriptionChange.Request(
             Kind.OPEN, "billing", List.of(), StartPoint.atTime(0), options);
-    return ((SubscriptionChange.Done) world.change(request)).definition().options().text();
+    return ((RequestEvent.Done<Definition>) world.change(request)).result().options().text();
   }
 
   @Test
@@ -295,10 +298,13 @@ class SubscriptionSimTest {
     SimMember member = world.addMember();
     long total = world.publishFor(2_000).settle().acknowledged();
 
-    assertThat(world.change(Kind.DELETE, 0)).isInstanceOf(SubscriptionChange.Done.class);
+    assertThat(world.change(Kind.DELETE, 0)).isInstanceOf(RequestEvent.Done.class);
     world.run(1_000);
     assertThat(member.failure).contains("has been deleted");
-    assertThat(world.change(Kind.DELETE, 0)).isEqualTo(new SubscriptionChange.NotFound());
+    assertThat(world.change(Kind.DELETE, 0))
+        .isEqualTo(
+            new RequestEvent.Failed<>(
+                CatalogueReply.Outcome.NOT_FOUND, "the subscription billing does not exist"));
 
     world.addMember();
     assertThat(world.settle().repeated()).isEqualTo(total);

@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
@@ -29,12 +30,8 @@ import org.jspecify.annotations.Nullable;
  * @param <R> the result
  */
 public final class CatalogueSession<R>
-    implements Machine<
-        CatalogueSession.Operation<R>,
-        DurableMessage,
-        CatalogueSession.Timer,
-        CatalogueSession.Event<R>> {
-  private static final long TICK_MS = 250;
+    implements Machine<CatalogueSession.Operation<R>, DurableMessage, Tick, RequestEvent<R>> {
+
   private static final long RETRY_MS = 1_000;
 
   /** How long an operation waits for keepers that it can do without. */
@@ -49,7 +46,7 @@ public final class CatalogueSession<R>
   Optional<TopicSpec> defaults = Optional.empty();
 
   private final long client;
-  private final List<Event<R>> events = new ArrayList<>();
+  private final List<RequestEvent<R>> events = new ArrayList<>();
   private @Nullable Wait wait;
   private @Nullable Call call;
   private long lastRequest = GroupSurvey.REQUEST;
@@ -64,23 +61,6 @@ public final class CatalogueSession<R>
   public interface Operation<R> {
     void begin(CatalogueSession<R> session);
   }
-
-  /** The only timer. */
-  public enum Timer {
-    TICK
-  }
-
-  /** An output. Any event other than {@link Progress} ends the session. */
-  public sealed interface Event<R> {}
-
-  /** Describes what the operation is now waiting for. */
-  public record Progress<R>(String text) implements Event<R> {}
-
-  /** The operation has succeeded. */
-  public record Done<R>(R result) implements Event<R> {}
-
-  /** The operation has failed. If the outcome is {@code UNAVAILABLE}, it may still take effect. */
-  public record Failed<R>(CatalogueReply.Outcome outcome, String cause) implements Event<R> {}
 
   private record Wait(BooleanSupplier condition, Runnable next) {}
 
@@ -109,9 +89,9 @@ public final class CatalogueSession<R>
 
   @Override
   public void handle(
-      In<Operation<R>, DurableMessage, Timer> in,
+      In<Operation<R>, DurableMessage, Tick> in,
       long stepMs,
-      Outbox<DurableMessage, Timer, Event<R>> out) {
+      Outbox<DurableMessage, Tick, RequestEvent<R>> out) {
     if (ended) {
       return;
     }
@@ -127,7 +107,7 @@ public final class CatalogueSession<R>
       default -> {}
     }
     if (in instanceof In.Do || in instanceof In.Fired) {
-      out.after(TICK_MS, Timer.TICK);
+      out.after(Tick.INTERVAL_MS, Tick.TICK);
       survey.tick(nowMs, out);
     }
     advance(out);
@@ -140,16 +120,16 @@ public final class CatalogueSession<R>
     if (current == null || !current.asked.contains(from)) {
       return;
     }
-    if (reply.outcome() == CatalogueReply.Outcome.UNAVAILABLE) {
+    if (reply.outcome() == Outcome.UNAVAILABLE) {
       current.obstacle = reply.text();
-      current.dueMs = Math.min(current.dueMs, nowMs + TICK_MS);
+      current.dueMs = Math.min(current.dueMs, nowMs + Tick.INTERVAL_MS);
     } else {
       call = null;
       current.next.accept(reply);
     }
   }
 
-  private void advance(Outbox<DurableMessage, Timer, Event<R>> out) {
+  private void advance(Outbox<DurableMessage, Tick, RequestEvent<R>> out) {
     while (wait != null && wait.condition.getAsBoolean()) {
       Runnable next = wait.next;
       wait = null;
@@ -157,10 +137,10 @@ public final class CatalogueSession<R>
     }
     boolean isLate = nowMs - stepBeganMs >= KeeperView.PATIENCE_MS;
     if (wait != null && isLate) {
-      fail(CatalogueReply.Outcome.UNAVAILABLE, survey.explain());
+      fail(Outcome.UNAVAILABLE, survey.explain());
     } else if (call != null && isLate) {
       fail(
-          CatalogueReply.Outcome.UNAVAILABLE,
+          Outcome.UNAVAILABLE,
           call.obstacle.isEmpty() ? survey.explainSilence(call.asked) : call.obstacle);
     } else if (call != null && nowMs >= call.dueMs) {
       List<PeerId> keepers = call.keepers.get();
@@ -202,19 +182,19 @@ public final class CatalogueSession<R>
   void poll(String text, Runnable next) {
     if (!text.isEmpty() && !text.equals(progress)) {
       progress = text;
-      events.add(new Progress<>(text));
+      events.add(new RequestEvent.Progress<>(text));
     }
-    await(() -> nowMs - stepBeganMs >= TICK_MS / 2, next);
+    await(() -> nowMs - stepBeganMs >= Tick.INTERVAL_MS / 2, next);
   }
 
   /** Returns whether a reply calls for reading and changing again. */
   boolean shouldRepeat(CatalogueReply reply) {
-    return reply.outcome() == CatalogueReply.Outcome.CONFLICT && ++conflicts <= MAX_CONFLICTS;
+    return reply.outcome() == Outcome.CONFLICT && ++conflicts <= MAX_CONFLICTS;
   }
 
   /** Returns whether a reply reports success, and otherwise fails the operation. */
   boolean requireDone(CatalogueReply reply) {
-    if (reply.outcome() != CatalogueReply.Outcome.DONE) {
+    if (reply.outcome() != Outcome.DONE) {
       fail(reply.outcome(), reply.text());
     }
     return !ended;
@@ -224,17 +204,17 @@ public final class CatalogueSession<R>
   <V> void require(CatalogueReply reply, Optional<V> part, Consumer<V> next) {
     if (requireDone(reply)) {
       part.ifPresentOrElse(
-          next, () -> fail(CatalogueReply.Outcome.REFUSED, "the keeper's response is incomplete"));
+          next, () -> fail(Outcome.REFUSED, "the keeper's response is incomplete"));
     }
   }
 
   void complete(R result) {
     ended = true;
-    events.add(new Done<>(result));
+    events.add(new RequestEvent.Done<>(result));
   }
 
-  void fail(CatalogueReply.Outcome outcome, String cause) {
+  void fail(Outcome outcome, String cause) {
     ended = true;
-    events.add(new Failed<>(outcome, cause));
+    events.add(new RequestEvent.Failed<>(outcome, cause));
   }
 }

@@ -41,8 +41,6 @@ public final class DurablePublisher
   /** How long an event may wait for its result. */
   public static final long TIMEOUT_MS = 30_000;
 
-  private static final long TICK_MS = 250;
-
   /**
    * The time without events after which it stops probing the keepers. The next event then waits for
    * a round trip.
@@ -221,7 +219,7 @@ public final class DurablePublisher
       out.emit(new Idle(stream));
       return;
     }
-    out.after(TICK_MS, Timer.TICK);
+    out.after(Tick.INTERVAL_MS, Timer.TICK);
     boolean isQuiet = nowMs - busyMs >= QUIET_PROBE_MS && !view.reachable(nowMs).isEmpty();
     if (!isQuiet || nowMs - probedMs >= QUIET_PROBE_MS) {
       probedMs = nowMs;

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Intervene;
 import io.kaiku.durable.core.rpc.DurableMessage.Intervened;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.Response;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.FailureState.Retry;
@@ -11,7 +12,6 @@ import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
-import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -26,18 +26,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * Stores the skip of an event, or the retries of dead letters, at a majority of the keepers, or
  * reads their states. It sends retries in portions, and waits for room for as long as the members
- * make progress.
+ * make progress. The result is the state of the skip, or of each retry. After a failure, a part of
+ * the request may have been stored.
  */
-public final class Intervention
-    implements Machine<
-        Intervention.Request, DurableMessage, Intervention.Timer, Intervention.Result> {
+public final class Intervention extends RequestLoop<Intervention.Request, List<InterventionState>> {
   private static final int PORTION = 256;
 
-  private final KeeperView view;
-  private final RequestLoop loop;
   private final List<InterventionState> states = new ArrayList<>();
   private final Map<PeerId, List<InterventionState>> responses = new LinkedHashMap<>();
-  private @Nullable Request request;
+
   private boolean isSent;
 
   /** The only command, which must be given once. See {@link Intervene}. */
@@ -48,75 +45,35 @@ public final class Intervention
     }
   }
 
-  /** The only timer. */
-  public enum Timer {
-    TICK
-  }
-
-  /** The only event, which follows within ten seconds of the last progress. */
-  public sealed interface Result {}
-
-  /** The state of the skip, or of each retry. */
-  public record Done(List<InterventionState> states) implements Result {}
-
-  /** A part of the request may have been stored. */
-  public record Failed(String cause, boolean isDenied) implements Result {}
-
   public Intervention(ClientConfig config) {
-    this.view = new KeeperView(config);
-    this.loop = new RequestLoop(view);
+    super(new KeeperView(config));
   }
 
   @Override
-  public void handle(
-      In<Request, DurableMessage, Timer> in,
-      long nowMs,
-      Outbox<DurableMessage, Timer, Result> out) {
-    if (in instanceof In.Do(Request first)) {
-      request = first;
-    }
-    Request given = request;
-    if (given == null) {
-      return;
-    }
-    if (loop.handle(in, nowMs, out, Timer.TICK)) {
-      isSent = false;
-    } else if (in instanceof In.Received(PeerId from, DurableMessage.Response response)
-        && response.client() == view.client) {
-      onResponse(given, from, response, nowMs);
-    }
-    Result result = resultOf(given, nowMs);
-    if (result != null) {
-      request = null;
-      out.emit(result);
-    } else if (!isSent && view.manifest() != null) {
+  @Nullable RequestEvent<List<InterventionState>> advance(
+      Request given, In<?, ?, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    var result = resultOf(given, nowMs);
+    if (result == null && (!isSent || in instanceof In.Fired) && view.manifest() != null) {
       isSent = true;
       List<Retry> portion =
           given.skip == null
               ? given.retries.subList(states.size(), states.size() + portionOf(given))
               : List.of();
-      view.keepers()
-          .forEach(
-              keeper ->
-                  out.send(
-                      keeper,
-                      new Intervene(
-                          view.client,
-                          states.size(),
-                          given.name,
-                          given.applies,
-                          given.skip,
-                          portion)));
+      var message =
+          new Intervene(view.client, states.size(), given.name, given.applies, given.skip, portion);
+      view.keepers().forEach(keeper -> out.send(keeper, message));
     }
+    return result;
   }
 
   private int portionOf(Request given) {
     return Math.min(PORTION, given.size() - states.size());
   }
 
-  private void onResponse(Request given, PeerId from, DurableMessage.Response message, long nowMs) {
+  @Override
+  void onResponse(Request given, PeerId from, Response message, long nowMs) {
     if (message instanceof Refused refused) {
-      loop.onRefused(from, refused.refusal());
+      onRefused(from, refused.refusal());
     } else if (message instanceof Intervened response
         && response.request() == states.size()
         && response.states().size() == portionOf(given)
@@ -134,7 +91,7 @@ public final class Intervention
                   .toList())) {
         responses.clear();
         isSent = false;
-        loop.onProgress(nowMs);
+        onProgress(nowMs);
       }
     }
   }
@@ -166,28 +123,27 @@ public final class Intervention
         .findFirst();
   }
 
-  private @Nullable Result resultOf(Request given, long nowMs) {
+  private @Nullable RequestEvent<List<InterventionState>> resultOf(Request given, long nowMs) {
     if (states.size() == given.size()) {
-      return new Done(List.copyOf(states));
+      return new RequestEvent.Done<>(List.copyOf(states));
     }
-    Refusal refusal = loop.finalRefusal();
+    Refusal refusal = finalRefusal();
     if (refusal != null) {
-      return new Failed("the keepers refuse, because " + refusal.text(), refusal.isDenial());
+      return RequestEvent.refused(refusal);
     }
-    if (!loop.isOverdue(nowMs)) {
+    if (!isOverdue(nowMs)) {
       return null;
     }
     boolean isFull =
         given.applies
             && responses.values().stream()
                 .anyMatch(portion -> portion.contains(InterventionState.OPEN));
-    return new Failed(
+    return RequestEvent.unavailable(
         isFull
             ? FailureState.MAX_RETRIES
                 + " dead letters already wait for their retry; repeat the request when a consumer"
                 + " has handled them"
             : "no majority of the keepers has confirmed it, which needs a release after 1.0: "
-                + view.explain(nowMs),
-        false);
+                + view.explain(nowMs));
   }
 }

@@ -33,9 +33,7 @@ import org.jspecify.annotations.Nullable;
  * read, but the end is confirmed only when the keepers that have not reported it could not have
  * acknowledged an event on their own.
  */
-public final class Replay
-    implements Machine<Replay.Demand, DurableMessage, Replay.Timer, Replay.Event> {
-  private static final long TICK_MS = 250;
+public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick, Replay.Event> {
 
   /** How long it waits for a majority to report the end, if fewer keepers confirm it. */
   private static final long END_WAIT_MS = 2_000;
@@ -76,11 +74,6 @@ public final class Replay
    * keeper can exceed it.
    */
   public record Demand(long bytes) {}
-
-  /** The only timer. */
-  public enum Timer {
-    TICK
-  }
 
   /** An output, in the order of its stream. */
   public sealed interface Event {}
@@ -131,7 +124,7 @@ public final class Replay
 
   @Override
   public void handle(
-      In<Demand, DurableMessage, Timer> in, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+      In<Demand, DurableMessage, Tick> in, long nowMs, Outbox<DurableMessage, Tick, Event> out) {
     if (ended) {
       return;
     }
@@ -177,8 +170,8 @@ public final class Replay
     }
   }
 
-  private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    out.after(TICK_MS, Timer.TICK);
+  private void tick(long nowMs, Outbox<DurableMessage, Tick, Event> out) {
+    out.after(Tick.INTERVAL_MS, Tick.TICK);
     view.tick(nowMs, out);
     reader.tick(
         nowMs,
@@ -224,7 +217,7 @@ public final class Replay
   }
 
   /** Asks a keeper that has just responded for the start and the end, until they are known. */
-  private void locate(PeerId keeper, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+  private void locate(PeerId keeper, long nowMs, Outbox<DurableMessage, Tick, Event> out) {
     if (view.keepers().contains(keeper) && !view.hasEarlierTopic(keeper)) {
       if (!located) {
         out.send(keeper, new Locate(view.client, START_REQUEST, "", start));

@@ -1,44 +1,80 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Response;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all requests to the keepers of a topic share: the probes, the deadline, and which refusals
- * are final.
+ * A request to the keepers of a topic. This class probes the keepers, keeps the deadline, and
+ * decides which refusals are final. The only event follows within ten seconds of the last progress.
+ *
+ * @param <C> the only command, which must be given once
+ * @param <R> the result
  */
-final class RequestLoop {
-  private static final long TICK_MS = 250;
+public abstract class RequestLoop<C, R>
+    implements Machine<C, DurableMessage, Tick, RequestEvent<R>> {
 
-  private final KeeperView view;
+  final KeeperView view;
   private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
   private long deadlineMs = Long.MAX_VALUE;
+
+  /** Null before the command and after the result. */
+  private @Nullable C request;
 
   RequestLoop(KeeperView view) {
     this.view = view;
   }
 
-  /**
-   * Handles each input of a machine whose only command begins its request. Returns whether the
-   * input was that command or a tick.
-   */
-  <T> boolean handle(
-      In<?, DurableMessage, T> in, long nowMs, Outbox<DurableMessage, T, ?> out, T tick) {
-    view.observe(in, nowMs, out);
-    if (in instanceof In.Do) {
+  /** Handles a response to this client. */
+  abstract void onResponse(C given, PeerId from, Response response, long nowMs);
+
+  /** Sends what is due. Returns the result, or null if there is none yet. */
+  abstract @Nullable RequestEvent<R> advance(
+      C given, In<?, ?, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out);
+
+  @Override
+  public final void handle(
+      In<C, DurableMessage, Tick> in,
+      long nowMs,
+      Outbox<DurableMessage, Tick, RequestEvent<R>> out) {
+    if (in instanceof In.Do(C first)) {
+      request = first;
       onProgress(nowMs);
-    } else if (!(in instanceof In.Fired)) {
-      return false;
     }
-    out.after(TICK_MS, tick);
-    view.tick(nowMs, out);
-    return true;
+    C given = request;
+    if (given == null) {
+      return;
+    }
+    view.observe(in, nowMs, out);
+    if (in instanceof In.Do || in instanceof In.Fired) {
+      out.after(Tick.INTERVAL_MS, Tick.TICK);
+      view.tick(nowMs, out);
+    }
+    RequestEvent<R> result = step(given, in, nowMs, out);
+    if (result != null) {
+      request = null;
+      out.emit(result);
+    }
+  }
+
+  /**
+   * Handles an input, and returns the result or null. A client that updates the view itself calls
+   * this method instead of {@link #handle}, and the request then has no deadline.
+   */
+  final @Nullable RequestEvent<R> step(
+      C given, In<?, DurableMessage, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (in instanceof In.Received<?, ?, ?>(PeerId from, Response response)
+        && response.client() == view.client) {
+      onResponse(given, from, response, nowMs);
+    }
+    return advance(given, in, nowMs, out);
   }
 
   void onProgress(long nowMs) {

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.client;
 
+import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -7,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Defined;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.Response;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
@@ -15,7 +17,6 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
-import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.Collections;
 import java.util.HashMap;
@@ -30,18 +31,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates, resets or deletes a named subscription at a majority of the keepers.
+ * Creates, resets or deletes a named subscription at a majority of the keepers. The subscription
+ * then has the resulting definition, unless a concurrent change replaces it.
  *
  * <p>A creation finds its start, and only then checks that the subscription does not exist. Its
  * start therefore precedes the completion of any concurrent creation, and whichever wins skips no
  * event that was published after one of them had completed.
  */
-public final class SubscriptionChange
-    implements Machine<
-        SubscriptionChange.Request,
-        DurableMessage,
-        SubscriptionChange.Timer,
-        SubscriptionChange.Result> {
+public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Request, Definition> {
 
   /** The start of a subscription that receives all events that are kept. */
   public static final long BEGINNING = 0;
@@ -49,13 +46,11 @@ public final class SubscriptionChange
   /** The start of a subscription that receives only the events that are not stable yet. */
   public static final long NOW = Batch.MAX_NUMBER + 1;
 
-  private final KeeperView view;
-  private final RequestLoop loop;
   private final RandomGenerator random;
   private final Set<PeerId> responded = new HashSet<>();
   private final Map<PeerId, Generation> generations = new HashMap<>();
   private final Map<StreamId, Long> start = new TreeMap<>();
-  private @Nullable Request request;
+
   private @Nullable Definition definition;
   private Phase phase = Phase.LOCATE;
   private long retryMs = Long.MIN_VALUE;
@@ -111,33 +106,11 @@ public final class SubscriptionChange
     }
   }
 
-  /** The only timer. */
-  public enum Timer {
-    TICK
-  }
-
-  /** The only event, which follows within ten seconds. */
-  public sealed interface Result {}
-
-  /** The subscription has this generation, unless a concurrent change replaces it. */
-  public record Done(Definition definition) implements Result {}
-
-  /**
-   * The change is not known to have been made at a majority.
-   *
-   * @param isDenied whether an access list is the cause
-   */
-  public record Rejected(String cause, boolean isDenied) implements Result {}
-
-  /** The subscription to be reset or deleted does not exist. */
-  public record NotFound() implements Result {}
-
   /** Each phase needs the responses of a majority. */
   private enum Phase {
     LOCATE(0),
     CHECK(1),
-    DEFINE(2),
-    DONE(3);
+    DEFINE(2);
 
     /** The number of its requests. */
     final long request;
@@ -153,59 +126,22 @@ public final class SubscriptionChange
   }
 
   SubscriptionChange(KeeperView view, RandomGenerator random) {
-    this.view = view;
-    this.loop = new RequestLoop(view);
+    super(view);
     this.random = random;
   }
 
   @Override
-  public void handle(
-      In<Request, DurableMessage, Timer> in,
-      long nowMs,
-      Outbox<DurableMessage, Timer, Result> out) {
-    if (phase == Phase.DONE) {
-      return;
-    }
-    if (in instanceof In.Do(Request given)) {
-      begin(given);
-    }
-    loop.handle(in, nowMs, out, Timer.TICK);
-    if (in instanceof In.Received(PeerId from, DurableMessage message)) {
-      onResponse(from, message);
-    }
-    Result result = step(nowMs, out);
-    if (result == null && loop.isOverdue(nowMs)) {
-      phase = Phase.DONE;
-      result =
-          new Rejected(
-              "no majority of the keepers has confirmed it: " + view.explain(nowMs), false);
-    }
-    if (result != null) {
-      out.emit(result);
-    }
-  }
-
-  void begin(Request given) {
-    request = given;
-  }
-
-  void onResponse(PeerId from, DurableMessage message) {
+  void onResponse(Request given, PeerId from, Response message, long nowMs) {
     switch (message) {
       case Located response
-          when isAwaited(response.client(), response.request())
+          when response.request() == phase.request
               && phase != Phase.DEFINE
               && view.counts(from, response.version()) -> {
         responded.add(from);
         // The highest position counts, because a keeper that is catching up would start too early.
-        response
-            .position()
-            .forEach(
-                (stream, last) -> {
-                  if (phase == Phase.LOCATE
-                      && (start.size() < DurableMessage.MAX_STREAMS || start.containsKey(stream))) {
-                    start.merge(stream, last, Math::max);
-                  }
-                });
+        if (phase == Phase.LOCATE) {
+          response.position().forEach(this::raiseStart);
+        }
         Definition found = response.definition();
         generations.put(from, found == null ? Generation.NONE : found.generation());
         if (found != null && (definition == null || found.replaces(definition))) {
@@ -213,30 +149,38 @@ public final class SubscriptionChange
         }
       }
       case Defined response
-          when isAwaited(response.client(), response.request())
-              && view.counts(from, response.version()) ->
+          when response.request() == phase.request && view.counts(from, response.version()) ->
           responded.add(from);
-      case Refused response when isAwaited(response.client(), response.request()) ->
-          loop.onRefused(from, response.refusal());
+      case Refused response when response.request() == phase.request ->
+          onRefused(from, response.refusal());
       default -> {}
     }
   }
 
-  private boolean isAwaited(long client, long number) {
-    return client == view.client && number == phase.request;
+  private void raiseStart(StreamId stream, long last) {
+    if (start.size() < DurableMessage.MAX_STREAMS || start.containsKey(stream)) {
+      start.merge(stream, last, Math::max);
+    }
   }
 
-  /** Sends what is due. Returns the result once, and otherwise null. */
-  @Nullable Result step(long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    if (request == null || phase == Phase.DONE || view.manifest() == null) {
-      return null;
-    }
-    Result result = null;
-    Refusal refusal = loop.finalRefusal();
+  @Override
+  @Nullable RequestEvent<Definition> advance(
+      Request given, In<?, ?, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    var result = view.manifest() == null ? null : advancePhase(given, nowMs, out);
+    return result == null && isOverdue(nowMs)
+        ? RequestEvent.unavailable(
+            "no majority of the keepers has confirmed it: " + view.explain(nowMs))
+        : result;
+  }
+
+  private @Nullable RequestEvent<Definition> advancePhase(
+      Request request, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    RequestEvent<Definition> result = null;
+    Refusal refusal = finalRefusal();
     if (request.start.offset() > 0 && !view.isOrdered()) {
-      result = new Rejected(Refusal.NO_OFFSETS.text(), false);
+      result = RequestEvent.unavailable(Refusal.NO_OFFSETS.text());
     } else if (refusal != null) {
-      result = new Rejected("the keepers refuse, because " + refusal.text(), refusal.isDenial());
+      result = RequestEvent.refused(refusal);
     } else if (isUnsettled(request)) {
       // The keepers agree within a second, unless the only one that has it fails.
       if (nowMs >= retryMs) {
@@ -250,9 +194,7 @@ public final class SubscriptionChange
       responded.clear();
       retryMs = nowMs;
     }
-    if (result != null) {
-      phase = Phase.DONE;
-    } else if (nowMs >= retryMs) {
+    if (result == null && nowMs >= retryMs) {
       retryMs = nowMs + view.retryMs(nowMs);
       DurableMessage message =
           phase == Phase.DEFINE
@@ -285,17 +227,17 @@ public final class SubscriptionChange
                 .toList());
   }
 
-  private @Nullable Result completePhase(Request given, long nowMs) {
+  private @Nullable RequestEvent<Definition> completePhase(Request given, long nowMs) {
     Definition existing = definition == null || definition.deleted() ? null : definition;
     if (phase == Phase.DEFINE) {
-      return new Done(Objects.requireNonNull(definition));
+      return new RequestEvent.Done<>(Objects.requireNonNull(definition));
     }
     if ((given.kind == Kind.OPEN || given.kind == Kind.FIND) && existing != null) {
       Definition.Options known = existing.options();
       if (given.options.isEmpty()
           || given.options.equals(known.text())
           || !given.subjects.equals(existing.subjects())) {
-        return new Done(existing);
+        return new RequestEvent.Done<>(existing);
       }
       if (phase == Phase.CHECK) {
         definition = existing.with(new Definition.Options(known.revision() + 1, given.options));
@@ -303,7 +245,8 @@ public final class SubscriptionChange
       return null;
     }
     if (given.kind != Kind.OPEN && existing == null) {
-      return new NotFound();
+      return new RequestEvent.Failed<>(
+          Outcome.NOT_FOUND, "the subscription " + given.name + " does not exist");
     }
     if (phase == Phase.CHECK) {
       var generation =

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.client;
 
+import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -49,9 +50,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The application takes its tasks from the {@link #queue} between the steps of this machine.
  */
 public final class SubscriptionMember
-    implements Machine<
-        SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent> {
-  private static final long TICK_MS = 250;
+    implements Machine<SubscriptionMember.Command, DurableMessage, Tick, MemberEvent> {
+
   private static final long MAX_RELEASE_DELAY_MS = 2_000;
 
   /**
@@ -208,11 +208,6 @@ public final class SubscriptionMember
    */
   public record StopWhenCaughtUp() implements Command {}
 
-  /** The only timer. */
-  public enum Timer {
-    TICK
-  }
-
   /** Creates a member. */
   public SubscriptionMember(
       ClientConfig config, Options options, RandomGenerator random, TrialLock lock) {
@@ -248,9 +243,9 @@ public final class SubscriptionMember
 
   @Override
   public void handle(
-      In<Command, DurableMessage, Timer> in,
+      In<Command, DurableMessage, Tick> in,
       long nowMs,
-      Outbox<DurableMessage, Timer, MemberEvent> out) {
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
     if (ended) {
       return;
     }
@@ -261,11 +256,6 @@ public final class SubscriptionMember
             || (in instanceof In.Do(Command command) && command instanceof Start);
     view.observe(in, nowMs, out);
     switch (in) {
-      case In.Do(Start start) ->
-          opening.begin(
-              new SubscriptionChange.Request(
-                  SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start));
-
       case In.Do(Abandon abandon) -> {
         dispatcher.abandon(nowMs);
         // A call that blocks must not hold the other buckets for long.
@@ -290,7 +280,7 @@ public final class SubscriptionMember
       default -> {}
     }
     if (isTick) {
-      out.after(TICK_MS, Timer.TICK);
+      out.after(Tick.INTERVAL_MS, Tick.TICK);
       view.tick(nowMs, out);
       reader.tick(nowMs, dispatcher::forget);
       if (dispatcher.window.tick(nowMs, reader::isCaughtUp)) {
@@ -305,7 +295,7 @@ public final class SubscriptionMember
       end(new MemberEvent.Failed(conflict), out);
     }
     if (definition == null) {
-      open(nowMs, out);
+      open(in, nowMs, out);
     }
     if (definition != null && !ended) {
       work(definition, isTick, nowMs, out);
@@ -322,7 +312,7 @@ public final class SubscriptionMember
    * Verifies the signatures of the next input in advance. Unlike a step, this may overlap with the
    * use of the queue.
    */
-  public void prepare(In<Command, DurableMessage, Timer> in) {
+  public void prepare(In<Command, DurableMessage, Tick> in) {
     if (in instanceof In.Received(PeerId from, Page page)) {
       reader.prepare(from, page.client(), page.request(), page.batches());
     } else if (in instanceof In.Received(PeerId from, PagePart part)) {
@@ -340,7 +330,7 @@ public final class SubscriptionMember
     updateShare(nowMs);
   }
 
-  private void updateStuck(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+  private void updateStuck(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     boolean wasStuck = isStuck;
     isStuck = !stopping && dispatcher.queue.isStuck(nowMs);
     if (isStuck && !wasStuck) {
@@ -357,7 +347,7 @@ public final class SubscriptionMember
     return manifest == null ? 0 : reader.horizonMs() - manifest.retention().maxAgeMs();
   }
 
-  private void reportWaiting(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+  private void reportWaiting(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     String commitProblem = votes.commitProblem();
     if (waitingSinceMs > nowMs || (votes.hasMajority(nowMs) && commitProblem == null)) {
       waitingSinceMs = nowMs;
@@ -368,13 +358,19 @@ public final class SubscriptionMember
     }
   }
 
-  private void open(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
-    SubscriptionChange.Result result = stopping ? null : opening.step(nowMs, out);
+  private void open(
+      In<Command, DurableMessage, Tick> in,
+      long nowMs,
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
+    var request =
+        new SubscriptionChange.Request(
+            SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start);
+    RequestEvent<Definition> result = stopping ? null : opening.step(request, in, nowMs, out);
     if (stopping) {
       end(new MemberEvent.Stopped(), out);
-    } else if (result instanceof SubscriptionChange.Rejected(String cause, boolean isDenied)) {
-      end(new MemberEvent.Failed(cause, isDenied), out);
-    } else if (result instanceof SubscriptionChange.Done(Definition opened)) {
+    } else if (result instanceof RequestEvent.Failed(Outcome outcome, String cause)) {
+      end(new MemberEvent.Failed(cause, outcome == Outcome.DENIED), out);
+    } else if (result instanceof RequestEvent.Done(Definition opened)) {
       confirmedMs = nowMs;
       adopt(opened, out);
       if (!ended) {
@@ -384,7 +380,7 @@ public final class SubscriptionMember
     }
   }
 
-  private void adopt(Definition next, Outbox<DurableMessage, Timer, MemberEvent> out) {
+  private void adopt(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
     definition = next;
     dispatcher.reset(next.start());
     commits.reset();
@@ -410,7 +406,7 @@ public final class SubscriptionMember
       PeerId from,
       DurableMessage message,
       long nowMs,
-      Outbox<DurableMessage, Timer, MemberEvent> out) {
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
     switch (message) {
       case Page page -> reader.onPage(from, page, nowMs);
       case PagePart part when part.request() == PagePart.FOR_RETRIES -> onRetryBatches(from, part);
@@ -422,7 +418,7 @@ public final class SubscriptionMember
               && refused.client() == view.client
               && view.keepers().contains(from) ->
           onRefused(from, refused.refusal(), nowMs, out);
-      default -> opening.onResponse(from, message);
+      default -> {}
     }
   }
 
@@ -437,7 +433,7 @@ public final class SubscriptionMember
   }
 
   private void onRefused(
-      PeerId from, Refusal refusal, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+      PeerId from, Refusal refusal, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     if (votes.onRefused(from, refusal, nowMs)
         && (refusal.isDenial() || refusal.general() == Refusal.TOO_MANY)) {
       end(
@@ -448,7 +444,7 @@ public final class SubscriptionMember
   }
 
   private void onGrant(
-      PeerId from, Grant grant, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+      PeerId from, Grant grant, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     Long requestMs = sentMs.get(grant.request());
     Manifest manifest = view.manifest();
     if (definition == null || manifest == null || requestMs == null) {
@@ -536,7 +532,7 @@ public final class SubscriptionMember
       Definition current,
       boolean isTick,
       long nowMs,
-      Outbox<DurableMessage, Timer, MemberEvent> out) {
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
     dispatcher.deactivate(leases.expire(nowMs));
     if (stopsWhenCaughtUp && dispatcher.isIdleInAllBuckets() && reader.isCaughtUp()) {
       hasCaughtUp = true;
@@ -611,7 +607,7 @@ public final class SubscriptionMember
   }
 
   private void heartbeat(
-      Definition current, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+      Definition current, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     wasIdle = isIdle(nowMs);
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
@@ -656,7 +652,7 @@ public final class SubscriptionMember
     }
   }
 
-  private void end(MemberEvent event, Outbox<DurableMessage, Timer, MemberEvent> out) {
+  private void end(MemberEvent event, Outbox<DurableMessage, Tick, MemberEvent> out) {
     if (!ended) {
       ended = true;
       out.emit(event);

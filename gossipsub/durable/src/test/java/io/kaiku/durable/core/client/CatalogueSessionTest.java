@@ -195,8 +195,7 @@ class CatalogueSessionTest {
     }
   }
 
-  private <R> List<CatalogueSession.Event<R>> begin(
-      String topic, CatalogueSession.Operation<R> operation) {
+  private <R> List<RequestEvent<R>> begin(String topic, CatalogueSession.Operation<R> operation) {
     var session =
         new CatalogueSession<R>(
             new ClientConfig(
@@ -207,7 +206,7 @@ class CatalogueSessionTest {
                 message -> true,
                 ms -> ms,
                 () -> Bytes.EMPTY));
-    List<CatalogueSession.Event<R>> events = new ArrayList<>();
+    List<RequestEvent<R>> events = new ArrayList<>();
     BiConsumer<PeerId, DurableMessage> network =
         (to, message) ->
             stepKeeper(
@@ -251,7 +250,7 @@ class CatalogueSessionTest {
     agenda.computeIfAbsent(nowMs + delayMs, same -> new ArrayList<>()).add(task);
   }
 
-  private <R> CatalogueSession.Event<R> await(List<CatalogueSession.Event<R>> events) {
+  private <R> RequestEvent<R> await(List<RequestEvent<R>> events) {
     while (events.isEmpty()) {
       nowMs = agenda.firstKey();
       agenda.remove(nowMs).forEach(Runnable::run);
@@ -260,16 +259,16 @@ class CatalogueSessionTest {
   }
 
   private <R> R done(String topic, CatalogueSession.Operation<R> operation) {
-    CatalogueSession.Event<R> event = await(begin(topic, operation));
-    assertThat(event).isInstanceOf(CatalogueSession.Done.class);
-    return ((CatalogueSession.Done<R>) event).result();
+    RequestEvent<R> event = await(begin(topic, operation));
+    assertThat(event).isInstanceOf(RequestEvent.Done.class);
+    return ((RequestEvent.Done<R>) event).result();
   }
 
   private void assertFails(
       String topic, CatalogueSession.Operation<?> operation, Outcome outcome, String text) {
     assertThat(await(begin(topic, operation)))
         .isInstanceOfSatisfying(
-            CatalogueSession.Failed.class,
+            RequestEvent.Failed.class,
             failed -> {
               assertThat(failed.outcome()).isEqualTo(outcome);
               assertThat(failed.cause()).contains(text);
