@@ -1,8 +1,8 @@
 package io.kaiku.kafka;
 
-import io.kaiku.durable.core.client.PartitionDispatcher;
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.kafka.core.PartitionDispatcher;
+import io.kaiku.kafka.core.PartitionState;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;

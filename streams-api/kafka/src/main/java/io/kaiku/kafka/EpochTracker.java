@@ -1,7 +1,7 @@
 package io.kaiku.kafka;
 
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kafka.core.PartitionState;
 import java.util.Optional;
 
 /**

@@ -1,8 +1,8 @@
 package io.kaiku.kafka;
 
-import io.kaiku.durable.core.client.PartitionDispatcher;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.kafka.core.PartitionDispatcher;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -1,8 +1,8 @@
 package io.kaiku.kafka;
 
-import io.kaiku.durable.core.client.PartitionDispatcher;
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.kafka.core.PartitionDispatcher;
+import io.kaiku.kafka.core.PartitionState;
 import io.kaiku.node.metrics.LogThrottle;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.core.client.KafkaReport;
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.kafka.core.PartitionState;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

@@ -1,12 +1,12 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kafka.core.PartitionState;
 import io.kaiku.kernel.error.Causes;
 import java.util.HashMap;
 import java.util.List;

@@ -2,11 +2,11 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kafka.core.PartitionState;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.SeedRunner;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kafka.core.PartitionState;
 import io.kaiku.simkit.SeedRunner;
 import java.util.Arrays;
 import java.util.List;

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * The {@link BucketState} of each bucket of a member: read when it takes the bucket over, and
  * written as attempts fail.
  */
-final class AttemptLog {
+public final class AttemptLog {
   /** The crashes that precede the first trial of an event; see {@link Probation}. */
   private static final int CRASHES_BEFORE_TRIAL = 2;
 
@@ -46,7 +46,7 @@ final class AttemptLog {
   private long revision;
 
   /** How the previous owner of a bucket has ended. */
-  enum Predecessor {
+  public enum Predecessor {
     RELEASED,
     CRASHED,
     CRASHED_AGAIN
@@ -57,7 +57,7 @@ final class AttemptLog {
    *
    * @param clock converts the member's time to the time of day that all members share
    */
-  AttemptLog(String topic, LongUnaryOperator clock, QueuePolicy policy) {
+  public AttemptLog(String topic, LongUnaryOperator clock, QueuePolicy policy) {
     this.topic = topic;
     this.clock = clock;
     this.policy = policy;
@@ -72,18 +72,18 @@ final class AttemptLog {
     changed = 0;
   }
 
-  void merge(BucketState state) {
+  public void merge(BucketState state) {
     if (state.replaces(known.get(state.bucket()))) {
       known.put(state.bucket(), state);
     }
   }
 
-  long tokenOf(int bucket) {
+  public long tokenOf(int bucket) {
     return tokens[bucket];
   }
 
   /** Takes a bucket over, with the failures that are still relevant. */
-  Predecessor acquire(int bucket, long token, Predicate<FailedEvent> isRelevant) {
+  public Predecessor acquire(int bucket, long token, Predicate<FailedEvent> isRelevant) {
     BucketState state = known.remove(bucket);
     List<FailedEvent> inherited = state == null ? List.of() : state.failures();
     tokens[bucket] = token;
@@ -184,7 +184,7 @@ final class AttemptLog {
   }
 
   /** Records that no call of some buckets runs any longer. */
-  void release(long buckets) {
+  public void release(long buckets) {
     long released = buckets & owned;
     changed |= released;
     owned &= ~released;
@@ -193,7 +193,7 @@ final class AttemptLog {
   }
 
   /** Writes nothing more about some buckets, not even their release. */
-  void abandon(long buckets) {
+  public void abandon(long buckets) {
     owned &= ~buckets;
     onProbation &= owned;
     changed &= ~buckets;
@@ -205,7 +205,7 @@ final class AttemptLog {
   }
 
   /** Gives a new job the attempts of its event. */
-  void restore(MemberJob job, long nowMs) {
+  public void restore(MemberJob job, long nowMs) {
     FailedEvent failure = recordOf(job);
     if (failure != null && failure.hasFailed()) {
       Attempts attempts = failure.attempts();
@@ -217,7 +217,7 @@ final class AttemptLog {
   }
 
   /** Records the attempts of a job. An overdue call counts already, because it may never return. */
-  void onFailed(MemberJob job, long nowMs) {
+  public void onFailed(MemberJob job, long nowMs) {
     long delayMs = Math.max(job.dueMs(), nowMs) - nowMs;
     var attempts =
         new Attempts(
@@ -230,7 +230,7 @@ final class AttemptLog {
     put(job.bucket(), recordOrNew(job, nowMs).withAttempts(attempts).withTrial(0, false));
   }
 
-  void onFinished(MemberJob job) {
+  public void onFinished(MemberJob job) {
     if (recordOf(job) != null) {
       failures.get(job.bucket()).remove(job.ref());
       changed |= owned & 1L << job.bucket();
@@ -257,7 +257,7 @@ final class AttemptLog {
   }
 
   /** Gives up a failing event for an operator, whether or not it has been read yet. */
-  void skip(EventRef event, KeyedQueue<MemberJob> queue, long nowMs) {
+  public void skip(EventRef event, KeyedQueue<MemberJob> queue, long nowMs) {
     BucketOffsets.forEach(
         owned,
         bucket -> {
@@ -275,7 +275,7 @@ final class AttemptLog {
   }
 
   /** Returns the states that have changed since the last call. */
-  List<BucketState> takeChanges() {
+  public List<BucketState> takeChanges() {
     List<BucketState> states = new ArrayList<>();
     BucketOffsets.forEach(changed, bucket -> states.add(stateOf(bucket)));
     changed = 0;

@@ -235,8 +235,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
 
   @Override
   public boolean admit(MemberJob job, long nowMs) {
-    job.token = attempts.tokenOf(job.bucket());
-    job.expiredMs = expiredMs;
+    job.prepare(attempts.tokenOf(job.bucket()), expiredMs);
     return nowMs < leasedUntilMs && probation.admit(job, nowMs);
   }
 

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
  * events that will never arrive.
  */
 public final class MemberJob extends Job<MemberJob> {
-  final StreamId stream;
-  final long first;
-  final long last;
+  public final StreamId stream;
+  public final long first;
+  public final long last;
 
   /** The cursor that has produced this job; null for a retry. */
   MemberPosition.@Nullable Cursor cursor;
@@ -23,13 +23,13 @@ public final class MemberJob extends Job<MemberJob> {
   long previous;
 
   long queuedMs;
-  long token;
-  long expiredMs;
+  private long token;
+  private long expiredMs;
 
   private final @Nullable StoredEvent event;
   private final @Nullable EventRef letter;
 
-  MemberJob(StoredEvent event, String key, int bucket, @Nullable EventRef letter) {
+  public MemberJob(StoredEvent event, String key, int bucket, @Nullable EventRef letter) {
     super(key, bucket, event.entry().size() + key.length());
     this.stream = event.ref().stream();
     this.first = event.ref().number();
@@ -38,7 +38,7 @@ public final class MemberJob extends Job<MemberJob> {
     this.letter = letter;
   }
 
-  MemberJob(StreamId stream, long first, long last, int bucket) {
+  public MemberJob(StreamId stream, long first, long last, int bucket) {
     super("", bucket, 0);
     this.stream = stream;
     this.first = first;
@@ -65,6 +65,12 @@ public final class MemberJob extends Job<MemberJob> {
   /** Returns the number of events that a notice reports. It includes all subjects and buckets. */
   public long missed() {
     return last - first + 1;
+  }
+
+  /** Sets the {@link #token} and the {@link #expiredMs} of an attempt that is about to start. */
+  public void prepare(long token, long expiredMs) {
+    this.token = token;
+    this.expiredMs = expiredMs;
   }
 
   /** Returns the fencing token of the lease of its bucket. */

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A stream that ends with unsettled messages is treated like a crash. Streams also end while
  * their database is down, so that counts against an event only if another has just succeeded.
  */
-final class Probation {
+public final class Probation {
   private static final int FULL_ROUND = 256;
 
   /** The number of started events after which jobs are no longer limited to rounds. */
@@ -72,14 +72,14 @@ final class Probation {
   /** The job during whose trial the stream has ended. */
   private @Nullable MemberJob ended;
 
-  Probation(KeyedQueue<MemberJob> queue, AttemptLog attempts, TrialLock lock) {
+  public Probation(KeyedQueue<MemberJob> queue, AttemptLog attempts, TrialLock lock) {
     this.queue = queue;
     this.attempts = attempts;
     this.lock = lock;
   }
 
   /** Begins a probation if the previous owner of a bucket has crashed. */
-  void onTakeover(AttemptLog.Predecessor predecessor, long nowMs) {
+  public void onTakeover(AttemptLog.Predecessor predecessor, long nowMs) {
     if (predecessor != AttemptLog.Predecessor.RELEASED) {
       roundSize =
           roundSize == 1 || predecessor == AttemptLog.Predecessor.CRASHED_AGAIN ? 1 : FULL_ROUND;
@@ -94,7 +94,7 @@ final class Probation {
   }
 
   /** Returns whether a job starts now. */
-  boolean admit(MemberJob job, long nowMs) {
+  public boolean admit(MemberJob job, long nowMs) {
     if (roundSize == 0 || job.isGivenUp() || job.isNotice()) {
       return true;
     }
@@ -118,7 +118,7 @@ final class Probation {
     return true;
   }
 
-  void onFinished(MemberJob job) {
+  public void onFinished(MemberJob job) {
     hasSucceeded |= !job.isGivenUp() && !job.isNotice();
   }
 
@@ -126,7 +126,7 @@ final class Probation {
    * Handles the end of the application's stream, and may be called again until no job runs. Returns
    * the buckets that must be left as a crash would leave them.
    */
-  long onStreamEnded(long nowMs) {
+  public long onStreamEnded(long nowMs) {
     if (trial != null && trial.isRunning()) {
       if (!trial.equals(ended)) {
         attempts.onStreamEnded(trial, hasSucceeded, nowMs);
@@ -137,7 +137,7 @@ final class Probation {
     return queue.busy();
   }
 
-  void onDropped(MemberJob job) {
+  public void onDropped(MemberJob job) {
     if (job.equals(next) && trial == null && !awaitsCommit) {
       lock.release();
     }
@@ -166,7 +166,7 @@ final class Probation {
    * Ends a round, and prepares the next. Returns whether the member must commit, and then call
    * {@link #onCommitted}.
    */
-  boolean step(long nowMs) {
+  public boolean step(long nowMs) {
     awaitsLock = false;
     if (!running.isEmpty()) {
       running.removeIf(job -> !job.isRunning() || job.isOverdue());
@@ -232,7 +232,7 @@ final class Probation {
   }
 
   /** Starts the prepared round. */
-  void onCommitted() {
+  public void onCommitted() {
     awaitsCommit = false;
     next = null;
     if (trial == null || !attempts.hasCrashed(trial)) {

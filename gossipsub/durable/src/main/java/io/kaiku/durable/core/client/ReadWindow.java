@@ -17,9 +17,9 @@ import java.util.stream.IntStream;
  * <em>behind</em>. The member then reads in turns for those buckets and for the others, until they
  * meet.
  */
-final class ReadWindow {
+public final class ReadWindow {
   /** No more is read while this much is queued. The page that is on its way can exceed it. */
-  static final long MAX_BYTES = 8 << 20;
+  public static final long MAX_BYTES = 8 << 20;
 
   /** The number of jobs at which a bucket with a failing key is parked. */
   private static final int MAX_BLOCKED_JOBS = 4_096;

@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.client;
+package io.kaiku.kafka.core;
 
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.store.Ranges;

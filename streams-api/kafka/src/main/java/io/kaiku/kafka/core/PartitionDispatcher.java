@@ -1,5 +1,11 @@
-package io.kaiku.durable.core.client;
+package io.kaiku.kafka.core;
 
+import io.kaiku.durable.core.client.AttemptLog;
+import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.client.Probation;
+import io.kaiku.durable.core.client.ReadWindow;
+import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.client.TrialLock;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.BucketState;
 import io.kaiku.durable.core.rpc.EventRef;
@@ -26,7 +32,7 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 
 /**
- * Connects the partitions that Kafka assigns to a member to its {@link KeyedQueue}, as {@link
+ * Connects the partitions that Kafka assigns to a member to its {@link KeyedQueue}, as {@code
  * Dispatcher} does for the buckets of a topic at keepers. Partitions whose indexes differ by a
  * multiple of 64 share a bucket. Not thread-safe.
  *
@@ -184,7 +190,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   }
 
   private void enqueue(MemberJob job, long nowMs) {
-    job.queuedMs = nowMs;
+
     attempts.restore(job, nowMs);
     queue.add(job);
   }
@@ -371,8 +377,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
 
   @Override
   public boolean admit(MemberJob job, long nowMs) {
-    job.token = attempts.tokenOf(job.bucket());
-    job.expiredMs = expiredMs;
+    job.prepare(attempts.tokenOf(job.bucket()), expiredMs);
     return nowMs < leasedUntilMs && !isOrphan(job) && probation.admit(job, nowMs);
   }
 
