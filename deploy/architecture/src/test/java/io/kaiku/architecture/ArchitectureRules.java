@@ -115,7 +115,7 @@ final class ArchitectureRules {
             "kernel"));
     allowed.put("testkit", List.of("streams", "services", "durable", "node", "swarm", "kernel"));
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
-    allowed.put("kafka", List.of("streams", "durable", "gossipsub.core", "node", "kernel"));
+    allowed.put("kafka", List.of("streams", "durable", "gossipsub", "node", "kernel"));
     allowed.put("nats", List.of("streams", "services", "durable", "node", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
     allowed.put(

@@ -1,7 +1,6 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.KafkaSettings;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.PropertiesFile;
 import io.kaiku.streams.KaikuException;

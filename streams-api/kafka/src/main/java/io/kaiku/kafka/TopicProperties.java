@@ -1,7 +1,6 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.KafkaSettings;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;

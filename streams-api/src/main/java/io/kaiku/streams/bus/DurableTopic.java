@@ -92,7 +92,7 @@ public final class DurableTopic<T> extends EventLog<T> {
           "publish without durable(): the relay stores the events of a durable topic before it"
               + " confirms them");
     }
-    String objection = runtime.module().kafka().objectionToLists(name());
+    String objection = runtime.module().objectionToLists(name());
     if (objection != null) {
       throw new KaikuException.TopicRefused(
           name(), objection, "remove the lists from its rules, and use Kafka's ACLs");

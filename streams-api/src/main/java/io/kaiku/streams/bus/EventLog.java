@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.KafkaTopics;
+import io.kaiku.durable.actor.ExternalBackend;
 import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.SubscriptionChange;
@@ -201,7 +201,7 @@ public class EventLog<T> {
   }
 
   private String remedyOf(boolean isDenied) {
-    if (backend instanceof KafkaTopics) {
+    if (backend instanceof ExternalBackend) {
       return isDenied
           ? "check the credentials in the Kafka properties, and Kafka's ACLs"
           : "check the request, the brokers and the topic's Kafka settings";

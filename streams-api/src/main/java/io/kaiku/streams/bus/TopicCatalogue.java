@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.KafkaTopics;
+import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.error.Causes;
@@ -51,13 +51,13 @@ public final class TopicCatalogue {
 
   private final Peer peer;
   private final CatalogueClient client;
-  private final KafkaTopics kafka;
+  private final DurableModule module;
   private final DeclarationQueue declarations = new DeclarationQueue();
 
   TopicCatalogue(Peer peer) {
     this.peer = peer;
-    this.client = PeerAccess.durableOf(peer).module().catalogue();
-    this.kafka = PeerAccess.durableOf(peer).module().kafka();
+    this.module = PeerAccess.durableOf(peer).module();
+    this.client = module.catalogue();
   }
 
   /**
@@ -89,8 +89,8 @@ public final class TopicCatalogue {
 
   private CompletionStage<Optional<TopicSpec>> sendDeclaration(TopicDefinition definition) {
     String name = definition.name();
-    return kafka.has(name)
-        ? kafka.declare(name, definition::applyTo).thenApply(Optional::of)
+    return module.isExternal(name)
+        ? module.external().declare(name, definition::applyTo).thenApply(Optional::of)
         : declarations
             .submit(() -> client.declare(name, definition::applyTo))
             .thenApply(entry -> entry.map(TopicEntry::spec));
@@ -114,8 +114,8 @@ public final class TopicCatalogue {
             "changing the topic " + name,
             name,
             () ->
-                kafka.has(name)
-                    ? kafka.alter(name, rules)
+                module.isExternal(name)
+                    ? module.external().alter(name, rules)
                     : client.change(name, rules).thenApply(TopicEntry::spec))
         .thenApply(spec -> TopicDefinition.from(name, spec));
   }
@@ -131,7 +131,7 @@ public final class TopicCatalogue {
     return call(
         "deleting the topic " + name,
         name,
-        () -> kafka.has(name) ? kafka.delete(name) : client.delete(name));
+        () -> module.isExternal(name) ? module.external().delete(name) : client.delete(name));
   }
 
   /**
@@ -140,8 +140,8 @@ public final class TopicCatalogue {
    */
   public CompletionStage<Optional<TopicDefinition>> find(String name) {
     TopicDefinition.checkName(name);
-    if (kafka.has(name)) {
-      return call("finding the topic " + name, name, () -> kafka.find(name))
+    if (module.isExternal(name)) {
+      return call("finding the topic " + name, name, () -> module.external().find(name))
           .thenApply(found -> found.map(spec -> TopicDefinition.from(name, spec)));
     }
     return call("finding the topic " + name, name, () -> client.find(name))
@@ -156,16 +156,16 @@ public final class TopicCatalogue {
   /** Returns the ordered topics of all known keepers, and this peer's on Kafka, sorted by name. */
   public CompletionStage<List<TopicDefinition>> list() {
     CompletionStage<List<TopicDefinition>> all =
-        kafka.names().isEmpty() || client.knowsCatalogue()
+        module.externalTopics().isEmpty() || client.knowsCatalogue()
             ? call("listing the topics", "", client::list)
                 .thenApply(
                     entries ->
                         entries.stream()
-                            .filter(entry -> !kafka.has(entry.name()))
+                            .filter(entry -> !module.isExternal(entry.name()))
                             .map(TopicCatalogue::definitionOf)
                             .toList())
             : CompletableFuture.completedFuture(List.of());
-    for (String name : kafka.names()) {
+    for (String name : module.externalTopics()) {
       all =
           all.thenCombine(
               find(name), (some, found) -> Stream.concat(some.stream(), found.stream()).toList());
@@ -266,7 +266,7 @@ public final class TopicCatalogue {
       return new KaikuException.Stopped(operation);
     } else if (failure.kind() == DurableFailure.Kind.NOT_FOUND) {
       return new DurableException.NoTopic(name);
-    } else if (kafka.has(name)) {
+    } else if (module.isExternal(name)) {
       return failure.isDenied() || failure.isRefused()
           ? new DurableException.Refused(
               problem,

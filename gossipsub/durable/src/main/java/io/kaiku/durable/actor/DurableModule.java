@@ -15,6 +15,7 @@ import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -33,6 +34,7 @@ import io.kaiku.node.swarm.Authorizers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -87,11 +89,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   private final List<String> kept;
   private final TopicLists lists;
   private final KeeperSetup setup;
-  private final KafkaTopics kafka;
-
   private final PublishWindows windows = new PublishWindows();
   private final List<Runnable> gaugeRemovers = new ArrayList<>();
   private final LogThrottle limitLog = new LogThrottle();
+  private volatile @Nullable ExternalBackend external;
   private boolean stopped;
 
   /** What a publisher writes to: a topic, or one mailbox of a postbox. */
@@ -138,7 +139,6 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.mirror = new CatalogueMirror(lists, kept);
     this.memberRights = new MemberRights(self, lists, mirror);
     this.setup = new KeeperSetup(settings, self, dataCentre, lists, memberRights);
-    this.kafka = new KafkaTopics(this, settings.kafka, windows);
   }
 
   /**
@@ -180,11 +180,30 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Returns where a topic is stored. */
   public TopicBackend backendOf(String topic) {
-    return kafka.has(topic) ? kafka : this;
+    return isExternal(topic) ? external() : this;
   }
 
-  public KafkaTopics kafka() {
-    return kafka;
+  /** Returns whether a topic has an external backend. Dead letters are wherever their topic is. */
+  public boolean isExternal(String topic) {
+    return settings.external.containsKey(DeadLetterRecord.originOf(topic));
+  }
+
+  /** Returns the names of those topics, in their natural order. */
+  public Set<String> externalTopics() {
+    return settings.external.keySet();
+  }
+
+  /** Returns the backend of those topics, if there is at least one. */
+  public ExternalBackend external() {
+    return Objects.requireNonNull(external);
+  }
+
+  /** Returns why a topic's live access lists rule out storing it on Kafka, or null. */
+  public @Nullable String objectionToLists(String topic) {
+    return isExternal(topic) && !lists.liveListsOf(topic).equals(TopicAccess.OPEN)
+        ? "the topic has a list of publishers or subscribers, which Kafka cannot enforce for the"
+            + " stored events"
+        : null;
   }
 
   public CatalogueClient catalogue() {
@@ -266,7 +285,15 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    * @throws IllegalArgumentException if the store or a manifest is unusable
    */
   public void open(PeerConfig node) {
-    kafka.open(self);
+    for (BackendProvider.Topic topic : settings.external.values()) {
+      String objection = objectionToLists(topic.name());
+      if (objection != null) {
+        throw new IllegalArgumentException(topic.path() + ".kafka is set, but " + objection);
+      }
+    }
+    if (settings.backend != null) {
+      external = settings.backend.open(self, dataCentre, windows, publisherMetrics);
+    }
     CatalogueSettings catalogue = settings.catalogue;
     if (!catalogue.enabled()
         && !kept.isEmpty()
@@ -471,7 +498,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
             clients.stream()
                 .filter(SubscriptionClient.class::isInstance)
                 .map(client -> ((SubscriptionClient) client).host),
-            kafka.members().stream())
+            Stream.ofNullable(external).flatMap(backend -> backend.members().stream()))
         .toList();
   }
 
@@ -488,7 +515,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       gaugeRemovers.clear();
     }
     clients.forEach(Client::abort);
-    kafka.close();
+    Optional.ofNullable(external).ifPresent(ExternalBackend::close);
     publisherMetrics.close();
     Optional.ofNullable(keeper).ifPresent(KeeperActor::close);
   }

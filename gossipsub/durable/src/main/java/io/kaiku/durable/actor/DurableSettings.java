@@ -6,15 +6,19 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The settings under {@code kaiku.durable}; {@code reference.conf} describes them. */
 public final class DurableSettings {
@@ -31,7 +35,10 @@ public final class DurableSettings {
   private final Map<String, Manifest.Access> inheritedLists = new TreeMap<>();
 
   /** The topics that live on Kafka. */
-  final Map<String, KafkaSettings> kafka = new TreeMap<>();
+  final Map<String, BackendProvider.Topic> external = new TreeMap<>();
+
+  /** Null if there are no such topics. */
+  final BackendProvider.@Nullable Opener backend;
 
   private final List<String> keep;
   private final Map<String, ManifestSettings> topics = new TreeMap<>();
@@ -67,24 +74,28 @@ public final class DurableSettings {
             parsed.path() + ".kafka",
             topic.getConfig("kafka"),
             defaultTopic.getObject("kafka").keySet());
-        addKafkaTopic(name, KafkaSettings.parse(name, parsed, topic, all));
+        if (keep.contains(name)) {
+          throw new IllegalArgumentException(
+              parsed.path()
+                  + ".kafka is set, but this peer is also to keep the topic; remove one of the"
+                  + " two");
+        }
+        TopicSpec spec = parsed.specOf(name, TopicAccess.OPEN);
+        external.put(name, new BackendProvider.Topic(name, parsed.path(), topic, all, spec));
       }
     }
+    backend = external.isEmpty() ? null : findProvider().configure(external.values());
   }
 
-  private void addKafkaTopic(String name, KafkaSettings added) {
-    if (keep.contains(name)) {
-      throw new IllegalArgumentException(
-          added.path() + " is set, but this peer is also to keep the topic; remove one of the two");
-    }
-    for (KafkaSettings other : kafka.values()) {
-      if (other.cluster().equals(added.cluster())
-          && other.kafkaTopic().equals(added.kafkaTopic())) {
-        throw new IllegalArgumentException(
-            other.path() + " and " + added.path() + " name the same Kafka topic");
-      }
-    }
-    kafka.put(name, added);
+  private BackendProvider findProvider() {
+    return ServiceLoader.load(BackendProvider.class, BackendProvider.class.getClassLoader())
+        .findFirst()
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    external.values().iterator().next().path()
+                        + ".kafka is set, but the artifact io.kaiku:kaiku-kafka is missing; add it"
+                        + " to the dependencies"));
   }
 
   /** Throws {@link IllegalArgumentException} unless a durable topic can have a name. */
@@ -127,7 +138,7 @@ public final class DurableSettings {
    */
   List<String> unusedBy(List<String> kept) {
     return topics.entrySet().stream()
-        .filter(topic -> !kafka.containsKey(topic.getKey()))
+        .filter(topic -> !external.containsKey(topic.getKey()))
         .filter(topic -> !kept.contains(topic.getKey()) && topic.getValue().keepers().isEmpty())
         .map(topic -> topic.getValue().path())
         .toList();

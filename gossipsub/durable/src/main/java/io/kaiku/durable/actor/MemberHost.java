@@ -74,7 +74,7 @@ public final class MemberHost {
    */
   public record Environment(PubSub pubSub, Tools tools, long stopTimeoutMs) {}
 
-  MemberHost(
+  public MemberHost(
       TopicBackend backend,
       String topic,
       String subscription,
@@ -93,7 +93,7 @@ public final class MemberHost {
   /**
    * Sets the listeners that run after each call of {@link #stop}, and just before the member ends.
    */
-  void observe(Runnable stopListener, Runnable endListener) {
+  public void observe(Runnable stopListener, Runnable endListener) {
     onStop = stopListener;
     onEnd = endListener;
   }

@@ -13,10 +13,10 @@ import java.util.concurrent.CompletableFuture;
  * window lasts while any publisher refers to it, because even a publisher that has ended still
  * passes events to its successor. Thread-safe.
  */
-final class PublishWindows {
+public final class PublishWindows {
   private final Map<String, WeakReference<PublishWindow>> windows = new HashMap<>();
 
-  synchronized PublishWindow of(String topic, GossipsubSettings limits) {
+  public synchronized PublishWindow of(String topic, GossipsubSettings limits) {
     WeakReference<PublishWindow> known = windows.get(topic);
     PublishWindow window = known == null ? null : known.get();
     if (window == null) {

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Counts the results of a peer's durable publishes by topic. Thread-safe. */
-final class PublisherMetrics {
+public final class PublisherMetrics {
   private final Counters stored;
   private final Counters notStored;
   private final Counters unknown;
@@ -27,15 +27,15 @@ final class PublisherMetrics {
   }
 
   /** Starts the series of a topic at zero, so that the first failure shows as an increase. */
-  void register(String topic) {
+  public void register(String topic) {
     List.of(stored, notStored, unknown).forEach(counters -> counters.count(topic, 0));
   }
 
-  void onStored(String topic, int events) {
+  public void onStored(String topic, int events) {
     stored.count(topic, events);
   }
 
-  void onFailed(String topic, DurableFailure.Kind kind, int events) {
+  public void onFailed(String topic, DurableFailure.Kind kind, int events) {
     (kind == DurableFailure.Kind.NOT_STORED ? notStored : unknown).count(topic, events);
   }
 

@@ -110,4 +110,13 @@ class DurableSettingsTest {
                 .leaseDelayMs())
         .isEqualTo(delayMs);
   }
+
+  @Test
+  void aTopicOnKafkaNamesTheMissingArtifact() {
+    assertThatThrownBy(() -> parse("topics.a.kafka.partitions = 1"))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessage(
+            "kaiku.durable.topics.a.kafka is set, but the artifact io.kaiku:kaiku-kafka is missing;"
+                + " add it to the dependencies");
+  }
 }

@@ -153,7 +153,7 @@ final class Topics {
     List<String> names =
         Gateway.await(module.catalogue().list()).stream()
             .map(TopicEntry::name)
-            .filter(name -> gateway.names.isReachable(name) && !module.kafka().has(name))
+            .filter(name -> gateway.names.isReachable(name) && !module.isExternal(name))
             .toList();
     ordered.addAll(names);
     // A list lacks the topics of keepers that do not respond, so each absence is confirmed.
@@ -172,7 +172,7 @@ final class Topics {
    * @throws ApiError if the topic has no single order, or no keeper responds
    */
   Optional<TopicDefinition> find(String name) {
-    if (module.kafka().has(name)) {
+    if (module.isExternal(name)) {
       throw ApiError.unordered(name);
     } else if (!module.catalogue().knowsCatalogue() && !ordered.contains(name)) {
       throw gateway.bus.isDurable(name)

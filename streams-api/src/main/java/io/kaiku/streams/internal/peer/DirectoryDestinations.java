@@ -129,7 +129,7 @@ public final class DirectoryDestinations implements Destinations {
     }
     if (!offers.isEmpty()
         || durable.keeps(topic)
-        || durable.kafka().has(topic)
+        || durable.isExternal(topic)
         || catalogued.contains(topic)) {
       String obstacle =
           DeadLetterRecord.isDeadLetters(topic) || Mailbox.isPostbox(topic)
@@ -156,7 +156,7 @@ public final class DirectoryDestinations implements Destinations {
     }
     String refusal = rules.refusalOf(local.pubSub.authorizer(), topic, local.peer.id(), 0);
     return refusal == null
-        ? durable.kafka().objectionToLists(topic)
+        ? durable.objectionToLists(topic)
         : "the relay may not publish it for the device: " + refusal;
   }
 

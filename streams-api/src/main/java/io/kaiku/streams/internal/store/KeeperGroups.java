@@ -43,7 +43,7 @@ public final class KeeperGroups {
   public KeeperGroups(Peer peer) {
     this.peer = peer;
     this.catalogue = PeerAccess.durableOf(peer).module().catalogue();
-    this.hasKafkaTopics = !PeerAccess.durableOf(peer).module().kafka().names().isEmpty();
+    this.hasKafkaTopics = !PeerAccess.durableOf(peer).module().externalTopics().isEmpty();
   }
 
   /** Returns whether the catalogue has topics that need no keeper. */
@@ -53,7 +53,7 @@ public final class KeeperGroups {
 
   /** Returns whether this peer's settings put a topic on Kafka. */
   public boolean isOnKafka(String topic) {
-    return PeerAccess.durableOf(peer).module().kafka().has(topic);
+    return PeerAccess.durableOf(peer).module().isExternal(topic);
   }
 
   /** Returns whether a keeper of a catalogue is known, without waiting for one. */

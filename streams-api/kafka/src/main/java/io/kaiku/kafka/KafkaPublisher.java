@@ -1,5 +1,8 @@
-package io.kaiku.durable.actor;
+package io.kaiku.kafka;
 
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.PublisherMetrics;
+import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
@@ -26,7 +29,7 @@ final class KafkaPublisher implements TopicBackend.Publisher {
   private static final long ABSENCE_NANOS = TimeUnit.MINUTES.toNanos(5);
 
   private final String topic;
-  private final KafkaProvider.Clients clients;
+  private final RecordSender sender;
   private final PublishWindow window;
   private final PublisherMetrics metrics;
 
@@ -39,12 +42,12 @@ final class KafkaPublisher implements TopicBackend.Publisher {
 
   KafkaPublisher(
       String topic,
-      KafkaProvider.Clients clients,
+      RecordSender sender,
       PublishWindow window,
       PublisherMetrics metrics,
       @Nullable PubSub pubSub) {
     this.topic = topic;
-    this.clients = clients;
+    this.sender = sender;
     this.window = window;
     this.metrics = metrics;
     this.pubSub = pubSub;
@@ -55,7 +58,7 @@ final class KafkaPublisher implements TopicBackend.Publisher {
   public void publish(Batch.Entry entry, long maxBlockMs, TopicBackend.Outcome outcome) {
     PublishException refusal = window.acquire(topic, entry.size(), maxBlockMs);
     if (refusal == null) {
-      clients.send(topic, entry, new Pending(entry, outcome));
+      sender.send(entry, new Pending(entry, outcome));
     } else {
       metrics.onFailed(topic, DurableFailure.Kind.NOT_STORED, 1);
       outcome.onFailed(

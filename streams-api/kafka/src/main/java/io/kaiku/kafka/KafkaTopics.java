@@ -1,10 +1,11 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.KafkaProvider;
-import io.kaiku.durable.actor.KafkaSettings;
+import io.kaiku.durable.actor.ExternalBackend;
 import io.kaiku.durable.actor.MemberHost;
-import io.kaiku.durable.actor.TopicBackend;
+import io.kaiku.durable.actor.PublishWindows;
+import io.kaiku.durable.actor.PublisherMetrics;
+import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.KafkaReport;
 import io.kaiku.durable.core.client.SubscriptionChange;
@@ -13,32 +14,47 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicSpec;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
-/** The Kafka clients of one peer's durable topics. */
-final class PeerClients implements KafkaProvider.Clients {
+/** The durable topics of one peer that live on Kafka. Thread-safe. */
+final class KafkaTopics implements ExternalBackend {
   /** The limit on consumers and replays, each of which has its own threads and connections. */
   private static final int MAX_READERS = 1_024;
 
   private final Semaphore readerPermits = new Semaphore(MAX_READERS);
   private final PeerId self;
   private final String dataCentre;
+  private final Map<String, KafkaSettings> topics;
+  private final PublishWindows windows;
+  private final PublisherMetrics metrics;
   private final Map<KafkaSettings.Cluster, Cluster> clusters = new HashMap<>();
   private final Map<String, TopicAdmin> admins = new HashMap<>();
-  private final Map<String, RecordSender> senders = new HashMap<>();
   private final Map<String, StatusService> statuses = new HashMap<>();
+  private final Map<String, KafkaPublisher> publishers = new ConcurrentHashMap<>();
+  private final Set<MemberHost> members = ConcurrentHashMap.newKeySet();
+  private volatile boolean isClosed;
 
-  PeerClients(Map<String, KafkaSettings> topics, PeerId self, String dataCentre) {
+  KafkaTopics(
+      Map<String, KafkaSettings> topics,
+      PeerId self,
+      String dataCentre,
+      PublishWindows windows,
+      PublisherMetrics metrics) {
+    this.topics = topics;
+    this.windows = windows;
+    this.metrics = metrics;
     this.self = self;
     this.dataCentre = dataCentre;
     topics.forEach(
@@ -48,25 +64,46 @@ final class PeerClients implements KafkaProvider.Clients {
           var admin = new TopicAdmin(name, settings, cluster);
           for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
             admins.put(topic, admin);
-            senders.put(topic, new RecordSender(admin, topic));
             statuses.put(topic, new StatusService(admin, topic));
           }
         });
   }
 
   @Override
-  public void send(String topic, Batch.Entry event, TopicBackend.Outcome outcome) {
-    Objects.requireNonNull(senders.get(topic)).send(event, outcome);
+  public Publisher publisher(String topic, PubSub pubSub) {
+    boolean isLive = !DeadLetterRecord.isDeadLetters(topic) && settingsOf(topic).sendsLiveEvents();
+    return publishers.computeIfAbsent(
+        topic,
+        same ->
+            new KafkaPublisher(
+                topic,
+                new RecordSender(adminOf(topic), topic),
+                windows.of(topic, pubSub.settings()),
+                metrics,
+                isLive ? pubSub : null));
   }
 
   @Override
-  public void join(String topic, SubscriptionMember.Options options, MemberHost host) {
+  public synchronized MemberHost join(
+      String topic,
+      SubscriptionMember.Options options,
+      MemberHost.Application application,
+      MemberHost.Environment environment) {
     TopicAdmin admin = adminOf(topic);
-    startReader(admin, new KafkaMember(admin, topic, options, host, self, dataCentre)::run);
+    var host = new MemberHost(this, topic, options.name(), application, environment);
+    host.observe(() -> {}, () -> members.remove(host));
+    members.add(host);
+    try {
+      startReader(admin, new KafkaMember(admin, topic, options, host, self, dataCentre)::run);
+    } catch (DurableFailure e) {
+      members.remove(host);
+      throw e;
+    }
+    return host;
   }
 
   @Override
-  public TopicBackend.Reader replay(String topic, StartPoint start, boolean follows) {
+  public Reader replay(String topic, StartPoint start, boolean follows) {
     var replay = new KafkaReplay(adminOf(topic), topic, start, follows);
     startReader(adminOf(topic), replay::run);
     return replay;
@@ -124,13 +161,32 @@ final class PeerClients implements KafkaProvider.Clients {
   }
 
   @Override
-  public CompletionStage<KafkaReport> inspect(String topic) {
+  public CompletionStage<KafkaReport> inspect(String topic, Inspection.Request request) {
+    if (request.givesUp()) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          "the topic is on Kafka, whose own tools recover a partition that has lost all copies");
+    }
+    requireOpen();
     return Objects.requireNonNull(statuses.get(topic)).request();
   }
 
   @Override
-  public CompletionStage<TopicSpec> declare(String topic, TopicSpec spec) {
+  public CompletionStage<TopicSpec> declare(String topic, UnaryOperator<TopicSpec> definition) {
+    KafkaSettings own = settingsOf(topic);
+    TopicSpec spec = checked(definition.apply(own.defaults()));
+    if (own.isCompacted() && !spec.retention().equals(own.defaults().retention())) {
+      throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, KafkaSettings.COMPACTED);
+    }
     return call(topic, admin -> admin.declare(spec));
+  }
+
+  private static TopicSpec checked(TopicSpec spec) {
+    String objection = KafkaSettings.objectionTo(spec);
+    if (objection != null) {
+      throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, objection);
+    }
+    return spec;
   }
 
   @Override
@@ -140,7 +196,7 @@ final class PeerClients implements KafkaProvider.Clients {
 
   @Override
   public CompletionStage<TopicSpec> alter(String topic, UnaryOperator<TopicSpec> change) {
-    return call(topic, admin -> admin.alter(change));
+    return call(topic, admin -> admin.alter(spec -> checked(change.apply(spec))));
   }
 
   @Override
@@ -154,11 +210,35 @@ final class PeerClients implements KafkaProvider.Clients {
   }
 
   private TopicAdmin adminOf(String topic) {
+    requireOpen();
     return Objects.requireNonNull(admins.get(topic));
+  }
+
+  private KafkaSettings settingsOf(String topic) {
+    return Objects.requireNonNull(topics.get(DeadLetterRecord.originOf(topic)));
+  }
+
+  private void requireOpen() {
+    if (isClosed) {
+      throw DurableFailure.stopped();
+    }
+  }
+
+  @Override
+  public Set<MemberHost> members() {
+    return members;
   }
 
   @Override
   public void close() {
+    synchronized (this) {
+      if (isClosed) {
+        return;
+      }
+      isClosed = true;
+    }
+    members.forEach(MemberHost::abort);
+    publishers.values().forEach(KafkaPublisher::close);
     clusters.values().forEach(Cluster::close);
   }
 }

@@ -1,14 +1,17 @@
-package io.kaiku.durable.actor;
+package io.kaiku.kafka;
 
 import com.typesafe.config.Config;
+import io.kaiku.durable.actor.BackendProvider;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
-import io.kaiku.gossipsub.core.TopicAccess;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param replicationFactor 0 for the default
  * @param defaults the rules of the topic if this peer creates it
  */
-public record KafkaSettings(
+record KafkaSettings(
     String path,
     Cluster cluster,
     String kafkaTopic,
@@ -29,10 +32,10 @@ public record KafkaSettings(
     boolean sendsLiveEvents,
     TopicSpec defaults) {
   /** The suffix that turns a Kafka topic's name into the name of its subscription control topic. */
-  public static final String CONTROL_SUFFIX = ".kaiku-subscriptions";
+  static final String CONTROL_SUFFIX = ".kaiku-subscriptions";
 
   /** Why a compacted topic refuses a retention. */
-  public static final String COMPACTED = "a compacted topic has no max-age or max-bytes";
+  static final String COMPACTED = "a compacted topic has no max-age or max-bytes";
 
   /** A valid Kafka topic name that leaves room for the dead-letter and control suffixes. */
   private static final Pattern NAME = Pattern.compile("(?!\\.\\.?$)[A-Za-z0-9._-]{1,229}");
@@ -52,15 +55,26 @@ public record KafkaSettings(
           "delay-leases");
 
   /** How to connect. The topics of one cluster share their clients. */
-  public record Cluster(String bootstrapServers, Optional<Path> propertiesFile) {}
+  record Cluster(String bootstrapServers, Optional<Path> propertiesFile) {}
 
-  /**
-   * Parses the settings of a topic. An invalid value causes an {@link IllegalArgumentException}.
-   *
-   * @param own the topic's section, without the defaults
-   * @param all that section with the defaults
-   */
-  static KafkaSettings parse(String name, ManifestSettings topic, Config own, Config all) {
+  /** Parses the settings of topics. An invalid value causes an {@link IllegalArgumentException}. */
+  static Map<String, KafkaSettings> parse(Collection<BackendProvider.Topic> topics) {
+    Map<String, KafkaSettings> parsed = new TreeMap<>();
+    for (BackendProvider.Topic topic : topics) {
+      KafkaSettings added = parse(topic);
+      for (KafkaSettings other : parsed.values()) {
+        require(
+            !(other.cluster.equals(added.cluster) && other.kafkaTopic.equals(added.kafkaTopic)),
+            other.path + " and " + added.path + " name the same Kafka topic");
+      }
+      parsed.put(topic.name(), added);
+    }
+    return parsed;
+  }
+
+  private static KafkaSettings parse(BackendProvider.Topic topic) {
+    String name = topic.name();
+    Config own = topic.own();
     String path = topic.path() + ".kafka";
     require(
         !Mailbox.isPostbox(name),
@@ -73,7 +87,7 @@ public record KafkaSettings(
               + key
               + " applies only to keepers, but the topic is on Kafka; remove it");
     }
-    Config kafka = all.getConfig("kafka");
+    Config kafka = topic.all().getConfig("kafka");
     String servers = kafka.getString("bootstrap-servers").strip();
     String file = kafka.getString("properties-file");
     require(!servers.isEmpty() || !file.isEmpty(), path + ".bootstrap-servers must name a broker");
@@ -94,9 +108,9 @@ public record KafkaSettings(
     require(
         partitions >= 1 && partitions <= MAX_PARTITIONS,
         path + ".partitions must be 1 to " + MAX_PARTITIONS);
-    int replicas = ManifestSettings.count(path, kafka, "replication-factor");
+    int replicas = topic.count("kafka.replication-factor");
     require(replicas <= Short.MAX_VALUE, path + ".replication-factor is too large");
-    TopicSpec spec = topic.specOf(name, TopicAccess.OPEN);
+    TopicSpec spec = topic.spec();
     var settings =
         new KafkaSettings(
             path,
@@ -119,7 +133,7 @@ public record KafkaSettings(
   }
 
   /** Returns why Kafka cannot follow some rules, with the remedy, or null if it can. */
-  public static @Nullable String objectionTo(TopicSpec spec) {
+  static @Nullable String objectionTo(TopicSpec spec) {
     Manifest.Retention retention = spec.retention();
     if (!spec.access().equals(Manifest.Access.OPEN)) {
       return "Kafka cannot enforce lists of publishers, readers or managers; set them to auto for"
