@@ -4,6 +4,7 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
@@ -12,6 +13,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.bytes.Bytes;
@@ -22,6 +24,7 @@ import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.leaf.core.GatewaySession;
 import io.kaiku.leaf.core.ReadGuard;
@@ -105,15 +108,16 @@ final class SubscriptionReader {
                 () -> List.of(seed.id()),
                 new MessageVerifier()::verify,
                 nowMs -> 0, // the device's clock may be wrong, so only those of the keepers count
-                () -> cipher == null ? Bytes.EMPTY : cipher.signedKey()),
+                () -> cipher == null ? Bytes.EMPTY : cipher.signedKey(),
+                ClientConfig.KeeperTrust.ALL,
+                MemoryShare.NONE),
             new SubscriptionMember.Options(
                 context.self.toString(),
                 List.of(),
                 subject -> true,
-                SubscriptionChange.BEGINNING,
-                1,
-                Integer.MAX_VALUE,
-                0),
+                StartPoint.atTime(SubscriptionChange.BEGINNING),
+                new QueuePolicy(1, Integer.MAX_VALUE, 0),
+                ""),
             context.random,
             read -> pacer.limit(read, Sockets.nowMs()));
   }

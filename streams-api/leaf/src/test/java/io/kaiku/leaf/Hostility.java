@@ -294,11 +294,26 @@ record Hostility(String name, boolean reads, String reason, Script script) {
                 Manifest.Access.OPEN,
                 topicId);
         yield new Description(
-            describe.client(), describe.sentMs(), manifest, 1, Bytes.wrap(new byte[16]), null);
+            describe.client(),
+            describe.sentMs(),
+            manifest,
+            1,
+            Bytes.wrap(new byte[16]),
+            null,
+            null,
+            null,
+            null);
       }
       case Locate locate -> {
         var found =
-            new Definition(locate.name(), GENERATION, false, List.of(), Map.of(), Bytes.EMPTY);
+            new Definition(
+                locate.name(),
+                GENERATION,
+                false,
+                List.of(),
+                Map.of(),
+                Bytes.EMPTY,
+                Definition.Options.NONE);
         yield new Located(locate.client(), locate.request(), 1, found, Map.of());
       }
       case Heartbeat beat ->
@@ -309,7 +324,9 @@ record Hostility(String name, boolean reads, String reason, Script script) {
               0,
               null,
               new Progress(beat.name(), GENERATION, 1, Map.of()),
-              new Leases(-1, 0, 0, List.of()));
+              new Leases(-1, 0, 0, List.of()),
+              null,
+              null);
       default -> pages.apply((Read) request);
     };
   }

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
@@ -204,7 +205,10 @@ public final class Postbox<T> {
   private Definition findSubscription(PeerId recipient) {
     var request =
         new SubscriptionChange.Request(
-            SubscriptionChange.Kind.FIND, recipient.toString(), List.of(), SubscriptionChange.NOW);
+            SubscriptionChange.Kind.FIND,
+            recipient.toString(),
+            List.of(),
+            StartPoint.atTime(SubscriptionChange.NOW));
     try {
       return log.runtime.module().change(log.name(), request).toCompletableFuture().join();
     } catch (CompletionException e) {

@@ -335,7 +335,8 @@ class DurableApiTest {
             event.stream(),
             1,
             stored.publishedAt().toEpochMilli(),
-            new Batch.Entry(Bytes.utf8(""), Bytes.utf8("paid")));
+            new Batch.Entry(Bytes.utf8(""), Bytes.utf8("paid")),
+            new EventRef(event.stream(), 1));
     storeLetter("mislabelled", "audit", letter);
     awaitStates(path, "open");
 

@@ -104,7 +104,9 @@ class OrderedSampleStoreTest {
   }
 
   private static void subscribe(ScriptedKeeper keeper, String topic, long position) {
-    var definition = new Definition(BILLING, GENERATION, false, List.of(), Map.of(), Bytes.EMPTY);
+    var definition =
+        new Definition(
+            BILLING, GENERATION, false, List.of(), Map.of(), Bytes.EMPTY, Definition.Options.NONE);
     keeper.request(topic, new Define(1, 1, definition), DurableMessage.Defined.class);
     assertThat(commit(keeper, topic, position, 1)).containsExactly(BucketOffsets.of(position));
   }

@@ -23,6 +23,7 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -49,7 +50,7 @@ class ClientSimTest {
   private static SimClient<Replay.Demand, Tick, Replay.Event> replay(DurableWorld world) {
     return new SimClient<>(
         world,
-        (config, own) -> new Replay(config, SubscriptionChange.BEGINNING, false),
+        (config, own) -> new Replay(config, StartPoint.atTime(SubscriptionChange.BEGINNING), false),
         new Replay.Demand(Long.MAX_VALUE));
   }
 
@@ -331,7 +332,9 @@ class ClientSimTest {
               Mailbox.of(owner).newEpoch(random));
       writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("hello")));
       Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, 1).validBatch();
-      var read = new Read(1, 1, 0, false, Cursor.START, List.of(new Want(batch.stream(), 1, 1)), 0);
+      var read =
+          new Read(
+              1, 1, 0, false, Cursor.START, List.of(new Want(batch.stream(), 1, 1)), 0, 0, true);
       boolean isDead = topic.endsWith(".dead");
 
       var ack =

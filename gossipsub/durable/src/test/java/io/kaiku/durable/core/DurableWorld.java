@@ -342,7 +342,7 @@ final class DurableWorld {
     var client =
         new SimClient<>(
             this,
-            (config, own) -> new Replay(config, startMs, true),
+            (config, own) -> new Replay(config, StartPoint.atTime(startMs), true),
             new Replay.Demand(Long.MAX_VALUE));
     for (int seen = -1; seen < client.events.size(); run(1_500)) {
       seen = client.events.size();

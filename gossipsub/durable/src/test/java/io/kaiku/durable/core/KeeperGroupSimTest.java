@@ -11,6 +11,7 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
@@ -212,7 +213,7 @@ class KeeperGroupSimTest {
     var fromNow =
         new SimClient<>(
             world,
-            (config, own) -> new Replay(config, SubscriptionChange.NOW, true),
+            (config, own) -> new Replay(config, StartPoint.atTime(SubscriptionChange.NOW), true),
             new Replay.Demand(Long.MAX_VALUE));
     all.mutedTo = peer -> !peer.equals(stale.id);
     fromNow.mutedTo = all.mutedTo;

@@ -13,8 +13,10 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.Latency;
 import io.kaiku.simkit.SimPeer;
@@ -133,7 +135,12 @@ class KnownFailuresSimTest {
   void anEventThatKeepsFailingBlocksNoOtherMember() {
     var endless =
         new SubscriptionMember.Options(
-            "billing", List.of(), subject -> true, 0, 8, Integer.MAX_VALUE, 100);
+            "billing",
+            List.of(),
+            subject -> true,
+            StartPoint.atTime(0),
+            new QueuePolicy(8, Integer.MAX_VALUE, 100),
+            "");
     for (int i = 0; i < 2; i++) {
       world.addMember(
           member -> {
@@ -169,7 +176,8 @@ class KnownFailuresSimTest {
               false,
               List.of("a"),
               Map.of(),
-              Bytes.EMPTY);
+              Bytes.EMPTY,
+              Definition.Options.NONE);
       world.keeper(0).receive(member.id, new Define(1, 2, definition));
     }
     world.publishFor(1_000).run(1_000);
@@ -194,7 +202,7 @@ class KnownFailuresSimTest {
         replays.add(
             new SimClient<>(
                 world,
-                (config, own) -> new Replay(config, 0, true),
+                (config, own) -> new Replay(config, StartPoint.atTime(0), true),
                 new Replay.Demand(Long.MAX_VALUE)));
       }
     }

@@ -48,7 +48,7 @@ class MessageFuzzTest {
           world.addMember();
           new SimClient<>(
               world,
-              (config, own) -> new Replay(config, 0, true),
+              (config, own) -> new Replay(config, StartPoint.atTime(0), true),
               new Replay.Demand(Long.MAX_VALUE));
           Set<Class<?>> kinds = mutateSome(world);
 

@@ -19,6 +19,7 @@ import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import java.util.List;
@@ -134,7 +135,12 @@ class OrderedTopicSimTest {
                 it.topic = postbox;
                 it.options =
                     new SubscriptionMember.Options(
-                        it.id.toString(), List.of(), subject -> true, 0, 1, 3, 100);
+                        it.id.toString(),
+                        List.of(),
+                        subject -> true,
+                        StartPoint.atTime(0),
+                        new QueuePolicy(1, 3, 100),
+                        "");
               });
       SimPublisher sender =
           world.addPublisher(

@@ -31,6 +31,7 @@ import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.EventStore;
@@ -105,7 +106,16 @@ class OrderedYearSimTest {
       request(
           SELF,
           new Define(
-              1, 1, new Definition("s" + i, GENERATION, false, List.of(), Map.of(), Bytes.EMPTY)));
+              1,
+              1,
+              new Definition(
+                  "s" + i,
+                  GENERATION,
+                  false,
+                  List.of(),
+                  Map.of(),
+                  Bytes.EMPTY,
+                  Definition.Options.NONE)));
     }
     List<Sizes> weeks = new ArrayList<>();
     for (int day = 1; day <= 7 * WEEKS; day++) {
@@ -153,7 +163,8 @@ class OrderedYearSimTest {
       publish(application);
     }
     Map<StreamId, BucketOffsets> ends = new TreeMap<>();
-    ((Located) request(application, new Locate(1, 1, "", SubscriptionChange.NOW)))
+    ((Located)
+            request(application, new Locate(1, 1, "", StartPoint.atTime(SubscriptionChange.NOW))))
         .position()
         .forEach((stream, last) -> ends.put(stream, BucketOffsets.of(last)));
     for (int i = 0; i < SUBSCRIPTIONS; i++) {

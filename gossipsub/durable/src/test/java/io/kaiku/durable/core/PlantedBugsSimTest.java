@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.HashMap;
 import java.util.List;
@@ -69,7 +70,10 @@ class PlantedBugsSimTest {
               beat.available(),
               beat.reading(),
               beat.claims(),
-              committed);
+              committed,
+              null,
+              null,
+              SubscriptionDetails.Load.UNKNOWN);
         };
     long total = world.publishFor(1_000).settle().acknowledged();
     world.change(Kind.RESET, SubscriptionChange.BEGINNING);
@@ -91,7 +95,9 @@ class PlantedBugsSimTest {
                     grant.horizonMs(),
                     grant.definition(),
                     grant.progress(),
-                    new Leases(-1, 0, 0, List.of()))
+                    new Leases(-1, 0, 0, List.of()),
+                    null,
+                    null)
                 : message;
     world.addMember();
     world.addMember();
@@ -119,7 +125,10 @@ class PlantedBugsSimTest {
               beat.available(),
               beat.reading(),
               beat.claims(),
-              ahead);
+              ahead,
+              null,
+              null,
+              SubscriptionDetails.Load.UNKNOWN);
         };
     world.publishFor(3_000);
     member.kill();

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
@@ -285,7 +286,10 @@ class PublishingSimTest {
     SimMember reader = closed.addMember();
     SimMember outsider = closed.addMember();
     var replay =
-        new SimClient<>(closed, (config, own) -> new Replay(config, 0, true), new Replay.Demand(1));
+        new SimClient<>(
+            closed,
+            (config, own) -> new Replay(config, StartPoint.atTime(0), true),
+            new Replay.Demand(1));
     closed.publishFor(2_000);
 
     assertThat(friend.stored).isPositive();

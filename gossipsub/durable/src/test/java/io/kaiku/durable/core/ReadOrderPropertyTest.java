@@ -6,6 +6,8 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
@@ -48,7 +50,12 @@ class ReadOrderPropertyTest {
           member ->
               member.options =
                   new SubscriptionMember.Options(
-                      "billing", List.of(), any -> true, SubscriptionChange.BEGINNING, 1, 3, 100));
+                      "billing",
+                      List.of(),
+                      any -> true,
+                      StartPoint.atTime(SubscriptionChange.BEGINNING),
+                      new QueuePolicy(1, 3, 100),
+                      ""));
     }
 
     void assertHandledInOrder(SimMember consumer) {

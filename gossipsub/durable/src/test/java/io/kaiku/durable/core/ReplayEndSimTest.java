@@ -6,6 +6,7 @@ import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.StartPoint;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -23,7 +24,8 @@ class ReplayEndSimTest {
   private List<Replay.Event> startReplay() {
     return new SimClient<>(
             world,
-            (config, own) -> new Replay(config, SubscriptionChange.BEGINNING, false),
+            (config, own) ->
+                new Replay(config, StartPoint.atTime(SubscriptionChange.BEGINNING), false),
             new Replay.Demand(Long.MAX_VALUE))
         .events;
   }

@@ -33,7 +33,12 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   final List<Long> failedCallsMs = new ArrayList<>();
   SubscriptionMember.Options options =
       new SubscriptionMember.Options(
-          "billing", List.of(), subject -> true, SubscriptionChange.BEGINNING, 8, 3, 100);
+          "billing",
+          List.of(),
+          subject -> true,
+          StartPoint.atTime(SubscriptionChange.BEGINNING),
+          new QueuePolicy(8, 3, 100),
+          "");
   Predicate<Event> isPoison = event -> false;
   Predicate<Event> crashesAt = event -> false;
   Predicate<Event> hangsAt = event -> false;

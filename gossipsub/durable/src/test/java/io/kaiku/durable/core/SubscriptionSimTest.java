@@ -14,7 +14,9 @@ import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.Latency;
@@ -38,10 +40,9 @@ class SubscriptionSimTest {
         "billing",
         subjects,
         subject -> subjects.isEmpty() || subjects.contains(subject),
-        startMs,
-        concurrency,
-        3,
-        100);
+        StartPoint.atTime(startMs),
+        new QueuePolicy(concurrency, 3, 100),
+        "");
   }
 
   /** Keepers vote only after their first lease period. */
@@ -345,7 +346,10 @@ class SubscriptionSimTest {
                     true,
                     false,
                     List.of(new Claim(-1, 2 * Batch.MAX_NUMBER, true)),
-                    Map.of())
+                    Map.of(),
+                    null,
+                    null,
+                    SubscriptionDetails.Load.UNKNOWN)
                 : message;
     world.run(2_000);
     hostile.kill();
@@ -435,10 +439,9 @@ class SubscriptionSimTest {
                       "billing",
                       List.of(),
                       subject -> true,
-                      SubscriptionChange.BEGINNING,
-                      20,
-                      3,
-                      100);
+                      StartPoint.atTime(SubscriptionChange.BEGINNING),
+                      new QueuePolicy(20, 3, 100),
+                      "");
               each.isPoison =
                   event -> {
                     each.command(new SubscriptionMember.Stop());

@@ -51,7 +51,9 @@ class ReadPacerTest {
   }
 
   private long wanted(int streams) {
-    var read = new Read(1, ++request, 0, false, Cursor.START, Collections.nCopies(streams, ALL), 0);
+    var read =
+        new Read(
+            1, ++request, 0, false, Cursor.START, Collections.nCopies(streams, ALL), 0, 0, true);
     return pacer.limit(read, nowMs).wants().stream().mapToLong(Want::last).sum();
   }
 }

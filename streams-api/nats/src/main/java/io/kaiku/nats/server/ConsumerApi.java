@@ -252,7 +252,8 @@ final class ConsumerApi {
       return Gateway.await(
           module.change(
               topic,
-              new SubscriptionChange.Request(SubscriptionChange.Kind.FIND, name, List.of(), 0)));
+              new SubscriptionChange.Request(
+                  SubscriptionChange.Kind.FIND, name, List.of(), StartPoint.atTime(0))));
     } catch (DurableFailure e) {
       if (e.kind() == DurableFailure.Kind.NOT_FOUND) {
         return null;

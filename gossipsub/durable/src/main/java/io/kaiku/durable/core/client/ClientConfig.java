@@ -33,26 +33,6 @@ public record ClientConfig(
     Supplier<Bytes> mailboxKey,
     KeeperTrust trust,
     MemoryShare memory) {
-  /** Creates the configuration of a client that has no access lists and borrows no memory. */
-  public ClientConfig(
-      String topic,
-      long id,
-      String dataCentre,
-      Supplier<List<PeerId>> seeds,
-      Predicate<GossipMessage> isSigned,
-      LongUnaryOperator clock,
-      Supplier<Bytes> mailboxKey) {
-    this(
-        topic,
-        id,
-        dataCentre,
-        seeds,
-        isSigned,
-        clock,
-        mailboxKey,
-        KeeperTrust.ALL,
-        MemoryShare.NONE);
-  }
 
   /** Checks the name of the topic. */
   public ClientConfig {

@@ -107,14 +107,8 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
   /**
    * Creates a replay.
    *
-   * @param startMs see {@link SubscriptionChange.Request}
    * @param follows whether it goes on with new events instead of completing
    */
-  public Replay(ClientConfig config, long startMs, boolean follows) {
-    this(config, StartPoint.atTime(startMs), follows);
-  }
-
-  /** Creates a replay that can also start at an offset. */
   public Replay(ClientConfig config, StartPoint start, boolean follows) {
     this.view = new KeeperView(config);
     this.reader = new StreamReader(config, view, new Output(), null);
@@ -223,7 +217,9 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
         out.send(keeper, new Locate(view.client, START_REQUEST, "", start));
       }
       if (!follows && nowMs < endKnownMs && !reportedEnd.contains(keeper)) {
-        out.send(keeper, new Locate(view.client, END_REQUEST, "", SubscriptionChange.NOW));
+        out.send(
+            keeper,
+            new Locate(view.client, END_REQUEST, "", StartPoint.atTime(SubscriptionChange.NOW)));
       }
     }
   }

@@ -97,13 +97,6 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     public Request(Kind kind, String name, List<String> subjects, StartPoint start) {
       this(kind, name, subjects, start, "");
     }
-
-    /**
-     * Creates a request that starts at a time of day, at the {@link #BEGINNING} or {@link #NOW}.
-     */
-    public Request(Kind kind, String name, List<String> subjects, long startMs) {
-      this(kind, name, subjects, StartPoint.atTime(startMs));
-    }
   }
 
   /** Each phase needs the responses of a majority. */

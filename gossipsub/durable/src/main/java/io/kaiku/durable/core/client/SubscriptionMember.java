@@ -145,24 +145,6 @@ public final class SubscriptionMember
     public Options {
       role = role.substring(0, Math.min(role.length(), Heartbeat.MAX_ROLE_CHARS));
     }
-
-    /** Creates the options of an ordinary handler. */
-    public Options(
-        String name,
-        List<String> subjects,
-        Predicate<String> filter,
-        long startMs,
-        int concurrency,
-        int maxAttempts,
-        long backoffMs) {
-      this(
-          name,
-          subjects,
-          filter,
-          StartPoint.atTime(startMs),
-          new QueuePolicy(concurrency, maxAttempts, backoffMs),
-          "");
-    }
   }
 
   /** An input from the application. */

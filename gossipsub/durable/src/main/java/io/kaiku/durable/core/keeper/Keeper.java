@@ -345,17 +345,8 @@ public final class Keeper
       case Describe request -> describe(to, request, refusal);
       case Append request ->
           appender.refuse(new StreamId(context.topic, to, request.epoch()), Ranges.EMPTY, refusal);
-      case Read request ->
+      case DurableMessage.Request request ->
           context.out.send(to, new Refused(request.client(), request.request(), refusal));
-      case Locate request ->
-          context.out.send(to, new Refused(request.client(), request.request(), refusal));
-      case Define request ->
-          context.out.send(to, new Refused(request.client(), request.request(), refusal));
-      case Heartbeat request ->
-          context.out.send(to, new Refused(request.client(), request.request(), refusal));
-      case Intervene request ->
-          context.out.send(to, new Refused(request.client(), request.request(), refusal));
-      case Inspect request -> context.out.send(to, new Refused(request.client(), 0, refusal));
       default -> {}
     }
   }

@@ -87,7 +87,15 @@ public final class KeeperHost
               new Envelope(
                   topic,
                   new Description(
-                      request.client(), request.sentMs(), null, 0, storeId, Refusal.NOT_KEPT)));
+                      request.client(),
+                      request.sentMs(),
+                      null,
+                      0,
+                      storeId,
+                      Refusal.NOT_KEPT,
+                      null,
+                      null,
+                      null)));
         }
       }
       case In.Fired(Timer timer) when keepers.containsKey(timer.topic) ->

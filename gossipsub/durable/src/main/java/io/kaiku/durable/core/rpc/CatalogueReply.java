@@ -48,9 +48,7 @@ public record CatalogueReply(
             .setOutcome(outcome.name())
             .setText(ValueEncoder.problem(text));
     topics.forEach(topic -> wire.addTopics(topic.toWire()));
-    if (group != null) {
-      wire.setGroup(group.toWire());
-    }
+    ValueEncoder.setOptional(group, GroupStatus::toWire, wire::setGroup);
     return wire.build();
   }
 

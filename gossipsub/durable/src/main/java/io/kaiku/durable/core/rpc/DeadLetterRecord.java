@@ -35,26 +35,6 @@ public record DeadLetterRecord(
     reason = reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS));
   }
 
-  /** Creates the dead letter of an event that is kept in the stream of its publisher. */
-  public DeadLetterRecord(
-      String subscription,
-      String reason,
-      int attempts,
-      StreamId stream,
-      long number,
-      long timeMs,
-      Batch.Entry event) {
-    this(
-        subscription,
-        reason,
-        attempts,
-        stream,
-        number,
-        timeMs,
-        event,
-        new EventRef(stream, number));
-  }
-
   /** Returns the name of the topic that holds the dead letters of a topic. */
   public static String topicFor(String topic) {
     return topic + SUFFIX;
@@ -81,10 +61,7 @@ public record DeadLetterRecord(
   public Bytes encode() {
     var wire = Wire.DeadLetter.newBuilder();
     if (!place.stream().equals(stream)) {
-      wire.setPlace(
-          Wire.EventRef.newBuilder()
-              .setStream(ValueEncoder.stream(place.stream()))
-              .setNumber(place.number()));
+      wire.setPlace(ValueEncoder.event(place));
     }
     return ProtoBytes.encode(
         wire.setSubscription(subscription)
@@ -101,19 +78,19 @@ public record DeadLetterRecord(
   /** Decodes a dead letter of a topic. */
   public static DeadLetterRecord decode(String topic, Bytes encoded) throws MalformedException {
     Wire.DeadLetter wire = EnvelopeLimits.DEAD_LETTER.parse(encoded, Wire.DeadLetter.parser());
+    var values = new ValueDecoder(topic);
     return new DeadLetterRecord(
         wire.getSubscription(),
         wire.getReason(),
         wire.getAttempts(),
-        new ValueDecoder(topic).stream(wire.getStream()),
+        values.stream(wire.getStream()),
         ValueDecoder.number(wire.getNumber()),
         ValueDecoder.number(wire.getTimeMs()),
         new Batch.Entry(
             ProtoBytes.fromByteString(wire.getAttributes()),
             ProtoBytes.fromByteString(wire.getPayload())),
         new EventRef(
-            new ValueDecoder(topic)
-                .stream(wire.hasPlace() ? wire.getPlace().getStream() : wire.getStream()),
+            values.stream(wire.hasPlace() ? wire.getPlace().getStream() : wire.getStream()),
             ValueDecoder.number(wire.hasPlace() ? wire.getPlace().getNumber() : wire.getNumber())));
   }
 }

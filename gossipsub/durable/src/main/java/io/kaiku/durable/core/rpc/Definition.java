@@ -42,17 +42,6 @@ public record Definition(
     }
   }
 
-  /** Creates a definition without options. */
-  public Definition(
-      String name,
-      Generation generation,
-      boolean deleted,
-      List<String> subjects,
-      Map<StreamId, Long> start,
-      Bytes key) {
-    this(name, generation, deleted, subjects, start, key, Options.NONE);
-  }
-
   /** Returns whether it has a greater generation than another, or the same with later options. */
   public boolean replaces(Definition other) {
     return generation.equals(other.generation)
@@ -67,6 +56,7 @@ public record Definition(
 
   /** Returns what a sender may learn of a recipient's subscription. */
   public Definition withoutStart() {
-    return new Definition(name, generation, deleted, subjects, Collections.emptyMap(), key);
+    return new Definition(
+        name, generation, deleted, subjects, Collections.emptyMap(), key, Options.NONE);
   }
 }

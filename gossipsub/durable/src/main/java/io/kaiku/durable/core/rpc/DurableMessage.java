@@ -38,18 +38,30 @@ public sealed interface DurableMessage {
     return Bytes.utf8(text).size() <= MAX_TEXT_BYTES;
   }
 
-  /** A message to one client. An {@link Ack} is addressed by its epoch instead. */
-  sealed interface Response extends DurableMessage {
+  /**
+   * A message from or to one client. An {@link Append} and its {@link Ack} have an epoch instead.
+   */
+  sealed interface Addressed extends DurableMessage {
     /** Returns the ID of the client, which is 0 for a keeper. */
     long client();
+
+    /** Returns the number that a response shares with its request, or 0 if this kind has none. */
+    default long request() {
+      return 0;
+    }
   }
+
+  /** A request that a keeper can answer with {@link Refused}. */
+  sealed interface Request extends Addressed {}
+
+  /** A message to one client. */
+  sealed interface Response extends Addressed {}
 
   /**
    * Requests a {@link Description}. Clients send it every second, which also shows that the keeper
    * is alive.
    */
-  record Describe(long client, long sentMs, long version, boolean extended)
-      implements DurableMessage {
+  record Describe(long client, long sentMs, long version, boolean extended) implements Addressed {
     /** Creates the request of a client that knows ordered topics. */
     public Describe(long client, long sentMs, long version) {
       this(client, sentMs, version, true);
@@ -77,18 +89,7 @@ public sealed interface DurableMessage {
       @Nullable Refusal streamRefusal,
       @Nullable Enforcement enforcement,
       @Nullable Leadership leader)
-      implements Response {
-    /** Creates a response without a report on the access lists. */
-    public Description(
-        long client,
-        long sentMs,
-        @Nullable Manifest manifest,
-        long clockMs,
-        Bytes store,
-        @Nullable Refusal refusal) {
-      this(client, sentMs, manifest, clockMs, store, refusal, null, null, null);
-    }
-  }
+      implements Response {}
 
   /**
    * Requests that batches of the sender be stored.
@@ -129,7 +130,7 @@ public sealed interface DurableMessage {
   record Forwarded(PeerId client, DurableMessage message) implements DurableMessage {}
 
   /** A request to the catalogue. Its topic is {@link Envelope#GROUP}. */
-  record Manage(long client, long request, CatalogueRequest body) implements DurableMessage {}
+  record Manage(long client, long request, CatalogueRequest body) implements Addressed {}
 
   /** The response to {@link Manage}. */
   record Managed(long client, long request, CatalogueReply body) implements Response {}
@@ -174,22 +175,10 @@ public sealed interface DurableMessage {
       long waitMs,
       int extraBytes,
       boolean extended)
-      implements DurableMessage {
+      implements Request {
     /** Limits the extra bytes. */
     public Read {
       extraBytes = Math.clamp(extraBytes, 0, PageMeter.MAX_EXTRA_BYTES);
-    }
-
-    /** Creates a request for a page of the usual size. */
-    public Read(
-        long client,
-        long request,
-        long version,
-        boolean replica,
-        Cursor cursor,
-        List<Want> wants,
-        long waitMs) {
-      this(client, request, version, replica, cursor, wants, waitMs, 0, !replica);
     }
   }
 
@@ -271,13 +260,7 @@ public sealed interface DurableMessage {
   }
 
   /** Requests the position of a start, and the generation of a subscription. */
-  record Locate(long client, long request, String name, StartPoint start)
-      implements DurableMessage {
-    /** Creates the request for a time. */
-    public Locate(long client, long request, String name, long timeMs) {
-      this(client, request, name, StartPoint.atTime(timeMs));
-    }
-  }
+  record Locate(long client, long request, String name, StartPoint start) implements Request {}
 
   /**
    * The response to {@link Locate}.
@@ -295,7 +278,7 @@ public sealed interface DurableMessage {
   /**
    * Requests that a generation of a subscription be stored, unless the keeper has a greater one.
    */
-  record Define(long client, long request, Definition definition) implements DurableMessage {}
+  record Define(long client, long request, Definition definition) implements Request {}
 
   /** The response to {@link Define}, after the sync. */
   record Defined(long client, long request, long version) implements Response {}
@@ -327,33 +310,9 @@ public sealed interface DurableMessage {
       @Nullable String role,
       @Nullable FailureState failures,
       SubscriptionDetails.Load load)
-      implements DurableMessage {
+      implements Request {
     /** The longest role. A character takes up to three bytes. */
     public static final int MAX_ROLE_CHARS = 300;
-
-    /** Creates a heartbeat as release 1.0 sends it. */
-    public Heartbeat(
-        long client,
-        long request,
-        String name,
-        Generation generation,
-        boolean available,
-        boolean reading,
-        List<Claim> claims,
-        Map<StreamId, BucketOffsets> offsets) {
-      this(
-          client,
-          request,
-          name,
-          generation,
-          available,
-          reading,
-          claims,
-          offsets,
-          null,
-          null,
-          SubscriptionDetails.Load.UNKNOWN);
-    }
   }
 
   /**
@@ -390,19 +349,7 @@ public sealed interface DurableMessage {
       Leases leases,
       @Nullable Refusal commitRefusal,
       @Nullable String otherRole)
-      implements Response {
-    /** Creates the response to a heartbeat whose offsets were not refused. */
-    public Grant(
-        long client,
-        long request,
-        long version,
-        long horizonMs,
-        @Nullable Definition definition,
-        Progress progress,
-        Leases leases) {
-      this(client, request, version, horizonMs, definition, progress, leases, null, null);
-    }
-  }
+      implements Response {}
 
   /**
    * Requests a {@link Report}.
@@ -412,7 +359,7 @@ public sealed interface DurableMessage {
    *     the retired ones, confirm within ten seconds that they lack them.
    * @param extended whether the client accepts {@link SubscriptionDetails}
    */
-  record Inspect(long client, boolean givesUp, boolean extended) implements DurableMessage {}
+  record Inspect(long client, boolean givesUp, boolean extended) implements Request {}
 
   /**
    * Requests that a subscription skip a failing event, or else retry dead letters.
@@ -426,7 +373,7 @@ public sealed interface DurableMessage {
       boolean applies,
       @Nullable EventRef skip,
       List<FailureState.Retry> retries)
-      implements DurableMessage {}
+      implements Request {}
 
   /**
    * The response to {@link Intervene}, after the sync, with the state of the skip or of each retry.

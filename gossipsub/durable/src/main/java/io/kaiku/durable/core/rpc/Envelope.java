@@ -11,7 +11,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
-import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Defined;
@@ -33,7 +32,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
-import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -137,152 +135,146 @@ public record Envelope(String topic, DurableMessage message) {
   /** Decodes a message. Returns null for a kind that a later release has added. */
   public static @Nullable Envelope decode(Bytes encoded) throws MalformedException {
     Wire.Envelope wire = parse(encoded);
-    var values = new ValueDecoder(wire.getTopic());
-    long client = wire.getClient();
-    long request = number(wire.getRequest());
-    long version = number(wire.getVersion());
-    DurableMessage message =
-        switch (wire.getBodyCase()) {
-          case DESCRIBE ->
-              new Describe(client, wire.getDescribe().getSentMs(), version, wire.getExtended());
-          case MANAGE -> new Manage(client, request, CatalogueRequest.fromWire(wire.getManage()));
-          case MANAGED -> new Managed(client, request, CatalogueReply.fromWire(wire.getManaged()));
-          case PULSE -> new Announce(Pulse.fromWire(wire.getPulse()));
-          case DESCRIPTION -> {
-            Wire.Description body = wire.getDescription();
-            yield new Description(
-                client,
-                body.getSentMs(),
-                body.hasManifest() ? ValueDecoder.manifest(body.getManifest()) : null,
-                number(body.getClockMs()),
-                storeOf(wire),
-                refusalOf(wire),
-                Refusal.fromCode(body.getStreamRefusal()),
-                body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null,
-                body.hasLeader() ? Leadership.fromWire(body.getLeader()) : null);
-          }
-          case APPEND ->
-              new Append(
-                  epoch(wire.getAppend().getEpoch()),
-                  number(wire.getAppend().getStable()),
-                  batchesOf(encoded),
-                  wire.getExtended());
-          case ACK ->
-              new Ack(
-                  epoch(wire.getAck().getEpoch()),
-                  version,
-                  storeOf(wire),
-                  ValueDecoder.ranges(wire.getAck().getEventsList()),
-                  refusalOf(wire),
-                  each(wire.getAck().getReceiptsList(), Receipt::fromWire));
-          case READ -> {
-            Wire.Read body = wire.getRead();
-            List<Want> wants =
-                each(
-                    body.getWantsList(),
-                    want ->
-                        new Want(
-                            values.stream(want.getStream()),
-                            Math.max(1, number(want.getFirst())),
-                            number(want.getLast())));
-            yield new Read(
-                client,
-                request,
-                version,
-                body.getReplica(),
-                new Cursor(body.getIncarnation(), number(body.getChange())),
-                wants,
-                number(body.getWaitMs()),
-                body.getExtraBytes(),
-                wire.getExtended());
-          }
-          case PAGE ->
-              new Page(
-                  client,
-                  request,
-                  changesOf(wire, values),
-                  batchesOf(encoded),
-                  wire.getPage().getTruncated());
-          case PAGE_PART -> new PagePart(client, request, batchesOf(encoded));
-          case LOCATE ->
-              new Locate(
-                  client,
-                  request,
-                  wire.getLocate().getName(),
-                  new StartPoint(
-                      number(wire.getLocate().getTimeMs()), number(wire.getLocate().getOffset())));
-          case LOCATED -> {
-            Wire.Located body = wire.getLocated();
-            yield new Located(
-                client,
-                request,
-                version,
-                body.hasDefinition() ? values.definition(body.getDefinition()) : null,
-                values.position(body.getPositionList()));
-          }
-          case DEFINE -> new Define(client, request, values.definition(wire.getDefine()));
-          case DEFINED -> new Defined(client, request, version);
-          case HEARTBEAT -> {
-            Wire.Heartbeat body = wire.getHeartbeat();
-            Progress progress = values.progress(body.getProgress());
-            List<Claim> claims =
-                each(
-                    body.getClaimsList(),
-                    claim ->
-                        new Claim(
-                            claim.getBuckets(), number(claim.getToken()), claim.getRenewal()));
-            yield new Heartbeat(
-                client,
-                request,
-                progress.name(),
-                progress.generation(),
-                body.getAvailable(),
-                body.getReading(),
-                claims,
-                progress.offsets(),
-                body.hasRole() ? body.getRole() : null,
-                progress.failures(),
-                FailureDecoder.load(body.getLoad()));
-          }
-          case GRANT -> {
-            Wire.Grant body = wire.getGrant();
-            var leases =
-                new Leases(
-                    body.getGranted(),
-                    body.getOutbid(),
-                    number(body.getHighestToken()),
-                    List.copyOf(body.getMembersList()));
-            yield new Grant(
-                client,
-                request,
-                version,
-                number(body.getHorizonMs()),
-                body.hasDefinition() ? values.definition(body.getDefinition()) : null,
-                values.progress(body.getProgress()),
-                leases,
-                Refusal.fromCode(body.getCommitRefusal()),
-                body.hasOtherRole() ? body.getOtherRole() : null);
-          }
-          case REFUSED ->
-              new Refused(
-                  client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
-          case INSPECT -> new Inspect(client, wire.getInspect(), wire.getExtended());
-          case INTERVENE ->
-              new FailureDecoder(wire.getTopic()).intervene(client, request, wire.getIntervene());
-          case INTERVENED ->
-              new DurableMessage.Intervened(
-                  client,
-                  request,
-                  version,
-                  each(wire.getIntervened().getStatesList(), InterventionState::fromCode));
-          case REPORT ->
-              new Report(client, values.status(wire.getReport(), version, refusalOf(wire)));
-          case BODY_NOT_SET -> null;
-        };
+    DurableMessage message = messageOf(wire, encoded);
     if (message != null && !wire.getForwardedFor().isEmpty()) {
       message = new Forwarded(ValueDecoder.peer(wire.getForwardedFor()), message);
     }
     return message == null ? null : new Envelope(wire.getTopic(), message);
+  }
+
+  private static @Nullable DurableMessage messageOf(Wire.Envelope wire, Bytes encoded)
+      throws MalformedException {
+    var values = new ValueDecoder(wire.getTopic());
+    long client = wire.getClient();
+    long request = number(wire.getRequest());
+    long version = number(wire.getVersion());
+    return switch (wire.getBodyCase()) {
+      case DESCRIBE ->
+          new Describe(client, wire.getDescribe().getSentMs(), version, wire.getExtended());
+      case MANAGE -> new Manage(client, request, CatalogueRequest.fromWire(wire.getManage()));
+      case MANAGED -> new Managed(client, request, CatalogueReply.fromWire(wire.getManaged()));
+      case PULSE -> new Announce(Pulse.fromWire(wire.getPulse()));
+      case DESCRIPTION -> {
+        Wire.Description body = wire.getDescription();
+        yield new Description(
+            client,
+            body.getSentMs(),
+            body.hasManifest() ? ValueDecoder.manifest(body.getManifest()) : null,
+            number(body.getClockMs()),
+            storeOf(wire),
+            refusalOf(wire),
+            Refusal.fromCode(body.getStreamRefusal()),
+            body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null,
+            body.hasLeader() ? Leadership.fromWire(body.getLeader()) : null);
+      }
+      case APPEND ->
+          new Append(
+              epoch(wire.getAppend().getEpoch()),
+              number(wire.getAppend().getStable()),
+              batchesOf(encoded),
+              wire.getExtended());
+      case ACK ->
+          new Ack(
+              epoch(wire.getAck().getEpoch()),
+              version,
+              storeOf(wire),
+              ValueDecoder.ranges(wire.getAck().getEventsList()),
+              refusalOf(wire),
+              each(wire.getAck().getReceiptsList(), Receipt::fromWire));
+      case READ -> {
+        Wire.Read body = wire.getRead();
+
+        yield new Read(
+            client,
+            request,
+            version,
+            body.getReplica(),
+            new Cursor(body.getIncarnation(), number(body.getChange())),
+            each(body.getWantsList(), values::want),
+            number(body.getWaitMs()),
+            body.getExtraBytes(),
+            wire.getExtended());
+      }
+      case PAGE ->
+          new Page(
+              client,
+              request,
+              changesOf(wire, values),
+              batchesOf(encoded),
+              wire.getPage().getTruncated());
+      case PAGE_PART -> new PagePart(client, request, batchesOf(encoded));
+      case LOCATE -> {
+        Wire.Locate body = wire.getLocate();
+        var start = new StartPoint(number(body.getTimeMs()), number(body.getOffset()));
+        yield new Locate(client, request, body.getName(), start);
+      }
+      case LOCATED -> {
+        Wire.Located body = wire.getLocated();
+        yield new Located(
+            client,
+            request,
+            version,
+            body.hasDefinition() ? values.definition(body.getDefinition()) : null,
+            values.position(body.getPositionList()));
+      }
+      case DEFINE -> new Define(client, request, values.definition(wire.getDefine()));
+      case DEFINED -> new Defined(client, request, version);
+      case HEARTBEAT -> {
+        Wire.Heartbeat body = wire.getHeartbeat();
+        Progress progress = values.progress(body.getProgress());
+
+        yield new Heartbeat(
+            client,
+            request,
+            progress.name(),
+            progress.generation(),
+            body.getAvailable(),
+            body.getReading(),
+            each(body.getClaimsList(), ValueDecoder::claim),
+            progress.offsets(),
+            body.hasRole() ? body.getRole() : null,
+            progress.failures(),
+            ValueDecoder.load(body.getLoad()));
+      }
+      case GRANT -> {
+        Wire.Grant body = wire.getGrant();
+        var leases =
+            new Leases(
+                body.getGranted(),
+                body.getOutbid(),
+                number(body.getHighestToken()),
+                List.copyOf(body.getMembersList()));
+        yield new Grant(
+            client,
+            request,
+            version,
+            number(body.getHorizonMs()),
+            body.hasDefinition() ? values.definition(body.getDefinition()) : null,
+            values.progress(body.getProgress()),
+            leases,
+            Refusal.fromCode(body.getCommitRefusal()),
+            body.hasOtherRole() ? body.getOtherRole() : null);
+      }
+      case REFUSED ->
+          new Refused(
+              client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
+      case INSPECT -> new Inspect(client, wire.getInspect(), wire.getExtended());
+      case INTERVENE -> {
+        Wire.Intervene body = wire.getIntervene();
+        EventRef skip = body.hasSkip() ? values.event(body.getSkip()) : null;
+        List<FailureState.Retry> retries = each(body.getRetriesList(), values::retry);
+        yield new DurableMessage.Intervene(
+            client, request, body.getName(), body.getApplies(), skip, retries);
+      }
+      case INTERVENED ->
+          new DurableMessage.Intervened(
+              client,
+              request,
+              version,
+              each(wire.getIntervened().getStatesList(), InterventionState::fromCode));
+      case REPORT -> new Report(client, values.status(wire.getReport(), version, refusalOf(wire)));
+      case BODY_NOT_SET -> null;
+    };
   }
 
   /** Parses without copying the batches. */

@@ -1,11 +1,13 @@
 package io.kaiku.durable.core.rpc;
 
+import static io.kaiku.durable.core.rpc.ValueEncoder.setOptional;
 import static io.kaiku.kernel.proto.ProtoBytes.toByteString;
 
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
+import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Defined;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
@@ -26,6 +28,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
@@ -37,23 +40,19 @@ final class EnvelopeEncoder {
   static Wire.Envelope toWire(Envelope envelope) {
     var wire = Wire.Envelope.newBuilder().setTopic(envelope.topic());
     envelope.batches().forEach(batch -> wire.addBatches(toByteString(batch)));
+    if (envelope.message() instanceof DurableMessage.Addressed message) {
+      wire.setClient(message.client()).setRequest(message.request());
+    }
     var filled =
         switch (envelope.message()) {
           case Forwarded(PeerId client, DurableMessage inner) ->
               toWire(new Envelope(envelope.topic(), inner)).toBuilder()
                   .setForwardedFor(ValueEncoder.peer(client));
-          case Manage request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setManage(request.body().toWire());
-          case Managed response ->
-              wire.setClient(response.client())
-                  .setRequest(response.request())
-                  .setManaged(response.body().toWire());
+          case Manage request -> wire.setManage(request.body().toWire());
+          case Managed response -> wire.setManaged(response.body().toWire());
           case Announce(Pulse pulse) -> wire.setPulse(pulse.toWire());
           case Describe request ->
-              wire.setClient(request.client())
-                  .setExtended(request.extended())
+              wire.setExtended(request.extended())
                   .setVersion(request.version())
                   .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
           case Description response -> encode(response, wire);
@@ -75,51 +74,37 @@ final class EnvelopeEncoder {
                           .addAllEvents(ValueEncoder.ranges(response.events())));
           case Read request -> encode(request, wire);
           case Page response -> encode(response, wire);
-          case PagePart response ->
-              wire.setClient(response.client()).setRequest(response.request()).setPagePart(true);
+          case PagePart response -> wire.setPagePart(true);
           case Locate request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setLocate(
-                      Wire.Locate.newBuilder()
-                          .setName(request.name())
-                          .setTimeMs(request.start().timeMs())
-                          .setOffset(request.start().offset()));
+              wire.setLocate(
+                  Wire.Locate.newBuilder()
+                      .setName(request.name())
+                      .setTimeMs(request.start().timeMs())
+                      .setOffset(request.start().offset()));
           case Located response -> encode(response, wire);
-          case Define request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setDefine(ValueEncoder.definition(request.definition()));
-          case Defined response ->
-              wire.setClient(response.client())
-                  .setRequest(response.request())
-                  .setVersion(response.version())
-                  .setDefined(true);
+          case Define request -> wire.setDefine(ValueEncoder.definition(request.definition()));
+          case Defined response -> wire.setVersion(response.version()).setDefined(true);
           case Heartbeat request -> encode(request, wire);
           case Grant response -> encode(response, wire);
           case Inspect request ->
-              wire.setClient(request.client())
-                  .setExtended(request.extended())
-                  .setInspect(request.givesUp());
-          case DurableMessage.Intervene request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setIntervene(FailureEncoder.intervene(request));
-          case DurableMessage.Intervened response ->
-              wire.setClient(response.client())
-                  .setRequest(response.request())
-                  .setVersion(response.version())
-                  .setIntervened(FailureEncoder.intervened(response));
+              wire.setExtended(request.extended()).setInspect(request.givesUp());
+          case DurableMessage.Intervene request -> {
+            var body =
+                Wire.Intervene.newBuilder().setName(request.name()).setApplies(request.applies());
+            setOptional(request.skip(), ValueEncoder::event, body::setSkip);
+            request.retries().forEach(retry -> body.addRetries(ValueEncoder.retry(retry)));
+            yield wire.setIntervene(body);
+          }
+          case DurableMessage.Intervened response -> {
+            var body = Wire.Intervened.newBuilder();
+            response.states().forEach(state -> body.addStates(state.code));
+            yield wire.setVersion(response.version()).setIntervened(body);
+          }
           case Report response ->
               withRefusal(wire, response.status().refusal())
-                  .setClient(response.client())
                   .setVersion(response.status().version())
                   .setReport(ValueEncoder.report(response.status()));
-          case Refused response ->
-              withRefusal(wire, response.refusal())
-                  .setClient(response.client())
-                  .setRequest(response.request())
-                  .setRefused(true);
+          case Refused response -> withRefusal(wire, response.refusal()).setRefused(true);
         };
     return filled.build();
   }
@@ -130,17 +115,10 @@ final class EnvelopeEncoder {
             .setSentMs(response.sentMs())
             .setClockMs(response.clockMs())
             .setStreamRefusal(Refusal.codeOf(response.streamRefusal()));
-    if (response.manifest() != null) {
-      body.setManifest(ValueEncoder.manifest(response.manifest()));
-    }
-    if (response.leader() != null) {
-      body.setLeader(response.leader().toWire());
-    }
-    if (response.enforcement() != null) {
-      body.setEnforcement(response.enforcement().toWire());
-    }
+    setOptional(response.manifest(), ValueEncoder::manifest, body::setManifest);
+    setOptional(response.leader(), Leadership::toWire, body::setLeader);
+    setOptional(response.enforcement(), Enforcement::toWire, body::setEnforcement);
     return withRefusal(wire, response.refusal())
-        .setClient(response.client())
         .setStore(toByteString(response.store()))
         .setDescription(body);
   }
@@ -153,20 +131,14 @@ final class EnvelopeEncoder {
             .setChange(request.cursor().change())
             .setWaitMs(request.waitMs())
             .setExtraBytes(request.extraBytes());
-    request
-        .wants()
-        .forEach(
-            want ->
-                body.addWants(
-                    Wire.Want.newBuilder()
-                        .setStream(ValueEncoder.stream(want.stream()))
-                        .setFirst(want.first())
-                        .setLast(want.last())));
-    return wire.setClient(request.client())
-        .setRequest(request.request())
-        .setVersion(request.version())
-        .setExtended(request.extended())
-        .setRead(body);
+    for (Want want : request.wants()) {
+      body.addWants(
+          Wire.Want.newBuilder()
+              .setStream(ValueEncoder.stream(want.stream()))
+              .setFirst(want.first())
+              .setLast(want.last()));
+    }
+    return wire.setVersion(request.version()).setExtended(request.extended()).setRead(body);
   }
 
   private static Wire.Envelope.Builder encode(Page response, Wire.Envelope.Builder wire) {
@@ -182,57 +154,42 @@ final class EnvelopeEncoder {
     ReplicaChanges replica = changes.replica();
     if (replica != null) {
       var extra = Wire.ReplicaChanges.newBuilder().setProposalMs(replica.proposalMs());
-      if (replica.manifest() != null) {
-        extra.setManifest(ValueEncoder.manifest(replica.manifest()));
-      }
-      replica
-          .definitions()
-          .forEach(definition -> extra.addDefinitions(ValueEncoder.definition(definition)));
+      setOptional(replica.manifest(), ValueEncoder::manifest, extra::setManifest);
+      replica.definitions().forEach(one -> extra.addDefinitions(ValueEncoder.definition(one)));
       replica.progress().forEach(progress -> extra.addProgress(ValueEncoder.progress(progress)));
       body.setReplica(extra);
       wire.setStore(toByteString(replica.store()));
     }
-    return wire.setClient(response.client()).setRequest(response.request()).setPage(body);
+    return wire.setPage(body);
   }
 
   private static Wire.Envelope.Builder encode(Located response, Wire.Envelope.Builder wire) {
     var body = Wire.Located.newBuilder().addAllPosition(ValueEncoder.position(response.position()));
-    if (response.definition() != null) {
-      body.setDefinition(ValueEncoder.definition(response.definition()));
-    }
-    return wire.setClient(response.client())
-        .setRequest(response.request())
-        .setVersion(response.version())
-        .setLocated(body);
+    setOptional(response.definition(), ValueEncoder::definition, body::setDefinition);
+    return wire.setVersion(response.version()).setLocated(body);
   }
 
   private static Wire.Envelope.Builder encode(Heartbeat request, Wire.Envelope.Builder wire) {
+    var progress =
+        new Progress(
+            request.name(), request.generation(), 0, request.offsets(), request.failures());
     var body =
         Wire.Heartbeat.newBuilder()
             .setAvailable(request.available())
             .setReading(request.reading())
-            .setLoad(FailureEncoder.load(request.load()))
-            .setProgress(
-                ValueEncoder.progress(
-                    new Progress(
-                        request.name(),
-                        request.generation(),
-                        0,
-                        request.offsets(),
-                        request.failures())));
-    request
-        .claims()
-        .forEach(
-            claim ->
-                body.addClaims(
-                    Wire.Claim.newBuilder()
-                        .setBuckets(claim.buckets())
-                        .setToken(claim.token())
-                        .setRenewal(claim.renewal())));
+            .setLoad(ValueEncoder.load(request.load()))
+            .setProgress(ValueEncoder.progress(progress));
+    for (Claim claim : request.claims()) {
+      body.addClaims(
+          Wire.Claim.newBuilder()
+              .setBuckets(claim.buckets())
+              .setToken(claim.token())
+              .setRenewal(claim.renewal()));
+    }
     if (request.role() != null) {
       body.setRole(request.role());
     }
-    return wire.setClient(request.client()).setRequest(request.request()).setHeartbeat(body);
+    return wire.setHeartbeat(body);
   }
 
   private static Wire.Envelope.Builder encode(Grant response, Wire.Envelope.Builder wire) {
@@ -249,13 +206,8 @@ final class EnvelopeEncoder {
     if (response.otherRole() != null) {
       body.setOtherRole(response.otherRole());
     }
-    if (response.definition() != null) {
-      body.setDefinition(ValueEncoder.definition(response.definition()));
-    }
-    return wire.setClient(response.client())
-        .setRequest(response.request())
-        .setVersion(response.version())
-        .setGrant(body);
+    setOptional(response.definition(), ValueEncoder::definition, body::setDefinition);
+    return wire.setVersion(response.version()).setGrant(body);
   }
 
   private static Wire.Envelope.Builder withRefusal(

@@ -17,6 +17,9 @@ public record FailureState(
     List<BucketState> buckets, List<EventRef> skips, List<Retry> retries, List<Resolved> resolved) {
   public static final FailureState EMPTY = ofBuckets(List.of());
 
+  /** Its version in messages and stores. */
+  static final int VERSION = 1;
+
   /** The most retries that wait in a subscription. Replication can double this. */
   public static final int MAX_RETRIES = 1_024;
 

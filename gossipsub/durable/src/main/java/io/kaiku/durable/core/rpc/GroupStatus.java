@@ -87,12 +87,8 @@ public record GroupStatus(
             .addAllPrefixes(prefixes)
             .addAllUsage(ValueEncoder.usage(usage));
     members.forEach(member -> wire.addMembers(member.toWire()));
-    if (roster != null) {
-      wire.setRoster(roster.toWire());
-    }
-    if (leader != null) {
-      wire.setLeader(leader.toWire());
-    }
+    ValueEncoder.setOptional(roster, Roster::toWire, wire::setRoster);
+    ValueEncoder.setOptional(leader, Leadership::toWire, wire::setLeader);
     return wire.build();
   }
 

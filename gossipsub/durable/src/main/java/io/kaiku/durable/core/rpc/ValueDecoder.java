@@ -12,6 +12,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -86,6 +87,15 @@ public final class ValueDecoder {
         .findFirst();
   }
 
+  DurableMessage.Want want(Wire.Want wire) throws MalformedException {
+    return new DurableMessage.Want(
+        stream(wire.getStream()), Math.max(1, number(wire.getFirst())), number(wire.getLast()));
+  }
+
+  static DurableMessage.Claim claim(Wire.Claim wire) throws MalformedException {
+    return new DurableMessage.Claim(wire.getBuckets(), number(wire.getToken()), wire.getRenewal());
+  }
+
   public StreamState streamState(Wire.StreamState wire) throws MalformedException {
     return new StreamState(
         stream(wire.getStream()),
@@ -109,16 +119,14 @@ public final class ValueDecoder {
   public Progress progress(Wire.Progress wire) throws MalformedException {
     Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
     for (Wire.Offsets entry : wire.getOffsetsList()) {
-      offsets.put(
-          stream(entry.getStream()),
-          offsets(entry).withAhead(FailureDecoder.ahead(entry.getAheadList())));
+      offsets.put(stream(entry.getStream()), offsets(entry).withAhead(ahead(entry.getAheadList())));
     }
     return new Progress(
         wire.getName(),
         generation(wire.getGeneration()),
         number(wire.getUsedMs()),
         offsets,
-        new FailureDecoder(topic).state(wire.getFailures()));
+        failures(wire.getFailures()));
   }
 
   KeeperStatus status(Wire.Report wire, long version, @Nullable Refusal refusal)
@@ -143,7 +151,7 @@ public final class ValueDecoder {
                     one.getLag(),
                     number(one.getOldestMs()),
                     one.getStreams(),
-                    new FailureDecoder(topic).details(one.getDetails()))),
+                    details(one.getDetails()))),
         health(wire.getHealth()),
         number(wire.getLastOffset()));
   }
@@ -213,6 +221,137 @@ public final class ValueDecoder {
 
   private static Generation generation(Wire.Generation wire) throws MalformedException {
     return new Generation(number(wire.getChanges()), number(wire.getCreatedMs()), wire.getNonce());
+  }
+
+  /** Returns null for a state that is absent, or has another version. */
+  private @Nullable FailureState failures(Wire.FailureState wire) throws MalformedException {
+    if (wire.getVersion() != FailureState.VERSION) {
+      return null;
+    }
+    return new FailureState(
+        each(wire.getBucketsList(), this::bucketState),
+        each(wire.getSkipsList(), this::event),
+        each(wire.getRetriesList(), this::retry),
+        each(
+            wire.getResolvedList(),
+            some ->
+                new FailureState.Resolved(
+                    letters().stream(some.getStream()),
+                    fromDistances(some.getLettersList()),
+                    number(some.getTimeMs()))));
+  }
+
+  private static Map<Integer, BucketOffsets.Ahead> ahead(List<Wire.Ahead> wire)
+      throws MalformedException {
+    Map<Integer, BucketOffsets.Ahead> ahead = new HashMap<>();
+    for (Wire.Ahead one : wire) {
+      ahead.put(
+          bucket(one.getBucket()),
+          new BucketOffsets.Ahead(
+              fromDistances(one.getFinishedList()),
+              number(one.getScanned()),
+              number(one.getUnhandled())));
+    }
+    return ahead;
+  }
+
+  static SubscriptionDetails.Load load(Wire.Load wire) {
+    return new SubscriptionDetails.Load(
+        wire.getDataCentre(),
+        count(wire.getConcurrency()),
+        count(wire.getRunning()),
+        count(wire.getQueued()),
+        wire.getStuck());
+  }
+
+  SubscriptionDetails details(Wire.SubscriptionDetails wire) throws MalformedException {
+    return new SubscriptionDetails(
+        wire.getStalled(),
+        count(wire.getBlockedTotal()),
+        count(wire.getRetries()),
+        each(
+            wire.getMembersList(),
+            member ->
+                new SubscriptionDetails.Member(
+                    member.getId(),
+                    PeerId.fromBytes(ProtoBytes.fromByteString(member.getPeer())),
+                    count(member.getBuckets()),
+                    load(member.getLoad()))),
+        each(
+            wire.getBlockedList(),
+            blocked ->
+                new SubscriptionDetails.Blocked(
+                    failure(blocked.getFailure()), blocked.getMember())));
+  }
+
+  private BucketState bucketState(Wire.BucketState wire) throws MalformedException {
+    return new BucketState(
+        bucket(wire.getBucket()),
+        number(wire.getToken()),
+        number(wire.getRevision()),
+        wire.getOwned(),
+        wire.getOnProbation(),
+        each(wire.getFailuresList(), this::failure));
+  }
+
+  private FailedEvent failure(Wire.FailedEvent wire) throws MalformedException {
+    return new FailedEvent(
+        event(wire.getEvent()),
+        number(wire.getTimeMs()),
+        wire.getKey(),
+        wire.getRetry(),
+        number(wire.getSinceMs()),
+        new FailedEvent.Attempts(
+            count(wire.getAttempts()),
+            wire.getError(),
+            number(wire.getDueMs()),
+            wire.getDelayMs(),
+            wire.getGivenUp()),
+        count(wire.getCrashes()),
+        wire.getOnTrial());
+  }
+
+  private ValueDecoder letters() {
+    return new ValueDecoder(DeadLetterRecord.topicFor(topic));
+  }
+
+  FailureState.Retry retry(Wire.Retry wire) throws MalformedException {
+    return new FailureState.Retry(
+        letters().event(wire.getLetter()),
+        event(wire.getEvent()),
+        bucket(wire.getBucket()),
+        number(wire.getTimeMs()));
+  }
+
+  EventRef event(Wire.EventRef wire) throws MalformedException {
+    return new EventRef(stream(wire.getStream()), Math.max(1, number(wire.getNumber())));
+  }
+
+  private static Ranges fromDistances(List<Long> distances) throws MalformedException {
+    if (distances.size() > 2 * FailureState.MAX_INTERVALS) {
+      throw new MalformedException("a set of events has too many intervals");
+    }
+    long[] bounds = new long[distances.size()];
+    for (int i = 0; i < bounds.length; i++) {
+      bounds[i] = number((i == 0 ? 0 : bounds[i - 1]) + number(distances.get(i)));
+    }
+    try {
+      return Ranges.ofBounds(bounds);
+    } catch (IllegalArgumentException e) {
+      throw new MalformedException("a set of events is malformed", e);
+    }
+  }
+
+  private static int bucket(int wire) throws MalformedException {
+    if (wire < 0 || wire >= BucketOffsets.BUCKETS) {
+      throw new MalformedException("there is no bucket " + wire);
+    }
+    return wire;
+  }
+
+  /** Clamps a count, so that adding a small number to it cannot overflow. */
+  private static int count(int wire) {
+    return Math.clamp(wire, 0, Integer.MAX_VALUE - 8);
   }
 
   static long number(long value) throws MalformedException {

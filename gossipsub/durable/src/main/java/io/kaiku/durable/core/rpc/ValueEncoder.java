@@ -7,9 +7,11 @@ import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +63,13 @@ public final class ValueEncoder {
     return text.substring(0, Math.min(text.length(), FieldSizes.PROBLEM_CHARS));
   }
 
+  /** Sets a field, unless its value is null. */
+  static <V, W> void setOptional(@Nullable V value, Function<V, W> encoder, Consumer<W> setter) {
+    if (value != null) {
+      setter.accept(encoder.apply(value));
+    }
+  }
+
   /** Sets an access list, unless it allows all peers. */
   public static void setList(@Nullable List<PeerId> list, Consumer<Wire.PeerList> setter) {
     if (list != null) {
@@ -102,9 +111,7 @@ public final class ValueEncoder {
             .setGeneration(generation(progress.generation()))
             .setUsedMs(progress.usedMs());
     progress.offsets().forEach((stream, offsets) -> wire.addOffsets(offsets(stream, offsets)));
-    if (progress.failures() != null) {
-      wire.setFailures(FailureEncoder.state(progress.failures()));
-    }
+    setOptional(progress.failures(), ValueEncoder::failures, wire::setFailures);
     return wire.build();
   }
 
@@ -131,7 +138,7 @@ public final class ValueEncoder {
     for (int bucket = 0; !offsets.isUniform() && bucket < BucketOffsets.BUCKETS; bucket++) {
       wire.addDistances(offsets.get(bucket) - lowest);
     }
-    offsets.forEachAhead((bucket, ahead) -> wire.addAhead(FailureEncoder.ahead(bucket, ahead)));
+    offsets.forEachAhead((bucket, ahead) -> wire.addAhead(ahead(bucket, ahead)));
     return wire.build();
   }
 
@@ -185,8 +192,119 @@ public final class ValueEncoder {
               .setLag(subscription.lag())
               .setOldestMs(subscription.oldestMs())
               .setStreams(subscription.streams())
-              .setDetails(FailureEncoder.details(subscription.details())));
+              .setDetails(details(subscription.details())));
     }
     return wire.build();
+  }
+
+  private static Wire.FailureState failures(FailureState state) {
+    var wire = Wire.FailureState.newBuilder().setVersion(FailureState.VERSION);
+    state.buckets().forEach(bucket -> wire.addBuckets(bucket(bucket)));
+    state.skips().forEach(skip -> wire.addSkips(event(skip)));
+    state.retries().forEach(retry -> wire.addRetries(retry(retry)));
+    for (FailureState.Resolved some : state.resolved()) {
+      wire.addResolved(
+          Wire.Resolved.newBuilder()
+              .setStream(stream(some.stream()))
+              .addAllLetters(distances(some.letters()))
+              .setTimeMs(some.timeMs()));
+    }
+    return wire.build();
+  }
+
+  private static Wire.Ahead ahead(int bucket, BucketOffsets.Ahead ahead) {
+    return Wire.Ahead.newBuilder()
+        .setBucket(bucket)
+        .addAllFinished(distances(ahead.finished()))
+        .setScanned(ahead.scanned())
+        .setUnhandled(ahead.unhandled())
+        .build();
+  }
+
+  static Wire.Load load(SubscriptionDetails.Load load) {
+    return Wire.Load.newBuilder()
+        .setDataCentre(load.dataCentre())
+        .setConcurrency(load.concurrency())
+        .setRunning(load.running())
+        .setQueued(load.queued())
+        .setStuck(load.stuck())
+        .build();
+  }
+
+  static Wire.SubscriptionDetails details(SubscriptionDetails details) {
+    var wire =
+        Wire.SubscriptionDetails.newBuilder()
+            .setStalled(details.stalled())
+            .setBlockedTotal(details.blockedCount())
+            .setRetries(details.retries());
+    for (SubscriptionDetails.Member member : details.members()) {
+      wire.addMembers(
+          Wire.MemberReport.newBuilder()
+              .setId(member.id())
+              .setPeer(ProtoBytes.toByteString(member.peer().bytes()))
+              .setBuckets(member.buckets())
+              .setLoad(load(member.load())));
+    }
+    for (SubscriptionDetails.Blocked blocked : details.blocked()) {
+      wire.addBlocked(
+          Wire.BlockedReport.newBuilder()
+              .setFailure(failure(blocked.failure()))
+              .setMember(blocked.member()));
+    }
+    return wire.build();
+  }
+
+  private static Wire.BucketState bucket(BucketState state) {
+    return Wire.BucketState.newBuilder()
+        .setBucket(state.bucket())
+        .setToken(state.token())
+        .setRevision(state.revision())
+        .setOwned(state.owned())
+        .setOnProbation(state.onProbation())
+        .addAllFailures(state.failures().stream().map(ValueEncoder::failure).toList())
+        .build();
+  }
+
+  private static Wire.FailedEvent failure(FailedEvent failure) {
+    FailedEvent.Attempts attempts = failure.attempts();
+    return Wire.FailedEvent.newBuilder()
+        .setEvent(event(failure.event()))
+        .setTimeMs(failure.timeMs())
+        .setKey(failure.key())
+        .setRetry(failure.isRetry())
+        .setSinceMs(failure.sinceMs())
+        .setAttempts(attempts.count())
+        .setError(attempts.error())
+        .setDueMs(attempts.dueMs())
+        .setDelayMs((int) attempts.delayMs())
+        .setGivenUp(attempts.givenUp())
+        .setCrashes(failure.crashes())
+        .setOnTrial(failure.onTrial())
+        .build();
+  }
+
+  static Wire.Retry retry(FailureState.Retry retry) {
+    return Wire.Retry.newBuilder()
+        .setLetter(event(retry.letter()))
+        .setEvent(event(retry.event()))
+        .setBucket(retry.bucket())
+        .setTimeMs(retry.timeMs())
+        .build();
+  }
+
+  static Wire.EventRef event(EventRef event) {
+    return Wire.EventRef.newBuilder()
+        .setStream(stream(event.stream()))
+        .setNumber(event.number())
+        .build();
+  }
+
+  private static List<Long> distances(Ranges ranges) {
+    List<Long> distances = new ArrayList<>(2 * ranges.size());
+    for (int i = 0; i < ranges.size(); i++) {
+      distances.add(ranges.first(i) - (i == 0 ? 0 : ranges.last(i - 1)));
+      distances.add(ranges.last(i) - ranges.first(i));
+    }
+    return distances;
   }
 }

@@ -205,7 +205,9 @@ class CatalogueSessionTest {
                 () -> seeds,
                 message -> true,
                 ms -> ms,
-                () -> Bytes.EMPTY));
+                () -> Bytes.EMPTY,
+                ClientConfig.KeeperTrust.ALL,
+                MemoryShare.NONE));
     List<RequestEvent<R>> events = new ArrayList<>();
     BiConsumer<PeerId, DurableMessage> network =
         (to, message) ->

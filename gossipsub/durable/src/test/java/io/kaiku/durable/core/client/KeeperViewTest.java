@@ -47,7 +47,9 @@ class KeeperViewTest {
                 () -> List.of(KEEPER),
                 batch -> true,
                 nowMs -> nowMs,
-                () -> Bytes.EMPTY));
+                () -> Bytes.EMPTY,
+                ClientConfig.KeeperTrust.ALL,
+                MemoryShare.NONE));
     var keepers = new TreeMap<PeerId, String>();
     keepers.put(KEEPER, "eu");
     var manifest =

@@ -58,7 +58,16 @@ class InterventionAccessTest {
     keeper.request(
         MANAGER,
         new Define(
-            1, 1, new Definition("billing", FIRST, false, List.of(), Map.of(), Bytes.EMPTY)));
+            1,
+            1,
+            new Definition(
+                "billing",
+                FIRST,
+                false,
+                List.of(),
+                Map.of(),
+                Bytes.EMPTY,
+                Definition.Options.NONE)));
     var failure =
         new FailedEvent(
             event,

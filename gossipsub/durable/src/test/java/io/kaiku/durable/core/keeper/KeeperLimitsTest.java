@@ -20,6 +20,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -84,9 +85,11 @@ class KeeperLimitsTest {
   @Test
   void readersOfOnePeer() {
     keeper.start("orders", UNLIMITED);
-    var first = (Page) keeper.request(CLIENT, new Read(1, 1, 0, false, Cursor.START, List.of(), 0));
+    var first =
+        (Page)
+            keeper.request(CLIENT, new Read(1, 1, 0, false, Cursor.START, List.of(), 0, 0, true));
     for (int reader = 1; reader <= 1_025; reader++) {
-      var read = new Read(reader, 2, 0, false, first.changes().cursor(), List.of(), 2_000);
+      var read = new Read(reader, 2, 0, false, first.changes().cursor(), List.of(), 2_000, 0, true);
       assertThat(keeper.send(CLIENT, read)).isEmpty();
     }
 
@@ -202,13 +205,27 @@ class KeeperLimitsTest {
   }
 
   private DurableMessage define(String name, Generation generation, boolean deleted) {
-    var definition = new Definition(name, generation, deleted, List.of(), Map.of(), Bytes.EMPTY);
+    var definition =
+        new Definition(
+            name, generation, deleted, List.of(), Map.of(), Bytes.EMPTY, Definition.Options.NONE);
     return keeper.request(CLIENT, new Define(1, 1, definition));
   }
 
   private DurableMessage heartbeat(
       long member, List<Claim> claims, Map<StreamId, BucketOffsets> offsets) {
     return keeper.request(
-        CLIENT, new Heartbeat(member, ++requests, "billing", FIRST, true, true, claims, offsets));
+        CLIENT,
+        new Heartbeat(
+            member,
+            ++requests,
+            "billing",
+            FIRST,
+            true,
+            true,
+            claims,
+            offsets,
+            null,
+            null,
+            SubscriptionDetails.Load.UNKNOWN));
   }
 }
