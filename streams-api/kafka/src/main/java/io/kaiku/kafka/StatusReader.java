@@ -4,6 +4,7 @@ import io.kaiku.durable.core.client.KafkaReport;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kafka.core.PartitionState;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -78,18 +79,16 @@ final class StatusReader {
     var status =
         new KeeperStatus(
             0,
-            true,
             null,
-            0,
-            topic.size(),
-            events,
-            firstEventMs(),
-            0,
-            0,
-            underReplicated,
-            subscriptions(log),
-            new KeeperStatus.Health(List.of(), 0, 0),
-            topic.size() == 1 ? ends.getFirst() : 0);
+            Wire.Report.newBuilder()
+                .setUpToDate(true)
+                .setStreams(topic.size())
+                .setHeld(events)
+                .setOldestMs(firstEventMs())
+                .setUnderReplicated(underReplicated)
+                .addAllSubscriptions(subscriptions(log))
+                .setLastOffset(topic.size() == 1 ? ends.getFirst() : 0)
+                .build());
     return new KafkaReport(
         topic.kafkaTopic(),
         Cluster.await(admin.cluster.admin().describeCluster().clusterId()),
@@ -101,7 +100,7 @@ final class StatusReader {
         Set.copyOf(denied));
   }
 
-  private List<KeeperStatus.Subscription> subscriptions(ControlLog log) {
+  private List<Wire.SubscriptionReport> subscriptions(ControlLog log) {
     List<Subscription> all =
         log.names().stream()
             .limit(KeeperStatus.MAX_SUBSCRIPTIONS)
@@ -114,7 +113,7 @@ final class StatusReader {
     all.forEach(each -> groups.put(each.group(), new ListConsumerGroupOffsetsSpec()));
     var commits = admin.cluster.admin().listConsumerGroupOffsets(groups);
     var descriptions = admin.cluster.admin().describeConsumerGroups(groups.keySet());
-    List<KeeperStatus.Subscription> statuses = new ArrayList<>();
+    List<Wire.SubscriptionReport> statuses = new ArrayList<>();
     for (Subscription each : all) {
       try {
         statuses.add(
@@ -126,8 +125,10 @@ final class StatusReader {
       } catch (GroupAuthorizationException e) {
         denied.add(each.name());
         statuses.add(
-            new KeeperStatus.Subscription(
-                each.name(), 0, 0, 0, topic.size(), SubscriptionDetails.NONE));
+            Wire.SubscriptionReport.newBuilder()
+                .setName(each.name())
+                .setStreams(topic.size())
+                .build());
       }
     }
     return statuses;
@@ -141,7 +142,7 @@ final class StatusReader {
     }
   }
 
-  private KeeperStatus.Subscription statusOf(
+  private Wire.SubscriptionReport statusOf(
       Subscription subscription,
       Map<TopicPartition, OffsetAndMetadata> commits,
       Collection<MemberDescription> group) {
@@ -149,7 +150,7 @@ final class StatusReader {
         topic.partitions().stream()
             .map(each -> subscription.positionIn(each.partition(), commits.get(each)))
             .toList();
-    List<SubscriptionDetails.Member> members = new ArrayList<>();
+    List<Wire.MemberReport> members = new ArrayList<>();
     Map<Integer, Long> owners = new HashMap<>();
     for (MemberDescription member : group) {
       List<Integer> owned =
@@ -164,12 +165,12 @@ final class StatusReader {
           owned.isEmpty()
               ? SubscriptionDetails.Load.UNKNOWN
               : positions.get(owned.getFirst()).load();
-      members.add(new SubscriptionDetails.Member(name.id(), name.peer(), owned.size(), load));
+      members.add(SubscriptionDetails.member(name.id(), name.peer(), owned.size(), load));
     }
     long lag = 0;
     long progressMs = 0;
     List<Long> next = new ArrayList<>();
-    List<SubscriptionDetails.Blocked> blocked = new ArrayList<>();
+    List<Wire.BlockedReport> blocked = new ArrayList<>();
     for (int index = 0; index < topic.size(); index++) {
       PartitionState state = positions.get(index).state();
       long owner = owners.getOrDefault(index, 0L);
@@ -178,21 +179,27 @@ final class StatusReader {
       progressMs = Math.max(progressMs, state.progressMs());
       state.failures().stream()
           .filter(FailedEvent::hasFailed)
-          .forEach(failure -> blocked.add(new SubscriptionDetails.Blocked(failure, owner)));
+          .forEach(failure -> blocked.add(SubscriptionDetails.blocked(failure, owner)));
     }
-    blocked.sort(Comparator.comparingLong(each -> each.failure().sinceMs()));
+    blocked.sort(Comparator.comparingLong(each -> each.getFailure().getSinceMs()));
     long oldestMs = lag == 0 ? 0 : oldestMs(next);
     long clockMs = System.currentTimeMillis();
     long waitingMs = oldestMs == 0 ? 0 : clockMs - Math.max(oldestMs, progressMs);
     var details =
-        new SubscriptionDetails(
-            SubscriptionDetails.isStalled(members, blocked, waitingMs, clockMs),
-            blocked.size(),
-            subscription.pendingRetries().size(),
-            members,
-            blocked.stream().limit(SubscriptionDetails.MAX_ROWS).toList());
-    return new KeeperStatus.Subscription(
-        subscription.name(), members.size(), lag, oldestMs, topic.size(), details);
+        Wire.SubscriptionDetails.newBuilder()
+            .setStalled(SubscriptionDetails.isStalled(members, blocked, waitingMs, clockMs))
+            .setBlockedTotal(blocked.size())
+            .setRetries(subscription.pendingRetries().size())
+            .addAllMembers(members)
+            .addAllBlocked(blocked.stream().limit(SubscriptionDetails.MAX_ROWS).toList());
+    return Wire.SubscriptionReport.newBuilder()
+        .setName(subscription.name())
+        .setMembers(members.size())
+        .setLag(lag)
+        .setOldestMs(oldestMs)
+        .setStreams(topic.size())
+        .setDetails(details)
+        .build();
   }
 
   /** Returns 0 for dead letters that this client may only write, as a consumer may. */

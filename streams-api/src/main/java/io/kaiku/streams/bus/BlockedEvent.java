@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.EventRef;
-import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.proto.Wire;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.Optional;
@@ -14,12 +14,14 @@ import java.util.Optional;
  * @see EventLog#skip
  */
 public final class BlockedEvent {
-  private final FailedEvent failure;
+  private final EventRef place;
+  private final Wire.FailedEvent failure;
   private final long member;
 
-  BlockedEvent(SubscriptionDetails.Blocked blocked) {
-    this.failure = blocked.failure();
-    this.member = blocked.member();
+  BlockedEvent(String topic, Wire.BlockedReport blocked) {
+    this.failure = blocked.getFailure();
+    this.place = SubscriptionDetails.eventOf(topic, failure);
+    this.member = blocked.getMember();
   }
 
   /**
@@ -37,32 +39,32 @@ public final class BlockedEvent {
   }
 
   EventRef place() {
-    return failure.event();
+    return place;
   }
 
   /** Returns up to 256 bytes of its key. */
   public String key() {
-    return failure.key();
+    return failure.getKey();
   }
 
   /** Returns its timestamp, from which a replay finds it. */
   public Instant publishedAt() {
-    return Instant.ofEpochMilli(failure.timeMs());
+    return Instant.ofEpochMilli(failure.getTimeMs());
   }
 
   /** Returns the number of its failed attempts. */
   public int attempts() {
-    return failure.attempts().count();
+    return failure.getAttempts();
   }
 
   /** Returns up to 512 bytes of the cause of its latest failure. */
   public String error() {
-    return failure.attempts().error();
+    return failure.getError();
   }
 
   /** Returns when it has first failed. */
   public Instant since() {
-    return Instant.ofEpochMilli(failure.sinceMs());
+    return Instant.ofEpochMilli(failure.getSinceMs());
   }
 
   /**
@@ -70,10 +72,9 @@ public final class BlockedEvent {
    * letter is stored.
    */
   public Optional<Instant> nextAttempt() {
-    return failure.attempts().givenUp()
+    return failure.getGivenUp()
         ? Optional.empty()
-        : Optional.of(
-            Instant.ofEpochMilli(Math.max(failure.sinceMs(), failure.attempts().dueMs())));
+        : Optional.of(Instant.ofEpochMilli(Math.max(failure.getSinceMs(), failure.getDueMs())));
   }
 
   /**

@@ -6,12 +6,12 @@ import io.kaiku.durable.core.client.TopicReport;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -47,18 +47,18 @@ public final class LogStatus {
     this.topic = topic;
     this.rules =
         new Rules(
-            status.streams() == 1,
+            status.report().getStreams() == 1,
             0,
             report.spec().copies(),
             1,
             report.spec().retention(),
             Optional.of(report.kafkaTopic()));
     this.leader = null;
-    this.lastOffset = status.lastOffset();
+    this.lastOffset = status.report().getLastOffset();
     this.keepers = List.of(new Keeper(report.clusterId(), "", status, report.problem()));
     this.subscriptions =
-        status.subscriptions().stream()
-            .map(each -> new Subscription(each, !report.denied().contains(each.name())))
+        status.report().getSubscriptionsList().stream()
+            .map(each -> new Subscription(topic, each, !report.denied().contains(each.getName())))
             .toList();
   }
 
@@ -82,15 +82,15 @@ public final class LogStatus {
     this.subscriptions =
         result.reports().entrySet().stream()
             .filter(report -> manifest.isKeeper(report.getKey()))
-            .map(Map.Entry::getValue)
+            .map(report -> report.getValue().report())
             .max(
-                Comparator.comparing(KeeperStatus::upToDate)
-                    .thenComparingLong(KeeperStatus::held)
+                Comparator.comparing(Wire.Report::getUpToDate)
+                    .thenComparingLong(Wire.Report::getHeld)
                     .thenComparingInt(LogStatus::rowsOf))
-            .map(KeeperStatus::subscriptions)
+            .map(Wire.Report::getSubscriptionsList)
             .orElse(List.of())
             .stream()
-            .map(each -> new Subscription(each, true))
+            .map(each -> new Subscription(topic, each, true))
             .toList();
   }
 
@@ -193,10 +193,10 @@ public final class LogStatus {
    * Counts the details of a report. A keeper may not know of a retry yet, and one of release 1.0
    * has no details.
    */
-  private static int rowsOf(KeeperStatus status) {
-    return status.subscriptions().stream()
-        .map(KeeperStatus.Subscription::details)
-        .mapToInt(details -> details.retries() + details.members().size() + details.blockedCount())
+  private static int rowsOf(Wire.Report report) {
+    return report.getSubscriptionsList().stream()
+        .map(Wire.SubscriptionReport::getDetails)
+        .mapToInt(one -> one.getRetries() + one.getMembersCount() + one.getBlockedTotal())
         .sum();
   }
 
@@ -266,7 +266,8 @@ public final class LogStatus {
      * may change.
      */
     public List<String> warnings() {
-      return List.copyOf(status.health().warnings(status.version()).values());
+      return List.copyOf(
+          KeeperStatus.warnings(status.report().getHealth(), status.version()).values());
     }
 
     /** Returns the version of the manifest that it runs. */
@@ -279,17 +280,17 @@ public final class LogStatus {
      * and {@link #underReplicated} can be wrong.
      */
     public boolean upToDate() {
-      return status.upToDate();
+      return status.report().getUpToDate();
     }
 
     /** Returns the number of events that it holds. */
     public long events() {
-      return status.held();
+      return status.report().getHeld();
     }
 
     /** Returns about how much space they take. */
     public long bytes() {
-      return status.bytes();
+      return status.report().getBytes();
     }
 
     /**
@@ -297,17 +298,17 @@ public final class LogStatus {
      * {@linkplain LogStatus#ordered ordered}.
      */
     public int streams() {
-      return status.streams();
+      return status.report().getStreams();
     }
 
     /** Returns the timestamp of its oldest event. */
     public Optional<Instant> oldest() {
-      return timeOf(status.oldestMs());
+      return timeOf(status.report().getOldestMs());
     }
 
     /** Returns the number of acknowledged events that it lacks. */
     public long behind() {
-      return status.behind();
+      return status.report().getBehind();
     }
 
     /**
@@ -315,12 +316,12 @@ public final class LogStatus {
      * returns, or until {@link EventLog#giveUpUnavailable}.
      */
     public long unavailable() {
-      return status.unavailable();
+      return status.report().getUnavailable();
     }
 
     /** Returns how many of its events have too few copies at present. */
     public long underReplicated() {
-      return status.underReplicated();
+      return status.report().getUnderReplicated();
     }
 
     @Override
@@ -334,10 +335,12 @@ public final class LogStatus {
    * reported}.
    */
   public static final class Subscription {
-    private final KeeperStatus.Subscription status;
+    private final String topic;
+    private final Wire.SubscriptionReport status;
     private final boolean reported;
 
-    private Subscription(KeeperStatus.Subscription status, boolean reported) {
+    private Subscription(String topic, Wire.SubscriptionReport status, boolean reported) {
+      this.topic = topic;
       this.status = status;
       this.reported = reported;
     }
@@ -352,12 +355,12 @@ public final class LogStatus {
 
     /** Returns its name. */
     public String name() {
-      return status.name();
+      return status.getName();
     }
 
     /** Returns the number of its running consumers. */
     public int consumers() {
-      return status.members();
+      return status.getMembers();
     }
 
     /**
@@ -366,7 +369,7 @@ public final class LogStatus {
      * consumers.
      */
     public long lag() {
-      return status.lag();
+      return status.getLag();
     }
 
     /**
@@ -375,12 +378,12 @@ public final class LogStatus {
      * release 1.0 report neither this nor the details below.
      */
     public boolean stalled() {
-      return status.details().stalled();
+      return status.getDetails().getStalled();
     }
 
     /** Returns its running consumers. The subscriptions of a topic share a limit of 2,048 rows. */
     public List<ConsumerStatus> members() {
-      return status.details().members().stream().map(ConsumerStatus::new).toList();
+      return status.getDetails().getMembersList().stream().map(ConsumerStatus::new).toList();
     }
 
     /**
@@ -388,12 +391,14 @@ public final class LogStatus {
      * a limit of 2,048 rows.
      */
     public List<BlockedEvent> blocked() {
-      return status.details().blocked().stream().map(BlockedEvent::new).toList();
+      return status.getDetails().getBlockedList().stream()
+          .map(one -> new BlockedEvent(topic, one))
+          .toList();
     }
 
     /** Returns the number of its failing events, including those beyond that limit. */
     public int blockedCount() {
-      return status.details().blockedCount();
+      return status.getDetails().getBlockedTotal();
     }
 
     /**
@@ -401,12 +406,12 @@ public final class LogStatus {
      * retried}.
      */
     public int pendingRetries() {
-      return status.details().retries();
+      return status.getDetails().getRetries();
     }
 
     /** Returns the timestamp of the oldest unhandled event. */
     public Optional<Instant> oldest() {
-      return timeOf(status.oldestMs());
+      return timeOf(status.getOldestMs());
     }
 
     @Override

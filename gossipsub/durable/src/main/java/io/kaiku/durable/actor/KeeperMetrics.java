@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
@@ -21,6 +22,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Exports the state of one kept topic. The gauges read the latest sample, so they never touch the
@@ -48,7 +50,8 @@ final class KeeperMetrics {
 
   private final Map<Limit, Limit.Usage> usage = new ConcurrentHashMap<>();
   private volatile Manifest.Retention retention;
-  private volatile KeeperStatus status = KeeperStatus.unknown(0, null);
+  private volatile Wire.Report report = Wire.Report.getDefaultInstance();
+  private volatile @Nullable Refusal refusal;
   private volatile Map<String, Backlog> backlogs = Map.of();
 
   private record Backlog(long lag, long oldestMs, int consumers, int blocked, boolean stalled) {
@@ -73,19 +76,19 @@ final class KeeperMetrics {
     this.duplicates = gauges.counter(MetricNames.KEEPER_DUPLICATES);
     acknowledged.count(topic, 0);
     Map<String, String> none = Map.of();
-    gauges.add(MetricNames.KEEPER_EVENTS, Unit.NONE, none, () -> status.held());
-    gauges.add(MetricNames.KEEPER_SIZE, Unit.BYTES, none, () -> status.bytes());
-    gauges.add(MetricNames.KEEPER_OLDEST_AGE, Unit.SECONDS, none, () -> ageS(status.oldestMs()));
+    gauges.add(MetricNames.KEEPER_EVENTS, Unit.NONE, none, () -> report.getHeld());
+    gauges.add(MetricNames.KEEPER_SIZE, Unit.BYTES, none, () -> report.getBytes());
+    gauges.add(MetricNames.KEEPER_OLDEST_AGE, Unit.SECONDS, none, () -> ageS(report.getOldestMs()));
     gauges.add(MetricNames.KEEPER_RETENTION, Unit.SECONDS, none, this::retentionS);
     gauges.add(
         MetricNames.KEEPER_CLOCK_LEAD,
         Unit.SECONDS,
         none,
-        () -> status.health().clockLeadMs() / 1_000);
-    gauges.add(MetricNames.KEEPER_UP_TO_DATE, Unit.NONE, none, () -> status.upToDate() ? 1 : 0);
-    gauges.addTrouble(MetricNames.KEEPER_BEHIND, none, () -> status.behind());
-    gauges.addTrouble(MetricNames.KEEPER_UNAVAILABLE, none, () -> status.unavailable());
-    gauges.addTrouble(MetricNames.KEEPER_UNDER_REPLICATED, none, () -> status.underReplicated());
+        () -> report.getHealth().getClockLeadMs() / 1_000);
+    gauges.add(MetricNames.KEEPER_UP_TO_DATE, Unit.NONE, none, () -> report.getUpToDate() ? 1 : 0);
+    gauges.addTrouble(MetricNames.KEEPER_BEHIND, none, () -> report.getBehind());
+    gauges.addTrouble(MetricNames.KEEPER_UNAVAILABLE, none, () -> report.getUnavailable());
+    gauges.addTrouble(MetricNames.KEEPER_UNDER_REPLICATED, none, () -> report.getUnderReplicated());
     for (Refusal reason :
         List.of(
             Refusal.STORE_FAILED,
@@ -97,7 +100,7 @@ final class KeeperMetrics {
       gauges.addTrouble(
           MetricNames.KEEPER_REFUSING,
           Map.of("reason", reason.name().toLowerCase(Locale.ROOT)),
-          () -> status.refusal() == reason ? 1 : 0);
+          () -> refusal == reason ? 1 : 0);
     }
   }
 
@@ -122,21 +125,22 @@ final class KeeperMetrics {
     Map<String, Backlog> current = new HashMap<>();
     // A retired keeper has stale positions. Those of a postbox belong to peers that may be offline.
     if (sample.refusal() != Refusal.RETIRED && !Mailbox.isPostbox(topic)) {
-      for (KeeperStatus.Subscription subscription : sample.subscriptions()) {
+      for (Wire.SubscriptionReport subscription : sample.report().getSubscriptionsList()) {
         current.merge(
-            seriesOf(subscription.name()),
+            seriesOf(subscription.getName()),
             new Backlog(
-                subscription.lag(),
-                subscription.oldestMs(),
-                subscription.members(),
-                subscription.details().blockedCount(),
-                subscription.details().stalled()),
+                subscription.getLag(),
+                subscription.getOldestMs(),
+                subscription.getMembers(),
+                subscription.getDetails().getBlockedTotal(),
+                subscription.getDetails().getStalled()),
             Backlog::merge);
       }
     }
-    status = sample;
+    report = sample.report();
+    refusal = sample.refusal();
     backlogs = current;
-    List<Limit.Usage> used = sample.health().usage();
+    List<Limit.Usage> used = sample.usage();
     if (!used.isEmpty()) {
       // A manager can remove a limit.
       usage.replaceAll(
@@ -207,12 +211,12 @@ final class KeeperMetrics {
   /** A topic that discards at its size limit keeps events for as long as it takes to fill it. */
   private long retentionS() {
     Manifest.Retention limits = retention;
-    KeeperStatus sample = status;
+    Wire.Report sample = report;
     long maxAgeS = limits.maxAgeMs() / 1_000;
-    if (!limits.discardsOldest() || sample.oldestMs() == 0 || sample.bytes() == 0) {
+    if (!limits.discardsOldest() || sample.getOldestMs() == 0 || sample.getBytes() == 0) {
       return maxAgeS;
     }
-    double fillS = (double) ageS(sample.oldestMs()) * limits.maxBytes() / sample.bytes();
+    double fillS = (double) ageS(sample.getOldestMs()) * limits.maxBytes() / sample.getBytes();
     return Math.clamp((long) fillS, 1, maxAgeS);
   }
 

@@ -117,7 +117,8 @@ final class KeeperSampler {
   }
 
   private void record(String topic, KeeperStatus status, Manifest.Retention retention) {
-    boolean isUsed = status.held() > 0 || !status.subscriptions().isEmpty();
+    boolean isUsed =
+        status.report().getHeld() > 0 || !status.report().getSubscriptionsList().isEmpty();
     KeeperMetrics metrics = isUsed ? admit(topic) : own.get(topic);
     if (metrics != null) {
       metrics.update(status, retention);

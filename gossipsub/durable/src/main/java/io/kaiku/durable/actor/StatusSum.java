@@ -4,7 +4,8 @@ import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Refusal;
-import java.util.ArrayList;
+import io.kaiku.durable.core.rpc.ValueEncoder;
+import io.kaiku.durable.proto.Wire;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.List;
@@ -17,33 +18,28 @@ import org.jspecify.annotations.Nullable;
  * conditions.
  */
 final class StatusSum {
-  private final List<KeeperStatus.Subscription> subscriptions = new ArrayList<>();
+  private final Wire.Report.Builder sum = Wire.Report.newBuilder().setUpToDate(true);
   private final Map<Limit, Limit.Usage> usage = new EnumMap<>(Limit.class);
-  private boolean upToDate = true;
   private @Nullable Refusal refusal;
-  private long bytes;
-  private long held;
-  private long oldestMs;
-  private long behind;
-  private long unavailable;
-  private long underReplicated;
   private long clockLeadMs;
 
   void add(String topic, KeeperStatus status) {
-    upToDate &= status.upToDate();
+    Wire.Report report = status.report();
     refusal = refusal == null ? status.refusal() : refusal;
-    bytes += status.bytes();
-    held += status.held();
-    if (oldestMs == 0 || (status.oldestMs() != 0 && status.oldestMs() < oldestMs)) {
-      oldestMs = status.oldestMs();
+    sum.setUpToDate(sum.getUpToDate() && report.getUpToDate())
+        .setBytes(sum.getBytes() + report.getBytes())
+        .setHeld(sum.getHeld() + report.getHeld())
+        .setBehind(sum.getBehind() + report.getBehind())
+        .setUnavailable(sum.getUnavailable() + report.getUnavailable())
+        .setUnderReplicated(sum.getUnderReplicated() + report.getUnderReplicated());
+    long oldestMs = report.getOldestMs();
+    if (sum.getOldestMs() == 0 || (oldestMs != 0 && oldestMs < sum.getOldestMs())) {
+      sum.setOldestMs(oldestMs);
     }
-    behind += status.behind();
-    unavailable += status.unavailable();
-    underReplicated += status.underReplicated();
-    if (Math.abs(status.health().clockLeadMs()) > Math.abs(clockLeadMs)) {
-      clockLeadMs = status.health().clockLeadMs();
+    if (Math.abs(report.getHealth().getClockLeadMs()) > Math.abs(clockLeadMs)) {
+      clockLeadMs = report.getHealth().getClockLeadMs();
     }
-    for (Limit.Usage one : status.health().usage()) {
+    for (Limit.Usage one : status.usage()) {
       usage.merge(
           one.limit(),
           one,
@@ -51,24 +47,13 @@ final class StatusSum {
               Comparator.comparingDouble(each -> (double) each.used() / each.max())));
     }
     if (!Mailbox.isPostbox(topic)) {
-      subscriptions.addAll(status.subscriptions());
+      sum.addAllSubscriptions(report.getSubscriptionsList());
     }
   }
 
   KeeperStatus toStatus() {
-    return new KeeperStatus(
-        0,
-        upToDate,
-        refusal,
-        bytes,
-        0,
-        held,
-        oldestMs,
-        behind,
-        unavailable,
-        underReplicated,
-        subscriptions,
-        new KeeperStatus.Health(List.copyOf(usage.values()), clockLeadMs, 0),
-        0);
+    List<Wire.Usage> highest = ValueEncoder.usage(List.copyOf(usage.values()));
+    sum.setHealth(Wire.Health.newBuilder().setClockLeadMs(clockLeadMs).addAllUsage(highest));
+    return new KeeperStatus(0, refusal, sum.build());
   }
 }

@@ -87,7 +87,15 @@ class BlockedBucketsSimTest {
           return free.isEmpty();
         });
     if (!crashes) {
-      assertThat(world.run(3_000).keeper(0).status().subscriptions().getFirst().lag())
+      assertThat(
+              world
+                  .run(3_000)
+                  .keeper(0)
+                  .status()
+                  .report()
+                  .getSubscriptionsList()
+                  .getFirst()
+                  .getLag())
           .isEqualTo(world.checker.verdict().lost());
     }
     failing.clear();

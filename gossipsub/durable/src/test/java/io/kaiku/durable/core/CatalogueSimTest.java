@@ -94,7 +94,8 @@ class CatalogueSimTest {
 
     assertThat(publisher.receipts).extracting(Receipt::offset).containsExactly(1L, 1L);
     assertThat(world.replayAt(world.keepers.getLast(), TOPIC)).containsExactly(second);
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().subscriptions().isEmpty());
+    assertThat(world.keepers)
+        .allMatch(keeper -> keeper.status().report().getSubscriptionsList().isEmpty());
   }
 
   @ParameterizedTest
@@ -112,7 +113,7 @@ class CatalogueSimTest {
     assertThat(world.runUntil("it has failed", publisher.open::isEmpty)).isLessThan(4_000);
     world.operator().declare(TOPIC, SPEC);
     publisher.store(1);
-    assertThat(world.run(5_000).keeper(0).status().lastOffset()).isEqualTo(1);
+    assertThat(world.run(5_000).keeper(0).status().report().getLastOffset()).isEqualTo(1);
   }
 
   @Test

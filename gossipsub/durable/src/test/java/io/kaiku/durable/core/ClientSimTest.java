@@ -132,12 +132,12 @@ class ClientSimTest {
         .containsOnlyKeys(world.keeper(0).id, world.keeper(1).id)
         .allSatisfy(
             (keeper, status) -> {
-              assertThat(status.held())
+              assertThat(status.report().getHeld())
                   .isEqualTo(publisher.stored)
-                  .isEqualTo(status.subscriptions().getFirst().lag());
-              assertThat(status.oldestMs())
+                  .isEqualTo(status.report().getSubscriptionsList().getFirst().getLag());
+              assertThat(status.report().getOldestMs())
                   .isBetween(beforeMs - 100, beforeMs + 1_000)
-                  .isEqualTo(status.subscriptions().getFirst().oldestMs());
+                  .isEqualTo(status.report().getSubscriptionsList().getFirst().getOldestMs());
             });
   }
 
@@ -154,7 +154,7 @@ class ClientSimTest {
     publisher.publish(1);
 
     assertThat(world.runUntil("it is stored", publisher.open::isEmpty)).isLessThan(500);
-    assertThat(world.keeper(0).status().streams()).isEqualTo(1);
+    assertThat(world.keeper(0).status().report().getStreams()).isEqualTo(1);
     world.assertEachKeeperHasEverything();
   }
 

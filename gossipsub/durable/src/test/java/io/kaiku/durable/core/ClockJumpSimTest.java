@@ -53,7 +53,9 @@ class ClockJumpSimTest {
     keeper.kill();
     restart(world.run(AGE_MS));
 
-    assertThat(world.runUntil("the events have expired", () -> keeper.status().held() == 0))
+    assertThat(
+            world.runUntil(
+                "the events have expired", () -> keeper.status().report().getHeld() == 0))
         .isBetween(AGE_MS / 4, AGE_MS / 2 + 2_000);
   }
 
@@ -65,7 +67,7 @@ class ClockJumpSimTest {
     setClocks(world.run(1_000), YEAR_MS).run(2_000).publishFor(1_000).run(AGE_MS / 2);
     member.stop();
     restart(world).run(AGE_MS * 3 / 4);
-    assertThat(world.keeper(0).status().held()).isZero();
+    assertThat(world.keeper(0).status().report().getHeld()).isZero();
 
     member.start();
     assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);

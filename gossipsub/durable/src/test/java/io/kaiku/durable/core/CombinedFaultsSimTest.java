@@ -221,8 +221,9 @@ class CombinedFaultsSimTest {
     private void scrub() {
       world.runUntil(
           "the victim has caught up",
-          () -> victim.status().upToDate() && victim.status().behind() == 0);
-      world.run(victim.status().bytes() / 2);
+          () ->
+              victim.status().report().getUpToDate() && victim.status().report().getBehind() == 0);
+      world.run(victim.status().report().getBytes() / 2);
     }
 
     private <T> T any(List<T> choices) {

@@ -169,7 +169,7 @@ class ConversionSimTest {
 
     publisher.publish(1);
 
-    assertThat(world.run(5_000).keeper(0).status().lastOffset()).isEqualTo(1);
+    assertThat(world.run(5_000).keeper(0).status().report().getLastOffset()).isEqualTo(1);
     assertThat(publisher.failures()).hasSize(1);
   }
 

@@ -298,9 +298,9 @@ final class DurableWorld {
                 .map(SimKeeper::status)
                 .allMatch(
                     status ->
-                        status.behind() == 0
-                            && status.subscriptions().stream()
-                                .allMatch(subscription -> subscription.lag() == 0)));
+                        status.report().getBehind() == 0
+                            && status.report().getSubscriptionsList().stream()
+                                .allMatch(subscription -> subscription.getLag() == 0)));
     return checker.verdict();
   }
 

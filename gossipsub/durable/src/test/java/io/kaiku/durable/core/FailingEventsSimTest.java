@@ -6,11 +6,10 @@ import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.EventRef;
-import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.InterventionState;
-import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
@@ -47,12 +46,12 @@ class FailingEventsSimTest {
     }
   }
 
-  private KeeperStatus.Subscription status() {
-    return world.run(1_000).keeper(0).status().subscriptions().getFirst();
+  private Wire.SubscriptionReport status() {
+    return world.run(1_000).keeper(0).status().report().getSubscriptionsList().getFirst();
   }
 
-  private FailedEvent blocked() {
-    return status().details().blocked().getFirst().failure();
+  private Wire.FailedEvent blocked() {
+    return status().getDetails().getBlockedList().getFirst().getFailure();
   }
 
   private static long inOtherBuckets(int keys) {
@@ -70,17 +69,17 @@ class FailingEventsSimTest {
     assertThat(world.runUntil("the others are handled", () -> member.handled.size() == 1_000))
         .isLessThan(2_000);
     member.stop();
-    assertThat(status().lag()).isEqualTo(2_000);
+    assertThat(status().getLag()).isEqualTo(2_000);
     assertThat(blocked())
-        .returns("bad", FailedEvent::key)
-        .returns("poison", failure -> failure.attempts().error());
+        .returns("bad", Wire.FailedEvent::getKey)
+        .returns("poison", failure -> failure.getError());
 
     SimMember fixed = addMember(new QueuePolicy(1, 1, 0), event -> false);
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
     assertThat(fixed.handled).hasSize(2_000);
-    assertThat(status().details())
-        .returns(0, SubscriptionDetails::blockedCount)
-        .returns(false, SubscriptionDetails::stalled);
+    assertThat(status().getDetails())
+        .returns(0, Wire.SubscriptionDetails::getBlockedTotal)
+        .returns(false, Wire.SubscriptionDetails::getStalled);
   }
 
   @Test
@@ -108,7 +107,7 @@ class FailingEventsSimTest {
     publisher.paddingBytes = 0;
     publish(1_000, i -> "k" + i);
 
-    assertThat(status().lag()).isEqualTo(failing + 1_000 - inOtherBuckets(1_000));
+    assertThat(status().getLag()).isEqualTo(failing + 1_000 - inOtherBuckets(1_000));
     assertThat(member.handled).hasSize((int) inOtherBuckets(1_000));
     assertThat(member.mostQueuedBytes).isLessThan(13 << 20);
 
@@ -255,9 +254,9 @@ class FailingEventsSimTest {
                 "the other buckets have moved",
                 () -> healthy.handled.size() == inOtherBuckets(200)))
         .isLessThan(13_000);
-    assertThat(status().details().stalled()).isTrue();
-    assertThat(status().details().members())
-        .extracting(member -> member.load().stuck() + " " + member.buckets())
+    assertThat(status().getDetails().getStalled()).isTrue();
+    assertThat(status().getDetails().getMembersList())
+        .extracting(member -> member.getLoad().getStuck() + " " + member.getBuckets())
         .containsExactly("true 1", "false 63");
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
     assertThat(world.members)
@@ -274,9 +273,9 @@ class FailingEventsSimTest {
     publish(1, i -> "bad");
     world.runUntil("it is stuck", () -> stuck.waiting.equals("stuck"));
 
-    world.intervene(blocked().event(), List.of());
+    world.intervene(SubscriptionDetails.eventOf(DurableWorld.TOPIC, blocked()), List.of());
 
-    assertThat(status().lag()).isZero();
+    assertThat(status().getLag()).isZero();
     assertThat(stuck.deadLetters).hasSize(1);
   }
 
@@ -288,8 +287,8 @@ class FailingEventsSimTest {
     earlier.stop();
     world.run(1_000); // An idle member learns of the departure with its next heartbeat.
 
-    assertThat(status().details().members())
-        .extracting(SubscriptionDetails.Member::buckets)
+    assertThat(status().getDetails().getMembersList())
+        .extracting(Wire.MemberReport::getBuckets)
         .containsExactlyInAnyOrder(13, 13, 13, 13, 12);
   }
 
@@ -299,10 +298,10 @@ class FailingEventsSimTest {
     SimMember member = addMember(PATIENT, event -> event.number() == 8);
     world.run(2_000);
     member.stop();
-    EventRef event = blocked().event();
+    EventRef event = SubscriptionDetails.eventOf(DurableWorld.TOPIC, blocked());
 
     assertThat(world.intervene(event, List.of())).containsExactly(InterventionState.PENDING);
-    assertThat(blocked().attempts().givenUp()).isTrue();
+    assertThat(blocked().getGivenUp()).isTrue();
     member.start();
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
     assertThat(member.givenUp)
@@ -334,7 +333,7 @@ class FailingEventsSimTest {
         .isSubsetOf(InterventionState.PENDING, InterventionState.RESOLVED);
     fixed.stop();
     fixed.start();
-    world.runUntil("none waits", () -> status().details().retries() == 0);
+    world.runUntil("none waits", () -> status().getDetails().getRetries() == 0);
 
     assertThat(fixed.handled).hasSize(1_500).doesNotHaveDuplicates();
     assertThat(fixed.handled.stream().map(Event::number).filter(number -> number % 50 == 7))

@@ -29,7 +29,8 @@ class IdlePublisherSimTest {
     world.run(120_000);
     world.runUntil(
         "the stream is forgotten",
-        () -> world.keepers.stream().allMatch(keeper -> keeper.status().streams() == 0));
+        () ->
+            world.keepers.stream().allMatch(keeper -> keeper.status().report().getStreams() == 0));
     retain(world.run(2_000), DurableWorld.WEEK);
 
     world.publishers.getFirst().publish(20);
@@ -50,7 +51,7 @@ class IdlePublisherSimTest {
     publisher.publish(5);
 
     assertThat(world.run(1_000).replay(SubscriptionChange.BEGINNING)).hasSize(10);
-    assertThat(world.keeper(0).status().streams()).isEqualTo(1);
+    assertThat(world.keeper(0).status().report().getStreams()).isEqualTo(1);
   }
 
   @Test

@@ -65,7 +65,8 @@ class KeeperSetSimTest {
 
     assertThat(first.events).contains(new KeeperEvent.Retired(5));
     assertThat(first.status())
-        .matches(status -> status.upToDate() && status.underReplicated() == 0);
+        .matches(
+            status -> status.report().getUpToDate() && status.report().getUnderReplicated() == 0);
     first.wipe();
     assertThat(world.publishFor(2_000).settle())
         .matches(verdict -> verdict.isAtLeastOnce() && verdict.fenced() == 0);
@@ -96,7 +97,7 @@ class KeeperSetSimTest {
         "it has handed over",
         () ->
             world.keeper(0).status().version() == 3
-                && world.keeper(0).status().underReplicated() == 0);
+                && world.keeper(0).status().report().getUnderReplicated() == 0);
     world.keeper(0).wipe();
     assertThat(publisher.stored).isPositive();
     world.assertEachKeeperHasEverything();
@@ -163,7 +164,7 @@ class KeeperSetSimTest {
     world.publishFor(15_000);
 
     assertThat(member.handled).isEmpty();
-    assertThat(world.keeper(0).status().unavailable()).isEqualTo(destroyed);
+    assertThat(world.keeper(0).status().report().getUnavailable()).isEqualTo(destroyed);
 
     world.keeper(0).giveUp();
     assertThat(world.settle().lost()).isEqualTo(destroyed).isEqualTo(member.missed);
@@ -227,7 +228,8 @@ class KeeperSetSimTest {
     world.keeper(2).start();
     world.addMember();
 
-    world.runUntil("it has caught up", () -> world.keeper(2).status().held() == publisher.stored);
+    world.runUntil(
+        "it has caught up", () -> world.keeper(2).status().report().getHeld() == publisher.stored);
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
   }
 
@@ -242,7 +244,7 @@ class KeeperSetSimTest {
     world.keeper(0).start();
     world.keeper(2).start();
     world.publishFor(6_000).keeper(0).giveUp();
-    assertThat(world.run(1_000).keeper(0).status().unavailable()).isPositive();
+    assertThat(world.run(1_000).keeper(0).status().report().getUnavailable()).isPositive();
 
     world.keeper(1).start();
     world.settle();

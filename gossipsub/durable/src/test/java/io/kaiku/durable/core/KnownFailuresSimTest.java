@@ -55,7 +55,7 @@ class KnownFailuresSimTest {
       damaged.disk.write(file, 0, Bytes.wrap(new byte[(int) damaged.disk.size(file)]));
     }
     damaged.start();
-    assertThat(damaged.status().subscriptions()).isEmpty();
+    assertThat(damaged.status().report().getSubscriptionsList()).isEmpty();
     world.publishFor(Leases.DURATION_MS).keeper(1).kill();
     member.start();
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
@@ -124,7 +124,7 @@ class KnownFailuresSimTest {
       restarting.kill();
       restarting.start();
     }
-    assertThat(lone.keeper(0).status().streams()).isEqualTo(4_096);
+    assertThat(lone.keeper(0).status().report().getStreams()).isEqualTo(4_096);
     assertThat(restarting.unknown).isEmpty();
     assertThat(restarting.notStored.getLast()).contains("too many streams");
     steady.publish(1);
@@ -186,8 +186,8 @@ class KnownFailuresSimTest {
     world.runUntil(
         "it has the events and the subscriptions",
         () ->
-            world.keeper(2).status().held() == publisher.stored
-                && world.keeper(2).status().subscriptions().size() == 1_001);
+            world.keeper(2).status().report().getHeld() == publisher.stored
+                && world.keeper(2).status().report().getSubscriptionsList().size() == 1_001);
     world.assertEachKeeperHasEverything();
   }
 
@@ -248,7 +248,7 @@ class KnownFailuresSimTest {
     assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);
     assertThat(publisher.notStored).isEmpty();
     assertThat(publisher.unknown).isEmpty();
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().streams() == 2);
+    assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getStreams() == 2);
     world.assertEachKeeperHasEverything();
   }
 }

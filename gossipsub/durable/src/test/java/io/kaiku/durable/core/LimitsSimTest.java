@@ -66,8 +66,9 @@ class LimitsSimTest {
     world.publishFor(2 * Leases.DURATION_MS).run(1_000);
 
     assertThat(member.handled).isNotEmpty().hasSize((int) publisher.stored);
-    assertThat(keeper.status().subscriptions().getFirst().lag()).isEqualTo(publisher.stored);
-    world.runUntil("the events have expired", () -> keeper.status().held() == 0);
+    assertThat(keeper.status().report().getSubscriptionsList().getFirst().getLag())
+        .isEqualTo(publisher.stored);
+    world.runUntil("the events have expired", () -> keeper.status().report().getHeld() == 0);
 
     keeper.restartAfter(store -> store.put(fillerKey(0), null));
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);

@@ -80,7 +80,7 @@ class LongPathSimTest {
 
     world.keeper(2).start();
     world.run(4_000);
-    assertThat(world.keeper(2).status().behind()).isZero();
+    assertThat(world.keeper(2).status().report().getBehind()).isZero();
     int replicaBytes = Collections.max(pageBytes);
 
     pageBytes.clear();

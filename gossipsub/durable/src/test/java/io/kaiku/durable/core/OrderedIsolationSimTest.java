@@ -45,7 +45,7 @@ class OrderedIsolationSimTest {
 
     assertThat(world.keeper(0).events)
         .contains(new KeeperEvent.Rejected(STRANGER, Refusal.INVALID));
-    assertThat(world.keeper(0).status().held()).isZero();
+    assertThat(world.keeper(0).status().report().getHeld()).isZero();
   }
 
   @Test

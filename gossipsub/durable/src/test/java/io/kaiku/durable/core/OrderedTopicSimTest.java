@@ -56,7 +56,7 @@ class OrderedTopicSimTest {
       publisher.publish(1);
       assertThat(world.run(1).keepers)
           .map(SimKeeper::status)
-          .allMatch(status -> status.unavailable() + status.behind() == 0);
+          .allMatch(status -> status.report().getUnavailable() + status.report().getBehind() == 0);
     }
   }
 
@@ -201,7 +201,7 @@ class OrderedTopicSimTest {
     var world = startWith(keepers, new Manifest.Retention(DAY_MS, 32 << 10, true));
     SimPublisher publisher = world.addPublisher(it -> it.paddingBytes = 2_000);
     world.publishFor(5_000).run(3_000);
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().bytes() <= 32 << 10);
+    assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getBytes() <= 32 << 10);
     world.keepers.forEach(SimKeeper::cutPower);
     world.keepers.forEach(SimKeeper::start);
     publisher.store(1);

@@ -36,6 +36,7 @@ import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -206,15 +207,19 @@ class OrderedYearSimTest {
 
   private Sizes measure() {
     KeeperStatus status = keeper.status(TOPIC);
-    assertThat(status.subscriptions()).hasSize(SUBSCRIPTIONS).allMatch(one -> one.lag() == 0);
+    assertThat(status.report().getSubscriptionsList())
+        .hasSize(SUBSCRIPTIONS)
+        .allMatch(one -> one.getLag() == 0);
     TopicStore checkpoints = store.topic(Envelope.GROUP);
     long tablesBytes = checkpoints.read(checkpoints.streams().getLast(), 2).body().size();
 
     return new Sizes(
         store.topic(TOPIC).stateBytes(),
         tablesBytes,
-        status.subscriptions().stream().mapToLong(KeeperStatus.Subscription::streams).sum(),
-        status.bytes(),
+        status.report().getSubscriptionsList().stream()
+            .mapToLong(Wire.SubscriptionReport::getStreams)
+            .sum(),
+        status.report().getBytes(),
         disk.used(),
         retainedHeapBytes());
   }

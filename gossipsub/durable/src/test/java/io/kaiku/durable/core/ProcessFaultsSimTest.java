@@ -37,7 +37,10 @@ class ProcessFaultsSimTest {
       victim.start();
       world.publishFor(1_000).run(4_000);
       assertThat(world.keepers)
-          .allMatch(keeper -> keeper.status().upToDate() && keeper.status().behind() == 0);
+          .allMatch(
+              keeper ->
+                  keeper.status().report().getUpToDate()
+                      && keeper.status().report().getBehind() == 0);
       world.run(4_000);
     }
     assertThat(world.settle()).matches(verdict -> verdict.isAtLeastOnce() && verdict.fenced() == 0);
@@ -76,6 +79,7 @@ class ProcessFaultsSimTest {
     assertThat(world.publishers)
         .allMatch(publisher -> publisher.notStored.isEmpty() && publisher.unknown.isEmpty());
     assertThat(world.keepers)
-        .allMatch(keeper -> keeper.status().subscriptions().getFirst().members() == 2);
+        .allMatch(
+            keeper -> keeper.status().report().getSubscriptionsList().getFirst().getMembers() == 2);
   }
 }

@@ -85,7 +85,7 @@ class PublishingSimTest {
 
     world.publishFor(3_000);
     assertThat(publisher.stored).isGreaterThan(before);
-    assertThat(world.keeper(0).status().behind()).isEqualTo(before);
+    assertThat(world.keeper(0).status().report().getBehind()).isEqualTo(before);
   }
 
   @Test
@@ -113,7 +113,7 @@ class PublishingSimTest {
     world.runUntil("it has timed out", publisher.open::isEmpty);
 
     assertThat(publisher.unknown).hasSize(1);
-    assertThat(world.keeper(0).status().held()).isEqualTo(1);
+    assertThat(world.keeper(0).status().report().getHeld()).isEqualTo(1);
     assertThat(world.replay(SubscriptionChange.BEGINNING)).isEmpty();
 
     publisher.publish("key", "");
@@ -198,7 +198,7 @@ class PublishingSimTest {
         .singleElement()
         .asString()
         .contains("not signed by its publisher");
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().held() == 0);
+    assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getHeld() == 0);
 
     publisher.tamper = message -> message;
     publisher.publish(1);
@@ -301,6 +301,6 @@ class PublishingSimTest {
                 outsider.failure,
                 replay.events.toString()))
         .allMatch(cause -> cause.contains("not on the topic's access list"));
-    assertThat(closed.keeper(0).status().subscriptions()).isEmpty();
+    assertThat(closed.keeper(0).status().report().getSubscriptionsList()).isEmpty();
   }
 }

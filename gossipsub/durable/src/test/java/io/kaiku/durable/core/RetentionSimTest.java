@@ -130,16 +130,16 @@ class RetentionSimTest {
       publisher.kill();
       publisher.start();
     }
-    assertThat(world.keeper(0).status().streams()).isGreaterThan(20);
+    assertThat(world.keeper(0).status().report().getStreams()).isGreaterThan(20);
 
     world.run(5 * AGE_MS);
     assertThat(world.keepers)
         .extracting(SimKeeper::status)
         .allMatch(
             status ->
-                status.streams() == 0
-                    && status.held() == 0
-                    && status.subscriptions().getFirst().streams() == 0);
+                status.report().getStreams() == 0
+                    && status.report().getHeld() == 0
+                    && status.report().getSubscriptionsList().getFirst().getStreams() == 0);
     assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);
     assertThat(member.missed).isZero();
   }
@@ -163,7 +163,7 @@ class RetentionSimTest {
     world.publishFor(10_000).settle();
 
     assertThat(publisher.notStored).isNotEmpty().allMatch(cause -> cause.contains("size limit"));
-    assertThat(world.keeper(0).status().bytes()).isLessThan(40_000);
+    assertThat(world.keeper(0).status().report().getBytes()).isLessThan(40_000);
     world.assertEachKeeperHasEverything();
   }
 
@@ -175,7 +175,7 @@ class RetentionSimTest {
     world.publishFor(40_000).settle();
 
     assertThat(publisher.notStored).isEmpty();
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().bytes() <= 60_000);
+    assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getBytes() <= 60_000);
     assertThat(world.replay(SubscriptionChange.BEGINNING))
         .hasSizeBetween(50, (int) publisher.stored - 50)
         .last()
@@ -192,7 +192,8 @@ class RetentionSimTest {
     for (int i = 0; i < 8; i++) {
       world.publishFor(500).settle();
       assertThat(world.keepers)
-          .allSatisfy(keeper -> assertThat(keeper.status().bytes()).isBetween(5_000L, 8_000L));
+          .allSatisfy(
+              keeper -> assertThat(keeper.status().report().getBytes()).isBetween(5_000L, 8_000L));
     }
     assertThat(world.replay(SubscriptionChange.BEGINNING))
         .hasSizeLessThan((int) publisher.stored)
@@ -208,6 +209,7 @@ class RetentionSimTest {
     world.publishFor(20_000).run(4_000);
 
     assertThat(world.keepers)
-        .allSatisfy(keeper -> assertThat(keeper.status().bytes()).isBetween(10_000L, 20_000L));
+        .allSatisfy(
+            keeper -> assertThat(keeper.status().report().getBytes()).isBetween(10_000L, 20_000L));
   }
 }

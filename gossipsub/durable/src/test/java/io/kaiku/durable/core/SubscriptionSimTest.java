@@ -321,7 +321,7 @@ class SubscriptionSimTest {
     creator.kill();
     world.net.heal();
     assertThat(world.keepers)
-        .extracting(keeper -> keeper.status().subscriptions().size())
+        .extracting(keeper -> keeper.status().report().getSubscriptionsList().size())
         .containsExactly(1, 0, 0);
     world.keeper(2).kill();
     SimMember member = world.addMember();
@@ -378,7 +378,7 @@ class SubscriptionSimTest {
     world.keeper(0).mutedTo = world.seeds()::contains;
     world.publishFor(5_000).run(3_000);
 
-    assertThat(world.keeper(0).status().held()).isZero();
+    assertThat(world.keeper(0).status().report().getHeld()).isZero();
     assertThat(world.checker.verdict())
         .matches(verdict -> verdict.isExactlyOnce() && verdict.acknowledged() > 0);
   }
@@ -452,6 +452,7 @@ class SubscriptionSimTest {
     lone.runUntil("it has stopped", () -> member.stopped);
 
     assertThat(member.handled).hasSize(20);
-    assertThat(lone.keeper(0).status().subscriptions().getFirst().lag()).isZero();
+    assertThat(lone.keeper(0).status().report().getSubscriptionsList().getFirst().getLag())
+        .isZero();
   }
 }

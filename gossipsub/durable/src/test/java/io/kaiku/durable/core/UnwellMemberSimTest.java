@@ -90,7 +90,7 @@ class UnwellMemberSimTest {
 
     world.run(TopicSpec.MIN_AGE_MS + 60_000);
 
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().held() == 0);
+    assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getHeld() == 0);
   }
 
   @ParameterizedTest
@@ -143,7 +143,8 @@ class UnwellMemberSimTest {
       keeper.restart(keeper.manifest);
     }
 
-    assertThat(world.run(30_000).keepers).allMatch(keeper -> keeper.status().held() == 5);
+    assertThat(world.run(30_000).keepers)
+        .allMatch(keeper -> keeper.status().report().getHeld() == 5);
   }
 
   private Manifest.Retention retainFor(long maxAgeMs) {

@@ -45,7 +45,10 @@ public final class Inspection extends RequestLoop<Inspection.Request, Inspection
       implements TopicReport {
     /** Returns the highest offset that a keeper has reported, or 0. */
     public long lastOffset() {
-      return reports.values().stream().mapToLong(KeeperStatus::lastOffset).max().orElse(0);
+      return reports.values().stream()
+          .mapToLong(one -> one.report().getLastOffset())
+          .max()
+          .orElse(0);
     }
   }
 

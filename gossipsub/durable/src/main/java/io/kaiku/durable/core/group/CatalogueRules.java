@@ -295,7 +295,7 @@ final class CatalogueRules {
             settings.copies(),
             settings.dataCentres(),
             Math.min(settings.deduplicationMs(), manifest.retention().maxAgeMs()),
-            context.unordered.status(name).health().ignoredVersion() == 0
+            context.unordered.status(name).report().getHealth().getIgnoredVersion() == 0
                 ? settings.settingsVersion()
                 : Math.max(manifest.version(), settings.settingsVersion() + 1));
     long version =

@@ -53,11 +53,11 @@ final class Conversion {
     }
     for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
       KeeperStatus status = context.unordered.status(topic);
-      if (!status.upToDate()) {
+      if (!status.report().getUpToDate()) {
         return "not all its keepers have recently reported what they hold of " + topic;
       }
-      if (status.unavailable() > 0 && !isForced) {
-        return status.unavailable()
+      if (status.report().getUnavailable() > 0 && !isForced) {
+        return status.report().getUnavailable()
             + " events of "
             + topic
             + " are at no keeper, and all consumers would wait for them; restore them, or skip them"

@@ -22,9 +22,11 @@ import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
@@ -41,7 +43,6 @@ import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -373,7 +374,8 @@ public final class Keeper
     }
     if (recentStatus == null
         || context.nowMs - recentStatusMs >= STATUS_MS
-        || (1L + recentStatus.subscriptions().size()) * streams.all().size() <= MAX_CHEAP_LOOKUPS) {
+        || (1L + recentStatus.report().getSubscriptionsCount()) * streams.all().size()
+            <= MAX_CHEAP_LOOKUPS) {
       recentStatus = status();
       recentStatusMs = context.nowMs;
     }
@@ -498,31 +500,36 @@ public final class Keeper
     if (halt != null) {
       return KeeperStatus.unknown(context.manifest.version(), halt);
     }
-    KeeperStatus.Health health = health();
+    Wire.Health health = health();
     Refusal refusal = appender.refusalForAll();
     return new KeeperStatus(
         context.manifest.version(),
-        replicator.isUpToDate(),
-        refusal == null ? health.refusal() : refusal,
-        context.store.bytes(),
-        streams.all().size(),
-        count(stream -> stream.synced.minus(stream.gone)),
-        streams.oldestMsAfter(stream -> 0),
-        count(stream -> Ranges.of(1, stream.stable).minus(stream.gone).minus(stream.synced)),
-        count(streams::unavailable),
-        count(streams::underReplicated),
-        subscriptions.status(),
-        health,
-        context.order.lastOffset());
+        refusal == null ? KeeperStatus.refusalOf(health) : refusal,
+        Wire.Report.newBuilder()
+            .setUpToDate(replicator.isUpToDate())
+            .setBytes(context.store.bytes())
+            .setStreams(streams.all().size())
+            .setHeld(count(stream -> stream.synced.minus(stream.gone)))
+            .setOldestMs(streams.oldestMsAfter(stream -> 0))
+            .setBehind(
+                count(
+                    stream -> Ranges.of(1, stream.stable).minus(stream.gone).minus(stream.synced)))
+            .setUnavailable(count(streams::unavailable))
+            .setUnderReplicated(count(streams::underReplicated))
+            .addAllSubscriptions(subscriptions.status())
+            .setHealth(health)
+            .setLastOffset(context.order.lastOffset())
+            .build());
   }
 
-  private KeeperStatus.Health health() {
-    return new KeeperStatus.Health(
-        Stream.of(appender.usage(), subscriptions.usage(), List.of(reads.usage()))
-            .flatMap(List::stream)
-            .toList(),
-        retentionClock.leadMs(),
-        context.order.ignoredVersion());
+  private Wire.Health health() {
+    return Wire.Health.newBuilder()
+        .addAllUsage(ValueEncoder.usage(appender.usage()))
+        .addAllUsage(ValueEncoder.usage(subscriptions.usage()))
+        .addAllUsage(ValueEncoder.usage(List.of(reads.usage())))
+        .setClockLeadMs(retentionClock.leadMs())
+        .setIgnoredVersion(context.order.ignoredVersion())
+        .build();
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

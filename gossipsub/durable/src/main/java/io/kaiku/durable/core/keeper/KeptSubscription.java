@@ -7,8 +7,8 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.FailureState;
-import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.ArrayList;
@@ -63,7 +63,7 @@ final class KeptSubscription {
     return failures.buckets().stream().anyMatch(state -> !state.failures().isEmpty());
   }
 
-  KeeperStatus.Subscription status(int maxMembers, int maxBlocked) {
+  Wire.SubscriptionReport status(int maxMembers, int maxBlocked) {
     Predicate<StreamId> isRead = context.readBy(definition.name());
     long lag =
         streams.all().stream()
@@ -73,37 +73,38 @@ final class KeptSubscription {
     long oldestMs =
         streams.oldestMsAfter(
             stream -> isRead.test(stream) ? positionIn(stream).lowest(-1) : Batch.MAX_NUMBER);
-    List<SubscriptionDetails.Member> members = leases.report(context.nowMs);
-    List<SubscriptionDetails.Blocked> blocked = blocked();
+    List<Wire.MemberReport> members = leases.report(context.nowMs);
+    List<Wire.BlockedReport> blocked = blocked();
     long waitingMs =
         oldestMs > 0 ? Math.min(context.clockMs - oldestMs, context.nowMs - progressMs) : 0;
     boolean stalled = SubscriptionDetails.isStalled(members, blocked, waitingMs, context.clockMs);
     var details =
-        new SubscriptionDetails(
-            stalled,
-            blocked.size(),
-            failures.retries.pending().size(),
-            members.stream().limit(maxMembers).toList(),
-            blocked.stream().limit(maxBlocked).toList());
-    return new KeeperStatus.Subscription(
-        definition.name(),
-        leases.countRunning(context.nowMs),
-        lag,
-        oldestMs,
-        offsets.size(),
-        details);
+        Wire.SubscriptionDetails.newBuilder()
+            .setStalled(stalled)
+            .setBlockedTotal(blocked.size())
+            .setRetries(failures.retries.pending().size())
+            .addAllMembers(members.stream().limit(maxMembers).toList())
+            .addAllBlocked(blocked.stream().limit(maxBlocked).toList());
+    return Wire.SubscriptionReport.newBuilder()
+        .setName(definition.name())
+        .setMembers(leases.countRunning(context.nowMs))
+        .setLag(lag)
+        .setOldestMs(oldestMs)
+        .setStreams(offsets.size())
+        .setDetails(details)
+        .build();
   }
 
   /**
    * Returns the failing events. One that has expired, or that a member of release 1.0 has handled,
    * may still have its record.
    */
-  private List<SubscriptionDetails.Blocked> blocked() {
+  private List<Wire.BlockedReport> blocked() {
     Set<EventRef> retried =
         failures.retries.pending().stream()
             .map(FailureState.Retry::event)
             .collect(Collectors.toCollection(LinkedHashSet::new));
-    List<SubscriptionDetails.Blocked> blocked = new ArrayList<>();
+    List<Wire.BlockedReport> blocked = new ArrayList<>();
     for (BucketState state : failures.buckets()) {
       for (FailedEvent failure : state.failures()) {
         EventRef event = failure.event();
@@ -112,12 +113,12 @@ final class KeptSubscription {
                 && !positionIn(event.stream()).isFinished(state.bucket(), event.number());
         if (failure.hasFailed() && (isUnfinished || retried.contains(event))) {
           blocked.add(
-              new SubscriptionDetails.Blocked(
+              SubscriptionDetails.blocked(
                   failures.reported(failure), leases.holderOf(state.bucket(), context.nowMs)));
         }
       }
     }
-    blocked.sort(Comparator.comparingLong(one -> one.failure().sinceMs()));
+    blocked.sort(Comparator.comparingLong(one -> one.getFailure().getSinceMs()));
     return blocked;
   }
 

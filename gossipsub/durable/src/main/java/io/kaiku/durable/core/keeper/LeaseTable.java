@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
@@ -192,11 +193,11 @@ final class LeaseTable {
     return (int) running(nowMs).count();
   }
 
-  List<SubscriptionDetails.Member> report(long nowMs) {
+  List<Wire.MemberReport> report(long nowMs) {
     return running(nowMs)
         .map(
             entry ->
-                new SubscriptionDetails.Member(
+                SubscriptionDetails.member(
                     entry.getKey(),
                     entry.getValue().peer,
                     Long.bitCount(

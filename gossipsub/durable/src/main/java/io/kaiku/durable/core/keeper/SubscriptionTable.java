@@ -19,6 +19,7 @@ import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -571,7 +572,7 @@ final class SubscriptionTable {
   }
 
   /** Returns the reports. The subscriptions that have rows to show share their limit equally. */
-  List<KeeperStatus.Subscription> status() {
+  List<Wire.SubscriptionReport> status() {
     List<KeptSubscription> reported = live().limit(KeeperStatus.MAX_SUBSCRIPTIONS).toList();
     int maxMembers = rowsForEach(reported, entry -> entry.leases.countRunning(context.nowMs) > 0);
     int maxBlocked = rowsForEach(reported, KeptSubscription::hasFailures);

@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.proto.Wire;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -11,11 +12,11 @@ final class WarningLog {
   private static final long REPEAT_MS = 3_600_000;
 
   private final KeeperContext context;
-  private final Supplier<KeeperStatus.Health> health;
+  private final Supplier<Wire.Health> health;
   private final Map<String, Long> reportedMs = new HashMap<>();
   private long checkDueMs = Long.MIN_VALUE;
 
-  WarningLog(KeeperContext context, Supplier<KeeperStatus.Health> health) {
+  WarningLog(KeeperContext context, Supplier<Wire.Health> health) {
     this.context = context;
     this.health = health;
   }
@@ -26,7 +27,8 @@ final class WarningLog {
     }
     checkDueMs = context.nowMs + CHECK_MS;
     reportedMs.values().removeIf(timeMs -> context.nowMs - timeMs >= REPEAT_MS);
-    for (var warning : health.get().warnings(context.manifest.version()).entrySet()) {
+    var warnings = KeeperStatus.warnings(health.get(), context.manifest.version());
+    for (var warning : warnings.entrySet()) {
       if (reportedMs.putIfAbsent(warning.getKey(), context.nowMs) == null) {
         context.out.emit(new KeeperEvent.Warning(warning.getValue()));
       }

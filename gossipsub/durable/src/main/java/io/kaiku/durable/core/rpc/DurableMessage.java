@@ -354,9 +354,9 @@ public sealed interface DurableMessage {
   /**
    * Requests a {@link Report}.
    *
-   * @param givesUp whether to declare the {@linkplain KeeperStatus#unavailable unavailable} events
-   *     lost, so that readers are notified and go on. That has no effect unless all keepers, also
-   *     the retired ones, confirm within ten seconds that they lack them.
+   * @param givesUp whether to declare the unavailable events lost, so that readers are notified and
+   *     go on. That has no effect unless all keepers, also the retired ones, confirm within ten
+   *     seconds that they lack them.
    * @param extended whether the client accepts {@link SubscriptionDetails}
    */
   record Inspect(long client, boolean givesUp, boolean extended) implements Request {}

@@ -272,7 +272,9 @@ public record Envelope(String topic, DurableMessage message) {
               request,
               version,
               each(wire.getIntervened().getStatesList(), InterventionState::fromCode));
-      case REPORT -> new Report(client, values.status(wire.getReport(), version, refusalOf(wire)));
+      case REPORT ->
+          new Report(
+              client, new KeeperStatus(version, refusalOf(wire), values.report(wire.getReport())));
       case BODY_NOT_SET -> null;
     };
   }

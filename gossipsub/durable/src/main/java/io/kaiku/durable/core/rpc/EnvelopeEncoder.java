@@ -103,7 +103,7 @@ final class EnvelopeEncoder {
           case Report response ->
               withRefusal(wire, response.status().refusal())
                   .setVersion(response.status().version())
-                  .setReport(ValueEncoder.report(response.status()));
+                  .setReport(response.status().report());
           case Refused response -> withRefusal(wire, response.refusal()).setRefused(true);
         };
     return filled.build();

@@ -64,19 +64,6 @@ public record FailedEvent(
     return new FailedEvent(event, timeMs, key, isRetry, sinceMs, attempts, crashCount, isOnTrial);
   }
 
-  /** Returns what a peer may see that has no right to read events. */
-  FailedEvent redacted() {
-    return new FailedEvent(
-        event,
-        timeMs,
-        "",
-        isRetry,
-        sinceMs,
-        new Attempts(attempts.count, "", attempts.dueMs, attempts.delayMs, attempts.givenUp),
-        crashes,
-        onTrial);
-  }
-
   /** Cuts a text between two characters. */
   static String truncate(String text, int maxBytes) {
     Bytes encoded = Bytes.utf8(text.substring(0, Math.min(text.length(), maxBytes)));

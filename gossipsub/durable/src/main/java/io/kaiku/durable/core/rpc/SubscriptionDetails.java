@@ -1,20 +1,14 @@
 package io.kaiku.durable.core.rpc;
 
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
-/**
- * The members and the failing events of a subscription, as one keeper sees them.
- *
- * @param blockedCount the number of failing events, of which {@code blocked} has those that failed
- *     first
- * @param retries the number of dead letters that wait for their retry
- */
-public record SubscriptionDetails(
-    boolean stalled, int blockedCount, int retries, List<Member> members, List<Blocked> blocked) {
+/** Builds and reads the report on the members and the failing events of a subscription. */
+public final class SubscriptionDetails {
   /** What a keeper of release 1.0 reports. */
-  public static final SubscriptionDetails NONE =
-      new SubscriptionDetails(false, 0, 0, List.of(), List.of());
+  public static final Wire.SubscriptionDetails NONE = Wire.SubscriptionDetails.getDefaultInstance();
 
   /** The most members, and the most failing events, in the report of a topic. */
   public static final int MAX_ROWS = 2_048;
@@ -42,11 +36,40 @@ public record SubscriptionDetails(
     }
   }
 
-  /** A member, with the number of its buckets. */
-  public record Member(long id, PeerId peer, int buckets, Load load) {}
+  private SubscriptionDetails() {}
 
-  /** A failing event, with the ID of the member that owns its bucket, or 0. */
-  public record Blocked(FailedEvent failure, long member) {}
+  public static Wire.MemberReport member(long id, PeerId peer, int buckets, Load load) {
+    return Wire.MemberReport.newBuilder()
+        .setId(id)
+        .setPeer(ValueEncoder.peer(peer))
+        .setBuckets(buckets)
+        .setLoad(ValueEncoder.load(load))
+        .build();
+  }
+
+  public static Wire.BlockedReport blocked(FailedEvent failure, long member) {
+    return Wire.BlockedReport.newBuilder()
+        .setFailure(ValueEncoder.failure(failure))
+        .setMember(member)
+        .build();
+  }
+
+  public static PeerId peerOf(Wire.MemberReport member) {
+    try {
+      return ValueDecoder.peer(member.getPeer());
+    } catch (MalformedException e) {
+      throw new IllegalArgumentException("the report has not been validated", e);
+    }
+  }
+
+  public static EventRef eventOf(String topic, Wire.FailedEvent failure) {
+    Wire.EventRef event = failure.getEvent();
+    try {
+      return new EventRef(new ValueDecoder(topic).stream(event.getStream()), event.getNumber());
+    } catch (MalformedException e) {
+      throw new IllegalArgumentException("the report has not been validated", e);
+    }
+  }
 
   /**
    * Returns whether a subscription needs attention.
@@ -54,24 +77,27 @@ public record SubscriptionDetails(
    * @param waitingMs how long events have waited without any progress
    */
   public static boolean isStalled(
-      List<Member> members, List<Blocked> blocked, long waitingMs, long clockMs) {
+      List<Wire.MemberReport> members,
+      List<Wire.BlockedReport> blocked,
+      long waitingMs,
+      long clockMs) {
     return waitingMs >= STALL_IDLE_MS
-        || members.stream().anyMatch(member -> member.load.stuck)
+        || members.stream().anyMatch(member -> member.getLoad().getStuck())
         || blocked.stream()
-            .map(Blocked::failure)
+            .map(Wire.BlockedReport::getFailure)
             .anyMatch(
                 failure ->
-                    failure.attempts().count() >= STALL_ATTEMPTS
-                        || clockMs - failure.sinceMs() >= STALL_FAILING_MS);
+                    failure.getAttempts() >= STALL_ATTEMPTS
+                        || clockMs - failure.getSinceMs() >= STALL_FAILING_MS);
   }
 
-  /** Returns a copy without keys and errors. */
-  public SubscriptionDetails redacted() {
-    return new SubscriptionDetails(
-        stalled,
-        blockedCount,
-        retries,
-        members,
-        blocked.stream().map(one -> new Blocked(one.failure.redacted(), one.member)).toList());
+  /** Returns what a peer may see that has no right to read events: no keys and no errors. */
+  public static Wire.SubscriptionDetails redacted(Wire.SubscriptionDetails details) {
+    var copy = details.toBuilder().clearBlocked();
+    for (Wire.BlockedReport one : details.getBlockedList()) {
+      copy.addBlocked(
+          one.toBuilder().setFailure(one.getFailure().toBuilder().clearKey().clearError()));
+    }
+    return copy.build();
   }
 }

@@ -129,36 +129,31 @@ public final class ValueDecoder {
         failures(wire.getFailures()));
   }
 
-  KeeperStatus status(Wire.Report wire, long version, @Nullable Refusal refusal)
-      throws MalformedException {
-    return new KeeperStatus(
-        version,
-        wire.getUpToDate(),
-        refusal,
-        wire.getBytes(),
-        wire.getStreams(),
-        wire.getHeld(),
-        number(wire.getOldestMs()),
-        wire.getBehind(),
-        wire.getUnavailable(),
-        wire.getUnderReplicated(),
-        each(
-            wire.getSubscriptionsList(),
-            one ->
-                new KeeperStatus.Subscription(
-                    one.getName(),
-                    one.getMembers(),
-                    one.getLag(),
-                    number(one.getOldestMs()),
-                    one.getStreams(),
-                    details(one.getDetails()))),
-        health(wire.getHealth()),
-        number(wire.getLastOffset()));
+  /** Validates a report, and clamps its counts. */
+  Wire.Report report(Wire.Report wire) throws MalformedException {
+    number(wire.getOldestMs());
+    number(wire.getLastOffset());
+    var valid = wire.toBuilder().clearSubscriptions();
+    for (Wire.SubscriptionReport one : wire.getSubscriptionsList()) {
+      number(one.getOldestMs());
+      valid.addSubscriptions(one.toBuilder().setDetails(details(one.getDetails())));
+    }
+    return valid.build();
   }
 
-  private static KeeperStatus.Health health(Wire.Health health) {
-    return new KeeperStatus.Health(
-        usage(health.getUsageList()), health.getClockLeadMs(), health.getIgnoredVersion());
+  private Wire.SubscriptionDetails details(Wire.SubscriptionDetails wire)
+      throws MalformedException {
+    var valid = wire.toBuilder().clearMembers().clearBlocked();
+    valid.setBlockedTotal(count(wire.getBlockedTotal())).setRetries(count(wire.getRetries()));
+    for (Wire.MemberReport one : wire.getMembersList()) {
+      valid.addMembers(
+          SubscriptionDetails.member(
+              one.getId(), peer(one.getPeer()), count(one.getBuckets()), load(one.getLoad())));
+    }
+    for (Wire.BlockedReport one : wire.getBlockedList()) {
+      valid.addBlocked(SubscriptionDetails.blocked(failure(one.getFailure()), one.getMember()));
+    }
+    return valid.build();
   }
 
   /** Omits the limits that a later release has added. */
@@ -262,26 +257,6 @@ public final class ValueDecoder {
         count(wire.getRunning()),
         count(wire.getQueued()),
         wire.getStuck());
-  }
-
-  SubscriptionDetails details(Wire.SubscriptionDetails wire) throws MalformedException {
-    return new SubscriptionDetails(
-        wire.getStalled(),
-        count(wire.getBlockedTotal()),
-        count(wire.getRetries()),
-        each(
-            wire.getMembersList(),
-            member ->
-                new SubscriptionDetails.Member(
-                    member.getId(),
-                    PeerId.fromBytes(ProtoBytes.fromByteString(member.getPeer())),
-                    count(member.getBuckets()),
-                    load(member.getLoad()))),
-        each(
-            wire.getBlockedList(),
-            blocked ->
-                new SubscriptionDetails.Blocked(
-                    failure(blocked.getFailure()), blocked.getMember())));
   }
 
   private BucketState bucketState(Wire.BucketState wire) throws MalformedException {

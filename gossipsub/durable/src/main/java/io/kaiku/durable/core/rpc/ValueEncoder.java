@@ -150,15 +150,7 @@ public final class ValueEncoder {
         .build();
   }
 
-  private static Wire.Health health(KeeperStatus.Health health) {
-    return Wire.Health.newBuilder()
-        .setClockLeadMs(health.clockLeadMs())
-        .setIgnoredVersion(health.ignoredVersion())
-        .addAllUsage(usage(health.usage()))
-        .build();
-  }
-
-  static List<Wire.Usage> usage(List<Limit.Usage> usage) {
+  public static List<Wire.Usage> usage(List<Limit.Usage> usage) {
     return usage.stream()
         .map(
             one ->
@@ -169,32 +161,6 @@ public final class ValueEncoder {
                     .setHolder(one.holder())
                     .build())
         .toList();
-  }
-
-  static Wire.Report report(KeeperStatus status) {
-    var wire =
-        Wire.Report.newBuilder()
-            .setUpToDate(status.upToDate())
-            .setBytes(status.bytes())
-            .setStreams(status.streams())
-            .setHeld(status.held())
-            .setOldestMs(status.oldestMs())
-            .setBehind(status.behind())
-            .setUnavailable(status.unavailable())
-            .setUnderReplicated(status.underReplicated())
-            .setLastOffset(status.lastOffset())
-            .setHealth(health(status.health()));
-    for (KeeperStatus.Subscription subscription : status.subscriptions()) {
-      wire.addSubscriptions(
-          Wire.SubscriptionReport.newBuilder()
-              .setName(subscription.name())
-              .setMembers(subscription.members())
-              .setLag(subscription.lag())
-              .setOldestMs(subscription.oldestMs())
-              .setStreams(subscription.streams())
-              .setDetails(details(subscription.details())));
-    }
-    return wire.build();
   }
 
   private static Wire.FailureState failures(FailureState state) {
@@ -231,29 +197,6 @@ public final class ValueEncoder {
         .build();
   }
 
-  static Wire.SubscriptionDetails details(SubscriptionDetails details) {
-    var wire =
-        Wire.SubscriptionDetails.newBuilder()
-            .setStalled(details.stalled())
-            .setBlockedTotal(details.blockedCount())
-            .setRetries(details.retries());
-    for (SubscriptionDetails.Member member : details.members()) {
-      wire.addMembers(
-          Wire.MemberReport.newBuilder()
-              .setId(member.id())
-              .setPeer(ProtoBytes.toByteString(member.peer().bytes()))
-              .setBuckets(member.buckets())
-              .setLoad(load(member.load())));
-    }
-    for (SubscriptionDetails.Blocked blocked : details.blocked()) {
-      wire.addBlocked(
-          Wire.BlockedReport.newBuilder()
-              .setFailure(failure(blocked.failure()))
-              .setMember(blocked.member()));
-    }
-    return wire.build();
-  }
-
   private static Wire.BucketState bucket(BucketState state) {
     return Wire.BucketState.newBuilder()
         .setBucket(state.bucket())
@@ -265,7 +208,7 @@ public final class ValueEncoder {
         .build();
   }
 
-  private static Wire.FailedEvent failure(FailedEvent failure) {
+  static Wire.FailedEvent failure(FailedEvent failure) {
     FailedEvent.Attempts attempts = failure.attempts();
     return Wire.FailedEvent.newBuilder()
         .setEvent(event(failure.event()))

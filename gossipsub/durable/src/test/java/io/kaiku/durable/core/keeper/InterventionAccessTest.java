@@ -19,6 +19,7 @@ import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -102,9 +103,9 @@ class InterventionAccessTest {
 
   private List<String> blockedAsSeenBy(PeerId peer, boolean extended) {
     return ((Report) keeper.request(peer, new Inspect(1, false, extended)))
-        .status().subscriptions().getFirst().details().blocked().stream()
-            .map(SubscriptionDetails.Blocked::failure)
-            .map(one -> one.key() + "/" + one.attempts().count() + "/" + one.attempts().error())
+        .status().report().getSubscriptionsList().getFirst().getDetails().getBlockedList().stream()
+            .map(Wire.BlockedReport::getFailure)
+            .map(one -> one.getKey() + "/" + one.getAttempts() + "/" + one.getError())
             .toList();
   }
 

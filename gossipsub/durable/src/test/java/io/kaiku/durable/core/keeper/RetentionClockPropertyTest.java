@@ -34,7 +34,7 @@ class RetentionClockPropertyTest {
 
       int hours = 0;
       int wrongHours = 0;
-      while (keeper.status().held() > 0 && hours < 100) {
+      while (keeper.status().report().getHeld() > 0 && hours < 100) {
         boolean isWrong = hours < 20 && random.nextInt(3) == 0;
         errorMs.set(
             isWrong ? random.nextLong(-DAY_MS / 2, random.nextBoolean() ? 0 : 400 * DAY_MS) : 0);

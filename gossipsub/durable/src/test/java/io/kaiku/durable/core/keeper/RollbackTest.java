@@ -31,7 +31,7 @@ class RollbackTest {
     keeper.advance(2 * DAY_MS);
 
     assertThat(keeper.status().version()).isEqualTo(2);
-    assertThat(keeper.status().held()).isEqualTo(3);
+    assertThat(keeper.status().report().getHeld()).isEqualTo(3);
     assertThat(keeper.warnings.getFirst()).contains("version 1", "stored version 2");
 
     keeper.warnings.clear();
@@ -96,11 +96,11 @@ class RollbackTest {
       keeper.advance(2 * DAY_MS);
     }
 
-    assertThat(keeper.status().held()).isEqualTo(3);
+    assertThat(keeper.status().report().getHeld()).isEqualTo(3);
     assertThat(keeper.warnings.getFirst()).contains("version 1", "stored version 2");
     startWithoutKeepers(manifest(2, 1));
     keeper.advance(DAY_MS);
-    assertThat(keeper.status().held()).isZero();
+    assertThat(keeper.status().report().getHeld()).isZero();
   }
 
   @Test
@@ -124,10 +124,10 @@ class RollbackTest {
     SavedState.putClock(store, new RetentionClock.Saved(1, 0));
 
     keeper.start("orders", manifest(1, 7));
-    assertThat(keeper.status().held()).isEqualTo(3);
+    assertThat(keeper.status().report().getHeld()).isEqualTo(3);
     keeper.advance(2 * DAY_MS);
 
-    assertThat(keeper.status().held()).isZero();
+    assertThat(keeper.status().report().getHeld()).isZero();
     assertThat(keeper.warnings).isEmpty();
   }
 
