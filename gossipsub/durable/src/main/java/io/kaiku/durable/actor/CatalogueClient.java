@@ -38,10 +38,7 @@ public final class CatalogueClient {
 
   /** Returns what this peer's settings and access lists say about a topic. */
   private TopicSpec ownDefaults(String topic) {
-    return settings
-        .of(topic)
-        .specOf(topic, module.lists().liveListsOf(topic))
-        .withSettingsVersion(0);
+    return settings.of(topic).specOf(topic, module.lists().of(topic).live()).withSettingsVersion(0);
   }
 
   /** Returns whether this peer, or a peer that it has discovered, can keep ordered topics. */

@@ -200,7 +200,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Returns why a topic's live access lists rule out storing it on Kafka, or null. */
   public @Nullable String objectionToLists(String topic) {
-    return isExternal(topic) && !lists.liveListsOf(topic).equals(TopicAccess.OPEN)
+    return isExternal(topic) && !lists.of(topic).live().equals(TopicAccess.OPEN)
         ? "the topic has a list of publishers or subscribers, which Kafka cannot enforce for the"
             + " stored events"
         : null;

@@ -194,10 +194,10 @@ final class KeeperFinder {
 
   /** With keepers in the settings, a client learns of other keepers only from those. */
   private boolean isListed(String topic, PeerId keeper) {
-    return !lists.isRestricted(topic)
+    return !lists.of(topic).isRestricted()
         || !settings.of(topic).keepers().isEmpty()
         || keeper.equals(self)
-        || lists.names(topic, keeper);
+        || lists.of(topic).names(keeper);
   }
 
   KeeperTrust trustFor(String topic, BiConsumer<PeerId, Enforcement> reports, Tools tools) {
@@ -235,7 +235,7 @@ final class KeeperFinder {
 
     @Override
     public boolean listsPublisher(PeerId peer) {
-      return lists.listsPublisher(topic, peer);
+      return lists.of(topic).listsPublisher(peer);
     }
 
     /**
@@ -246,7 +246,7 @@ final class KeeperFinder {
     public @Nullable String objectionTo(PeerId keeper, Enforcement enforcement) {
       return enforcement.restrictsReaders()
               || keeper.equals(self)
-              || lists.readersOf(topic) == null
+              || lists.of(topic).readers() == null
               || DeadLetterRecord.isDeadLetters(topic)
               || Mailbox.isPostbox(topic)
           ? null

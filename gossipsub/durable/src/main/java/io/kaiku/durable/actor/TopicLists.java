@@ -18,7 +18,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -26,9 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Resolves the access lists of durable topics for the keeper and the clients of one peer. Each list
- * comes from the first source that has it: {@code kaiku.durable}, {@code kaiku.streams.topics}, or
- * the topic's rules in code. Dead letters have the lists of their topic. Thread-safe.
+ * Holds the sources of one peer's {@linkplain ResolvedAccess access lists}, and the keepers'
+ * reports of their own lists. Dead letters have the lists of their topic. Thread-safe.
  */
 public final class TopicLists {
   private static final Logger LOG = LoggerFactory.getLogger(TopicLists.class);
@@ -61,6 +59,10 @@ public final class TopicLists {
 
     Kept(SettingsAccess settings) {
       this.settings = settings;
+    }
+
+    Manifest.Access stored() {
+      return Objects.requireNonNullElse(lists, earlier);
     }
 
     @Override
@@ -190,72 +192,27 @@ public final class TopicLists {
   boolean hasAny() {
     return !Stream.concat(
                 settings.all().map(ManifestSettings::access),
-                kept.values().stream()
-                    .map(state -> Objects.requireNonNullElse(state.lists, state.earlier)))
+                kept.values().stream().map(Kept::stored))
             .allMatch(Manifest.Access.OPEN::equals)
         || !configured.values().stream().allMatch(TopicAccess.OPEN::equals);
   }
 
-  /** Returns the lists that restrict the live events of a topic. */
-  TopicAccess liveListsOf(String topic) {
-    return new TopicAccess(
-        live(topic, TopicAccess::publishers), live(topic, TopicAccess::subscribers));
+  /** Returns the current lists of a topic. */
+  ResolvedAccess of(String topic) {
+    return resolve(topic, kept.get(topic));
   }
 
-  private @Nullable Set<PeerId> live(
-      String topic, Function<TopicAccess, @Nullable Set<PeerId>> role) {
-    Set<PeerId> list = role.apply(configuredFor(topic));
-    return list != null
-        ? list
-        : role.apply(declared.getOrDefault(DeadLetterRecord.originOf(topic), TopicAccess.OPEN));
-  }
-
-  /**
-   * Returns whether the topic has at least one publisher list on this peer, and every such list
-   * contains {@code peer}.
-   */
-  boolean listsPublisher(String topic, PeerId peer) {
-    Kept state = kept.get(topic);
-    List<Collection<PeerId>> lists =
-        Stream.concat(
-                Stream.ofNullable(publishersOf(topic)),
-                Stream.<Collection<PeerId>>ofNullable(
-                    state == null ? null : state.catalogued.publishers()))
-            .toList();
-    return !lists.isEmpty() && lists.stream().allMatch(list -> list.contains(peer));
-  }
-
-  private @Nullable Collection<PeerId> publishersOf(String topic) {
-    List<PeerId> list = settings.of(topic).access().publishers();
-    return list != null ? list : live(topic, TopicAccess::publishers);
-  }
-
-  /** Returns the peers that may read the stored events, or null for all. */
-  @Nullable Collection<PeerId> readersOf(String topic) {
-    List<PeerId> list = settings.of(topic).access().readers();
-    return list != null ? list : live(topic, TopicAccess::subscribers);
-  }
-
-  boolean isRestricted(String topic) {
-    return publishersOf(topic) != null
-        || readersOf(topic) != null
-        || settings.of(topic).access().managers() != null;
-  }
-
-  /** Returns whether any list of a topic contains a peer. */
-  boolean names(String topic, PeerId peer) {
-    Manifest.Access durable = settings.of(topic).access();
-    return Stream.of(
-            durable.publishers(),
-            durable.readers(),
-            durable.managers(),
-            live(topic, TopicAccess::publishers),
-            live(topic, TopicAccess::subscribers))
-        .anyMatch(list -> list != null && list.contains(peer));
+  private ResolvedAccess resolve(String topic, @Nullable Kept state) {
+    return ResolvedAccess.of(
+        settings.of(topic).access(),
+        configuredFor(topic),
+        declared.getOrDefault(DeadLetterRecord.originOf(topic), TopicAccess.OPEN),
+        state == null ? Manifest.Access.OPEN : state.catalogued,
+        state == null ? Manifest.Access.OPEN : state.stored());
   }
 
   void onEnforcement(String topic, PeerId keeper, Enforcement enforcement) {
-    if (isRestricted(topic)) {
+    if (of(topic).isRestricted()) {
       Map<PeerId, Enforcement> known =
           reports.computeIfAbsent(topic, same -> new ConcurrentHashMap<>());
       Enforcement before = known.put(keeper, enforcement);
@@ -273,7 +230,7 @@ public final class TopicLists {
    * while when they are changed.
    */
   private void compareReaders(String topic, PeerId keeper, Enforcement enforcement) {
-    Collection<PeerId> readers = readersOf(topic);
+    Collection<PeerId> readers = of(topic).readers();
     if (readers != null
         && enforcement.restrictsReaders()
         && !DeadLetterRecord.isDeadLetters(topic)
@@ -294,7 +251,7 @@ public final class TopicLists {
    */
   public boolean admitsAuthor(String topic, PeerId author) {
     boolean isDeadLetters = DeadLetterRecord.isDeadLetters(topic);
-    Collection<PeerId> listed = isDeadLetters ? readersOf(topic) : publishersOf(topic);
+    Collection<PeerId> listed = isDeadLetters ? of(topic).readers() : of(topic).publishers();
     if (listed == null || listed.contains(author)) {
       return true;
     }
@@ -312,33 +269,20 @@ public final class TopicLists {
   public boolean admitsDevice(String topic, Batch.Entry event) {
     Collection<PeerId> listed =
         DeviceEvents.mayBeCarried(event.attributes()) && !DeadLetterRecord.isDeadLetters(topic)
-            ? publishersOf(topic)
+            ? of(topic).publishers()
             : null;
-    Collection<Enforcement> keepers =
-        listed == null ? List.of() : reports.getOrDefault(topic, Map.of()).values();
-    return listed == null
-        || (!keepers.isEmpty() && keepers.stream().allMatch(Enforcement::restrictsPublishers))
+    if (listed == null) {
+      return true;
+    }
+    Collection<Enforcement> keepers = reports.getOrDefault(topic, Map.of()).values();
+    return (!keepers.isEmpty() && keepers.stream().allMatch(Enforcement::restrictsPublishers))
         || !DeviceEvents.isOfUnlisted(topic, event, listed);
   }
 
-  /**
-   * Returns whether this peer may forward the live events of a topic that it keeps. It may not
-   * while it restricts the readers but has no list of subscribers, because the events would reach
-   * every peer. Likewise, a reader or publisher list in the catalogue needs a corresponding list on
-   * this peer.
-   */
+  /** Returns whether this peer keeps a topic, and may forward its live events. */
   public boolean mayForward(String topic, PeerId self) {
-    Set<PeerId> subscribers = live(topic, TopicAccess::subscribers);
     Kept state = kept.get(topic);
-    if (state == null
-        || (state.catalogued.readers() != null && subscribers == null)
-        || (state.catalogued.publishers() != null && publishersOf(topic) == null)) {
-      return false;
-    }
-    return subscribers != null
-        ? subscribers.contains(self)
-        : (readersOf(topic) == null
-            && Objects.requireNonNullElse(state.lists, state.earlier).readers() == null);
+    return state != null && resolve(topic, state).mayForward(self);
   }
 
   /** Warns if the settings of a topic restrict its stored and its live events differently. */
@@ -374,8 +318,7 @@ public final class TopicLists {
     Kept state = kept.get(topic);
     if (state != null
         && state.lists == null
-        && ((state.earlier.publishers() != null && publishersOf(topic) == null)
-            || (state.earlier.readers() != null && readersOf(topic) == null))
+        && resolve(topic, state).dependsOnStore()
         && !state.warned.getAndSet(true)) {
       LOG.warn(
           "the topic {} is used without rules, so its keeper enforces the access lists that an"

@@ -253,7 +253,7 @@ public final class TopicPublisher
     if (!isLive
         || !isOrdered
         || restrictingMs.isEmpty()
-        || module.lists().liveListsOf(topic).subscribers() != null) {
+        || module.lists().of(topic).subscribers() != null) {
       return isLive;
     }
     if (!hasReportedWithholding
