@@ -126,13 +126,12 @@ public final class TopicLists {
    */
   public synchronized void declare(String topic, @Nullable TopicAccess lists) {
     if (lists != null && kept.containsKey(topic) && !DeadLetterRecord.isDeadLetters(topic)) {
-      enforce(topic, lists);
+      enforce(topic, forKeeper(lists));
     }
     declared.compute(topic, (same, old) -> TopicAccess.OPEN.equals(lists) ? null : lists);
   }
 
-  private void enforce(String topic, TopicAccess lists) {
-    var access = new Manifest.Access(sorted(lists.publishers()), sorted(lists.subscribers()), null);
+  private void enforce(String topic, Manifest.Access access) {
     keptOf(topic).lists = access;
     keptOf(DeadLetterRecord.topicFor(topic)).lists = SettingsAccess.forDeadLetters(access);
   }
@@ -149,7 +148,7 @@ public final class TopicLists {
       var access =
           new SettingsAccess(
               settings.listsInheritedBy(topic),
-              settings.of(topic).accessWith(fitting(topic, configuredFor(topic))));
+              settings.of(topic).access().orElse(fitting(topic, configuredFor(topic))));
       kept.put(topic, new Kept(access));
       kept.put(DeadLetterRecord.topicFor(topic), new Kept(access.forDeadLetters()));
       TopicAccess inCode = declared.get(topic);
@@ -164,17 +163,21 @@ public final class TopicLists {
    * Returns the lists, or lists that admit no peer if one is too long. A keeper cannot reject a
    * topic of its catalogue.
    */
-  private static TopicAccess fitting(String topic, TopicAccess lists) {
+  private static Manifest.Access fitting(String topic, TopicAccess lists) {
     if (Stream.of(lists.publishers(), lists.subscribers())
         .allMatch(list -> list == null || list.size() <= Manifest.MAX_ALLOWED)) {
-      return lists;
+      return forKeeper(lists);
     }
     LOG.error(
         "the keeper admits no peer to the topic {}, because one of its access lists has more than"
             + " {} peers",
         topic,
         Manifest.MAX_ALLOWED);
-    return new TopicAccess(Set.of(), Set.of());
+    return new Manifest.Access(List.of(), List.of(), null);
+  }
+
+  private static Manifest.Access forKeeper(TopicAccess lists) {
+    return new Manifest.Access(sorted(lists.publishers()), sorted(lists.subscribers()), null);
   }
 
   /** Records the lists that a kept topic has in the catalogue. */

@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.SimPeer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -69,6 +72,22 @@ class CatalogueSettingsTest {
 
     assertThat(lists.declaredFor("a").restrict(own).readers()).containsExactly(A);
     assertThat(lists.declaredFor("b").restrict(own).readers()).containsExactlyInAnyOrder(A, B);
+  }
+
+  @Test
+  void aListThatIsTooLongClosesATopicOfTheCatalogue() {
+    TopicAccess tooLong =
+        TopicAccess.OPEN.withSubscribers(
+            IntStream.rangeClosed(0, Manifest.MAX_ALLOWED)
+                .mapToObj(SimPeer::numbered)
+                .collect(Collectors.toSet()));
+    var lists = new TopicLists(parse(""), List.of());
+    lists.configure("a", tooLong);
+    lists.declare("b", tooLong);
+    var closed = new Manifest.Access(List.of(), List.of(), null);
+
+    assertThat(lists.declaredFor("a").restrict(Manifest.Access.OPEN)).isEqualTo(closed);
+    assertThat(lists.declaredFor("b").lists()).isEqualTo(closed);
   }
 
   @Test
