@@ -65,13 +65,6 @@ public final class GroupAdmin {
   /**
    * Makes a member whose group has lost its majority a lone keeper, with all that its store and its
    * log have. The log is then set aside.
-   */
-  public static Recovery force(String store, Path log) {
-    return force(store, log, false);
-  }
-
-  /**
-   * Forces a member as {@link #force(String, Path)} does.
    *
    * @param withoutLog whether the log may be absent, as it is in a backup
    */

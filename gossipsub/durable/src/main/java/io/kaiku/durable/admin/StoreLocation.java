@@ -14,8 +14,12 @@ import java.security.SecureRandom;
 import java.util.Locale;
 import java.util.Optional;
 
-/** The directory or the database of a store, as an operator names it. */
-final class StoreLocation {
+/**
+ * The directory or the database of a store, as an operator names it.
+ *
+ * @param text a JDBC URL, a data directory, or the directory of a log store
+ */
+record StoreLocation(String text) {
   /** The store's directory within a data directory. */
   private static final String EVENTS = "events";
 
@@ -23,17 +27,6 @@ final class StoreLocation {
   static final LogStore.Options OPTIONS =
       new LogStore.Options(
           LogStore.Options.DEFAULT.segmentBytes(), 0, LogStore.Options.DEFAULT.indexCacheBytes());
-
-  private final String text;
-
-  /**
-   * Creates a location.
-   *
-   * @param text a JDBC URL, a data directory, or the directory of a log store
-   */
-  StoreLocation(String text) {
-    this.text = text;
-  }
 
   boolean isDatabase() {
     return text.startsWith("jdbc:");

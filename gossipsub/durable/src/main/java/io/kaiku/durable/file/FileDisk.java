@@ -132,16 +132,14 @@ public final class FileDisk implements Disk {
 
   @Override
   public List<String> list(String directory) throws IOException {
-    return shortage.retry(() -> namesIn(directory));
+    return shortage.retry(() -> namesIn(resolve(directory))).stream()
+        .filter(name -> !(directory.isEmpty() && name.equals(DirectoryLock.FILE)))
+        .toList();
   }
 
-  private List<String> namesIn(String directory) throws IOException {
-    try (var entries = Files.list(resolve(directory))) {
-      return entries
-          .map(entry -> entry.getFileName().toString())
-          .filter(name -> !(directory.isEmpty() && name.equals(DirectoryLock.FILE)))
-          .sorted()
-          .toList();
+  static List<String> namesIn(Path directory) throws IOException {
+    try (var entries = Files.list(directory)) {
+      return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
     }
   }
 

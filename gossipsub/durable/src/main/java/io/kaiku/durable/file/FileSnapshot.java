@@ -93,7 +93,7 @@ public final class FileSnapshot implements Disk {
     close();
     channels.clear();
     takenSizes.clear();
-    List<String> entries = namesIn(root);
+    List<String> entries = FileDisk.namesIn(root);
     List<String> topics = entries.stream().filter(TOPIC_DIRECTORY.asMatchPredicate()).toList();
     try {
       takenSizes.putAll(measure(entries.stream().filter(ROOT_FILE.asMatchPredicate()).toList()));
@@ -115,7 +115,7 @@ public final class FileSnapshot implements Disk {
     }
     sizes.clear();
     sizes.putAll(takenSizes);
-    return entries.equals(namesIn(root));
+    return entries.equals(FileDisk.namesIn(root));
   }
 
   /** Takes and returns those files of a topic that have a suffix, while none comes or goes. */
@@ -148,16 +148,10 @@ public final class FileSnapshot implements Disk {
   }
 
   private List<String> filesOf(String topic, String suffix) throws IOException {
-    return namesIn(root.resolve(topic)).stream()
+    return FileDisk.namesIn(root.resolve(topic)).stream()
         .filter(file -> file.endsWith(suffix))
         .map(file -> topic + "/" + file)
         .toList();
-  }
-
-  private static List<String> namesIn(Path directory) throws IOException {
-    try (var entries = Files.list(directory)) {
-      return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
-    }
   }
 
   /** Returns whether a file has grown since, so that its last record may have been cut off. */

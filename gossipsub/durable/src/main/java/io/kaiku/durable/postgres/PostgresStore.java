@@ -88,7 +88,7 @@ public final class PostgresStore implements EventStore {
     var store = new PostgresStore(session);
     try {
       session.run(session::lock);
-      session.run(() -> session.transaction(() -> store.load(creates)));
+      session.transaction(() -> store.load(creates));
       return store;
     } catch (RuntimeException | Error e) {
       session.close();
@@ -151,7 +151,7 @@ public final class PostgresStore implements EventStore {
     session.check();
     if (!opened.containsKey(name)) {
       Bytes encoded = StoreLimits.encodeTopic(name);
-      session.run(() -> session.transaction(() -> openTopic(name, encoded)));
+      session.transaction(() -> openTopic(name, encoded));
     }
     return Objects.requireNonNull(opened.get(name));
   }
@@ -177,7 +177,7 @@ public final class PostgresStore implements EventStore {
     session.check();
     Integer topic = topicIds.remove(name);
     if (topic != null) {
-      session.run(() -> session.transaction(() -> deleteRows(topic)));
+      session.transaction(() -> deleteRows(topic));
     }
     PostgresTopic open = opened.remove(name);
     if (open != null) {
@@ -207,7 +207,7 @@ public final class PostgresStore implements EventStore {
   public void upgrade() {
     if (version() < LATEST_VERSION) {
       String raise = "UPDATE kaiku_store SET version = ?";
-      session.run(() -> session.transaction(() -> session.update(raise, LATEST_VERSION)));
+      session.transaction(() -> session.update(raise, LATEST_VERSION));
       version = LATEST_VERSION;
     }
   }

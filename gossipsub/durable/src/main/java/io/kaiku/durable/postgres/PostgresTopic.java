@@ -55,8 +55,7 @@ final class PostgresTopic implements TopicStore {
   @Override
   public void put(Bytes key, @Nullable Bytes value) {
     check();
-    StoreLimits.checkState(key, value);
-    state.values().checkRoom(key, value, name);
+    state.values().check(key, value, name);
     state.put(key, value);
     buffer.add(this, key.size() + (value == null ? 0 : value.size()));
   }
@@ -71,7 +70,7 @@ final class PostgresTopic implements TopicStore {
   public void syncState() {
     check();
     if (state.hasWrites()) {
-      session.run(() -> session.transaction(state::write));
+      session.transaction(state::write);
     }
   }
 
@@ -89,13 +88,11 @@ final class PostgresTopic implements TopicStore {
   /** Commits the buffered writes, and then a change that sees them. */
   private void commit(Session.Action change) {
     sync();
-    session.run(
-        () ->
-            session.transaction(
-                () -> {
-                  change.run();
-                  streams.write();
-                }));
+    session.transaction(
+        () -> {
+          change.run();
+          streams.write();
+        });
   }
 
   @Override

@@ -184,17 +184,20 @@ final class Session {
         });
   }
 
-  /** Runs statements atomically, and returns when they are durable. Called within {@link #call}. */
-  void transaction(Action statements) throws SQLException {
-    connection.setAutoCommit(false);
-    requireDurability();
-    statements.run();
-    for (var statement : deferred.entrySet()) {
-      updateEach(statement.getKey(), statement.getValue());
-    }
-    deferred.clear();
-    connection.commit();
-    connection.setAutoCommit(true);
+  /** Runs statements atomically, and returns when they are durable. Any failure stops the store. */
+  void transaction(Action statements) {
+    run(
+        () -> {
+          connection.setAutoCommit(false);
+          requireDurability();
+          statements.run();
+          for (var statement : deferred.entrySet()) {
+            updateEach(statement.getKey(), statement.getValue());
+          }
+          deferred.clear();
+          connection.commit();
+          connection.setAutoCommit(true);
+        });
   }
 
   /** Runs in every transaction, because a reload of the server can change its settings. */

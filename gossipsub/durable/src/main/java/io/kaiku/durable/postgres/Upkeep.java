@@ -45,7 +45,7 @@ final class Upkeep {
     if (topic == null) {
       session.run(() -> session.update("SELECT 1"));
     } else {
-      session.run(() -> session.transaction(() -> removeBatches(topic)));
+      session.transaction(() -> removeBatches(topic));
     }
     lastRunNanos = System.nanoTime();
   }

@@ -34,7 +34,7 @@ final class WriteBuffer {
   void commit(Collection<PostgresTopic> topics) {
     session.check();
     if (topics.stream().anyMatch(PostgresTopic::hasWrites)) {
-      session.run(() -> session.transaction(() -> topics.forEach(PostgresTopic::write)));
+      session.transaction(() -> topics.forEach(PostgresTopic::write));
     }
     topics.forEach(this::release);
   }

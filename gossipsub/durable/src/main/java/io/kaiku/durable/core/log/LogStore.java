@@ -270,7 +270,7 @@ public final class LogStore implements EventStore {
       if (!volume.isStopped()) {
         sync(opened.keySet());
         opened.values().forEach(TopicLog::seal);
-        volume.syncIndexes();
+        volume.syncWithIndexes(List.of());
       }
     } finally {
       volume.stop("is closed", null);

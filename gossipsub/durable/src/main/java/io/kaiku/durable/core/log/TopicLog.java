@@ -138,8 +138,7 @@ final class TopicLog implements TopicStore {
   @Override
   public void put(Bytes key, @Nullable Bytes value) {
     volume().check();
-    StoreLimits.checkState(key, value);
-    state.values().checkRoom(key, value, name);
+    state.values().check(key, value, name);
     volume().run(() -> state.put(key, value));
   }
 

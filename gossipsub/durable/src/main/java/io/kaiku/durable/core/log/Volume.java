@@ -95,11 +95,7 @@ final class Volume {
     }
   }
 
-  void syncIndexes() {
-    syncWithIndexes(List.of());
-  }
-
-  private void syncWithIndexes(List<String> files) {
+  void syncWithIndexes(List<String> files) {
     run(() -> disk.syncAll(Stream.concat(files.stream(), unsyncedIndexes.stream()).toList()));
     unsyncedIndexes.clear();
   }

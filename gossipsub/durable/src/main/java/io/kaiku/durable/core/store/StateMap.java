@@ -18,8 +18,15 @@ public final class StateMap {
   private final TreeMap<Bytes, Bytes> values = new TreeMap<>();
   private long bytes;
 
-  /** Throws {@link StoreException.Full} if a change would exceed the limit. */
-  public void checkRoom(Bytes key, @Nullable Bytes value, String topic) {
+  /**
+   * Checks the sizes of a key and a value, and throws {@link StoreException.Full} if they would
+   * exceed the limit.
+   */
+  public void check(Bytes key, @Nullable Bytes value, String topic) {
+    if (Math.max(key.size(), value == null ? 0 : value.size()) > TopicStore.MAX_STATE_BYTES) {
+      throw new IllegalArgumentException(
+          "a key or value of the state is larger than " + TopicStore.MAX_STATE_BYTES + " bytes");
+    }
     if (bytes - size(key, values.get(key)) + size(key, value) > Math.max(bytes, MAX_BYTES)) {
       throw new StoreException.Full(
           String.format(

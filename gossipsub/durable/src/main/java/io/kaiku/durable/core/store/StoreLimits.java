@@ -3,7 +3,6 @@ package io.kaiku.durable.core.store;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 
 /** The checks of arguments that all stores share. Each throws {@link IllegalArgumentException}. */
 public final class StoreLimits {
@@ -60,13 +59,5 @@ public final class StoreLimits {
         && first < Long.MAX_VALUE - count
         && timeMs >= 0
         && timeMs < Long.MAX_VALUE;
-  }
-
-  /** Checks the sizes of a key and a value of the state. */
-  public static void checkState(Bytes key, @Nullable Bytes value) {
-    if (Math.max(key.size(), value == null ? 0 : value.size()) > TopicStore.MAX_STATE_BYTES) {
-      throw new IllegalArgumentException(
-          "a key or value of the state is larger than " + TopicStore.MAX_STATE_BYTES + " bytes");
-    }
   }
 }

@@ -214,12 +214,12 @@ class LogStoreTest extends EventStoreContract {
     for (int i = 0; i < 39; i++) {
       state.put(noise(i, 8), value);
     }
-    assertThatThrownBy(() -> state.checkRoom(KEY, value, TOPIC))
+    assertThatThrownBy(() -> state.check(KEY, value, TOPIC))
         .isInstanceOf(StoreException.Full.class)
         .hasMessageContaining("80 MiB");
-    state.checkRoom(noise(0, 8), value, TOPIC);
+    state.check(noise(0, 8), value, TOPIC);
     state.put(noise(0, 8), null);
-    state.checkRoom(KEY, value, TOPIC);
+    state.check(KEY, value, TOPIC);
   }
 
   @Test
