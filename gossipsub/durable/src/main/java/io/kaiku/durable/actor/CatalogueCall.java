@@ -11,15 +11,11 @@ import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.text.Printable;
 import io.kaiku.node.protocol.ProtocolContext;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** A client that runs one operation on a catalogue or a group. Cancelling its result ends it. */
-final class CatalogueCall<R> extends Client<CatalogueSession.Operation<R>, Tick, RequestEvent<R>> {
-  final CompletableFuture<R> result = new CompletableFuture<>();
-
-  private final CatalogueSession.Operation<R> operation;
+final class CatalogueCall<R> extends TopicRequest<CatalogueSession.Operation<R>, R> {
   private final Consumer<String> progress;
   private final Consumer<R> beforeCompletion;
 
@@ -29,8 +25,8 @@ final class CatalogueCall<R> extends Client<CatalogueSession.Operation<R>, Tick,
       CatalogueSession.Operation<R> operation,
       Consumer<String> progress,
       Consumer<R> beforeCompletion) {
-    super(module, topic, "catalogue");
-    this.operation = operation;
+    super(
+        module, topic, "catalogue", (config, random) -> new CatalogueSession<>(config), operation);
     this.progress = progress;
     this.beforeCompletion = beforeCompletion;
     var unused = result.whenComplete((value, failure) -> finish());
@@ -44,7 +40,7 @@ final class CatalogueCall<R> extends Client<CatalogueSession.Operation<R>, Tick,
   @Override
   Machine<CatalogueSession.Operation<R>, DurableMessage, Tick, RequestEvent<R>> createMachine(
       ClientConfig config, RandomGenerator random) {
-    var session = new CatalogueSession<R>(config);
+    var session = super.createMachine(config, random);
     return (in, nowMs, out) -> guard(() -> session.handle(in, nowMs, out));
   }
 
@@ -55,11 +51,6 @@ final class CatalogueCall<R> extends Client<CatalogueSession.Operation<R>, Tick,
     } catch (RuntimeException e) {
       result.completeExceptionally(e);
     }
-  }
-
-  @Override
-  void onStart() {
-    command(operation);
   }
 
   @Override
@@ -75,15 +66,5 @@ final class CatalogueCall<R> extends Client<CatalogueSession.Operation<R>, Tick,
           result.completeExceptionally(
               DurableFailure.of(outcome, Printable.replaceControls(cause, '?')));
     }
-  }
-
-  @Override
-  void onInterrupted() {
-    result.completeExceptionally(DurableFailure.interrupted());
-  }
-
-  @Override
-  void abort() {
-    result.completeExceptionally(DurableFailure.stopped());
   }
 }

@@ -413,7 +413,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   private <C, R> CompletionStage<R> run(
       String topic, TopicRequest.Factory<C, R> factory, C request) {
-    return start(new TopicRequest<>(this, topic, factory, request)).result.copy();
+    return start(new TopicRequest<>(this, topic, "request", factory, request)).result.copy();
   }
 
   /**

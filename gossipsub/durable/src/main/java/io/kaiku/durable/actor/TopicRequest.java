@@ -2,30 +2,33 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.RequestEvent;
-import io.kaiku.durable.core.client.RequestLoop;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.kernel.machine.Machine;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
 /** A client whose machine takes one command and emits one result. */
-final class TopicRequest<C, R> extends Client<C, Tick, RequestEvent<R>> {
+class TopicRequest<C, R> extends Client<C, Tick, RequestEvent<R>> {
   final CompletableFuture<R> result = new CompletableFuture<>();
 
   private final Factory<C, R> factory;
   private final C request;
 
   interface Factory<C, R> {
-    RequestLoop<C, R> create(ClientConfig config, RandomGenerator random);
+    Machine<C, DurableMessage, Tick, RequestEvent<R>> create(
+        ClientConfig config, RandomGenerator random);
   }
 
-  TopicRequest(DurableModule module, String topic, Factory<C, R> factory, C request) {
-    super(module, topic, "request");
+  TopicRequest(DurableModule module, String topic, String role, Factory<C, R> factory, C request) {
+    super(module, topic, role);
     this.factory = factory;
     this.request = request;
   }
 
   @Override
-  RequestLoop<C, R> createMachine(ClientConfig config, RandomGenerator random) {
+  Machine<C, DurableMessage, Tick, RequestEvent<R>> createMachine(
+      ClientConfig config, RandomGenerator random) {
     return factory.create(config, random);
   }
 
