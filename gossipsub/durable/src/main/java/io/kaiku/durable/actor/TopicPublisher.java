@@ -48,13 +48,7 @@ public final class TopicPublisher
   private final boolean isLive;
 
   /** The events that the machine has not seen. Guarded by this. */
-  private List<Pending> queued = new ArrayList<>();
-
-  /**
-   * The content of those events. It is kept apart, so that a payload can be collected as soon as it
-   * has been copied into a batch. Guarded by this.
-   */
-  private List<Batch.Entry> queuedEntries = new ArrayList<>();
+  private Queued queued = new Queued(new ArrayList<>(), new ArrayList<>());
 
   private boolean aborted;
 
@@ -83,6 +77,7 @@ public final class TopicPublisher
     }
   }
 
+  /** The content is kept apart, so that a payload can be collected once it is in a batch. */
   private record Queued(List<Pending> events, List<Batch.Entry> entries) {}
 
   TopicPublisher(
@@ -123,11 +118,11 @@ public final class TopicPublisher
     if (suspended) {
       return false;
     }
-    queued.add(event);
-    queuedEntries.add(entry);
+    queued.events.add(event);
+    queued.entries.add(entry);
     if (aborted) {
       abort();
-    } else if (queued.size() == 1) {
+    } else if (queued.events.size() == 1) {
       actor().execute(this::submit);
     }
     return true;
@@ -138,7 +133,7 @@ public final class TopicPublisher
    * any number of them over time.
    */
   private synchronized void onIdle(@Nullable OpenStream stream) {
-    if ((destination.mailbox() != null || isOrdered || stream == null) && queued.isEmpty()) {
+    if ((destination.mailbox() != null || isOrdered || stream == null) && queued.events.isEmpty()) {
       suspended = true;
       if (stream != null) {
         module.suspended.put(destination, stream);
@@ -149,9 +144,8 @@ public final class TopicPublisher
   }
 
   private synchronized Queued takeQueued() {
-    var taken = new Queued(queued, queuedEntries);
-    queued = new ArrayList<>();
-    queuedEntries = new ArrayList<>();
+    Queued taken = queued;
+    queued = new Queued(new ArrayList<>(), new ArrayList<>());
     return taken;
   }
 
