@@ -11,7 +11,6 @@ import io.kaiku.streams.DurableException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes the jobs of a named subscription, and passes them to the application's handler. */
@@ -19,7 +18,7 @@ final class DurableApplication<T> implements MemberHost.Application {
   private final EventLog<T> log;
   private final ConsumerOptions options;
   private final Target<T> target;
-  private final AtomicLong missed = new AtomicLong();
+  private final DecodingStep<T> step;
 
   /** One kind of handler. */
   @FunctionalInterface
@@ -50,6 +49,7 @@ final class DurableApplication<T> implements MemberHost.Application {
     this.log = log;
     this.options = options;
     this.target = target;
+    this.step = new DecodingStep<>(options, true);
   }
 
   @Override
@@ -93,18 +93,10 @@ final class DurableApplication<T> implements MemberHost.Application {
       if (first.isNotice()) {
         target.onNoMessage(runner);
         options.onMissed().accept(first.missed());
-        missed.addAndGet(first.missed());
+        step.onMissed(first.missed());
         return;
       }
-      long gap = missed.get() == 0 ? 0 : missed.getAndSet(0);
-      try {
-        target.on(decode(task, gap), task, runner);
-        gap = 0;
-      } catch (Exception e) {
-        throw options.classify(e);
-      } finally {
-        missed.addAndGet(gap); // The next call reports it again.
-      }
+      step.run(gap -> decode(task, gap), messages -> target.on(messages, task, runner));
     }
 
     private List<Message<T>> decode(Task<MemberJob> task, long gap) {

@@ -28,16 +28,17 @@ final class LiveApplication<T> {
   private final QueuePolicy policy;
   private final String role;
   private final BatchHandler<T> handler;
+  private final DecodingStep<T> step;
 
-  // The missed events that are still to be reported to the callback, and in a message.
+  /** The missed events that are still to be reported to the callback. */
   private final AtomicLong missedForCallback = new AtomicLong();
-  private final AtomicLong missedForMessage = new AtomicLong();
 
   LiveApplication(LiveConsumer<T> consumer, int maxBatch, String role, BatchHandler<T> handler) {
     this.consumer = consumer;
     this.policy = consumer.options().policy(maxBatch, 0);
     this.role = role;
     this.handler = handler;
+    this.step = new DecodingStep<>(consumer.options(), policy.maxAttempts() > 1);
   }
 
   LiveConsumer<T> consumer() {
@@ -75,10 +76,6 @@ final class LiveApplication<T> {
     missedForCallback.accumulateAndGet(count, Saturating::add);
   }
 
-  private static long take(AtomicLong count) {
-    return count.get() == 0 ? 0 : count.getAndSet(0);
-  }
-
   private final class Calls<J extends Job<J>> implements HandlerRunner.Handler<J> {
     private final HandlerRunner<J> runner;
     private final Function<J, Element> elementOf;
@@ -99,28 +96,13 @@ final class LiveApplication<T> {
         return;
       }
       reportMissed(task);
-      long gap = take(missedForMessage);
-      try {
-        List<Message<T>> messages = decode(task, gap);
-        if (!messages.isEmpty()) {
-          // If a failed call can be repeated, the gap counts as reported only after a success.
-          gap = policy.maxAttempts() > 1 || messages.size() > 1 ? gap : 0;
-          handler.on(messages);
-          gap = 0;
-        }
-      } catch (Exception e) {
-        throw consumer.options().classify(e);
-      } finally {
-        if (gap > 0) {
-          missedForMessage.accumulateAndGet(gap, Saturating::add);
-        }
-      }
+      step.run(gap -> decode(task, gap), handler);
     }
 
     private void reportMissed(Task<J> task) {
-      long count = take(missedForCallback);
+      long count = missedForCallback.get() == 0 ? 0 : missedForCallback.getAndSet(0);
       if (count > 0) {
-        missedForMessage.accumulateAndGet(count, Saturating::add);
+        step.onMissed(count);
         runCallback(task, () -> consumer.reportMissed(count));
       }
     }
