@@ -135,8 +135,8 @@ final class LogServer implements LogStateMachine.Observer {
     }
     long closedIndex = storage.lastClosedIndex();
     server.start();
-    stopEvictor = SegmentCache.adoptEvictor(division.getRaftLog());
-    SegmentCache.allowEviction(division.getRaftLog(), closedIndex);
+    stopEvictor = RatisInternals.adoptEvictor(division.getRaftLog());
+    RatisInternals.allowEviction(division.getRaftLog(), closedIndex);
     division.getRaftLog().updateCommitIndex(storage.watermark.bound().committed(), 0, false);
     inbound.open();
     hasStarted = true;

@@ -124,9 +124,9 @@ class GroupLogTest {
     follower.awaitEntry(group.commit("first"));
     var division =
         (RaftServer.Division)
-            SegmentCache.read(SegmentCache.read(follower.log, "server"), "division");
-    Object eviction = SegmentCache.read(division.getRaftLog(), "cacheEviction");
-    var lock = (Lock) SegmentCache.read(SegmentCache.read(eviction, "awaitForSignal"), "lock");
+            RatisInternals.read(RatisInternals.read(follower.log, "server"), "division");
+    Object eviction = RatisInternals.read(division.getRaftLog(), "cacheEviction");
+    var lock = (Lock) RatisInternals.read(RatisInternals.read(eviction, "awaitForSignal"), "lock");
     String thread = eviction.toString();
     assertThat(isRunning(thread)).isTrue();
 
@@ -319,7 +319,7 @@ class GroupLogTest {
 
   private static long snapshotIndexOf(Member member) {
     try {
-      var server = (LogServer) SegmentCache.read(member.log, "server");
+      var server = (LogServer) RatisInternals.read(member.log, "server");
       var snapshot = server == null ? null : server.machine.getLatestSnapshot();
       return snapshot == null ? -1 : snapshot.getIndex();
     } catch (ReflectiveOperationException e) {

@@ -7,8 +7,8 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIndex;
 
 /** Corrects two faults in Ratis's cache of segments, for which it has no public methods. */
-final class SegmentCache {
-  private SegmentCache() {}
+final class RatisInternals {
+  private RatisInternals() {}
 
   /**
    * Marks the entries up to an index as safe to drop. After a start, Ratis keeps every segment that
