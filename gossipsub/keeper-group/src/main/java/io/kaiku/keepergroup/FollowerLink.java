@@ -18,6 +18,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -89,6 +90,7 @@ final class FollowerLink {
   }
 
   AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws InterruptedException {
+    awaitOwnSync(request);
     while (true) {
       awaitReady(request.getServerRequest(), request.getLeaderTerm());
       awaitTurn(request);
@@ -104,6 +106,22 @@ final class FollowerLink {
         return reply;
       } catch (IOException e) {
         onFailure(e);
+      }
+    }
+  }
+
+  /**
+   * Holds back a change of the voters until this leader has synced it. A new leader completes a
+   * change without a majority of the old voters, so an only voter that had forgotten it could lead
+   * beside the two that it has added.
+   */
+  private void awaitOwnSync(AppendEntriesRequestProto request) throws InterruptedException {
+    for (LogEntryProto entry : request.getEntriesList()) {
+      while (entry.getConfigurationEntry().getOldPeersCount() == 1
+          && appender.getRaftLog().getFlushIndex() < entry.getIndex()
+          && appender.isRunning()
+          && !fate.isStopped()) {
+        fate.pause(1);
       }
     }
   }

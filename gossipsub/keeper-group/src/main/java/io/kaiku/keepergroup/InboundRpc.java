@@ -152,23 +152,23 @@ final class InboundRpc {
     return switch (frame.isEmpty() ? 0 : frame.at(0)) {
       case RaftFrames.APPEND -> {
         var request = RaftFrames.parse(AppendEntriesRequestProto.parser(), frame.slice(1));
-        check(from, request.getServerRequest());
+        accept(from, request.getServerRequest());
         yield append(request);
       }
       case RaftFrames.VOTE -> {
         var request = RaftFrames.parse(RequestVoteRequestProto.parser(), frame.slice(1));
-        check(from, request.getServerRequest());
+        accept(from, request.getServerRequest());
         becomeVoter(request.getServerRequest());
         yield RaftFrames.encode(RaftFrames.REPLY, server.requestVote(request));
       }
       case RaftFrames.SNAPSHOT -> {
         var request = RaftFrames.parse(InstallSnapshotRequestProto.parser(), frame.slice(1));
-        check(from, request.getServerRequest());
+        accept(from, request.getServerRequest());
         yield RaftFrames.encode(RaftFrames.REPLY, install(request));
       }
       case RaftFrames.START_ELECTION -> {
         var request = RaftFrames.parse(StartLeaderElectionRequestProto.parser(), frame.slice(1));
-        check(from, request.getServerRequest());
+        accept(from, request.getServerRequest());
         becomeVoter(request.getServerRequest());
         yield RaftFrames.encode(RaftFrames.REPLY, server.startLeaderElection(request));
       }
@@ -176,7 +176,7 @@ final class InboundRpc {
     };
   }
 
-  private void check(PeerId from, RaftRpcRequestProto header) throws Rejection {
+  private void accept(PeerId from, RaftRpcRequestProto header) throws Rejection, IOException {
     if (!RaftIds.belongsTo(header.getRequestorId(), from)) {
       throw new Rejection("the request names another sender");
     }
@@ -188,6 +188,9 @@ final class InboundRpc {
     }
     if (!header.getReplyId().equals(division.getId().toByteString())) {
       throw new Rejection("it has another copy of the log");
+    }
+    if (division.getInfo().isListener()) {
+      RatisInternals.actAsFollower(division);
     }
   }
 

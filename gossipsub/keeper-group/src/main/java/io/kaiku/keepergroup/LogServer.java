@@ -1,7 +1,7 @@
 package io.kaiku.keepergroup;
 
 import io.kaiku.durable.core.group.GroupLog.Leader;
-import io.kaiku.durable.core.group.GroupLog.Voter;
+import io.kaiku.durable.core.group.GroupLog.Voters;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.io.IOException;
@@ -17,6 +17,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
@@ -200,14 +201,40 @@ final class LogServer implements LogStateMachine.Observer {
     }
   }
 
-  void setVoters(List<Voter> voters) {
-    List<RaftPeer> peers = voters.stream().map(RaftIds::peerOf).toList();
+  /**
+   * Removes the listeners that are to vote, and then adds them like any new voter. No leader can
+   * start while a member is a listener in the old configuration and a voter in the new one.
+   */
+  void setVoters(Voters from, Voters to) {
+    var between =
+        new Voters(
+            from.voters(),
+            from.listeners().stream().filter(listener -> !to.voters().contains(listener)).toList());
     submitOnce(
         changesVoters,
         () ->
-            server.setConfigurationAsync(
-                new SetConfigurationRequest(
-                    client, server.getId(), group, calls.incrementAndGet(), peers)));
+            configure(from, between)
+                .thenComposeAsync(reply -> run(() -> configure(between, to)), commands));
+  }
+
+  private CompletableFuture<RaftClientReply> configure(Voters from, Voters to) throws IOException {
+    for (FollowerLink link : rpc.followers().toList()) {
+      if (division.getRaftConf().getPeer(link.appender.getFollowerId(), RaftPeerRole.LISTENER)
+          != null) {
+        RatisInternals.markCaughtUp(link.appender.getFollower());
+      }
+    }
+    var change =
+        SetConfigurationRequest.Arguments.newBuilder()
+            .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
+            .setServersInCurrentConf(RaftIds.peersOf(from.voters()))
+            .setListenersInCurrentConf(RaftIds.peersOf(from.listeners()))
+            .setServersInNewConf(RaftIds.peersOf(to.voters()))
+            .setListenersInNewConf(RaftIds.peersOf(to.listeners()))
+            .build();
+    return server.setConfigurationAsync(
+        new SetConfigurationRequest(
+            client, server.getId(), group, calls.incrementAndGet(), change));
   }
 
   void handOver(RaftPeerId successor) {

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
@@ -16,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftGroupMemberId;
@@ -88,10 +90,15 @@ final class LogStateMachine extends BaseStateMachine {
         ? Optional.empty()
         : Optional.of(
             new Voters(
-                configuration.getPeersList().stream()
-                    .map(peer -> RaftIds.voterOf(peer.getId()))
-                    .sorted(Comparator.comparing(Voter::peer))
-                    .toList()));
+                votersOf(configuration.getPeersList()),
+                votersOf(configuration.getListenersList())));
+  }
+
+  private static List<Voter> votersOf(List<RaftPeerProto> peers) {
+    return peers.stream()
+        .map(peer -> RaftIds.voterOf(peer.getId()))
+        .sorted(Comparator.comparing(Voter::peer))
+        .toList();
   }
 
   @Override

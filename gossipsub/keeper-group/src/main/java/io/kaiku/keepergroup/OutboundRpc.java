@@ -22,6 +22,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
@@ -117,10 +118,13 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
   @Override
   public LogAppender newLogAppender(
       RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
-    // Ratis replaces a voter's appender when the appender cannot read the log, and would do so
+    // Ratis replaces a member's appender when the appender cannot read the log, and would do so
     // endlessly.
     if (leader.isFollowerBootstrapping(follower)
-        && division.getRaftConf().getPeer(follower.getId()) != null) {
+        && division
+                .getRaftConf()
+                .getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
+            != null) {
       fate.fail(new IOException("the entries for another keeper cannot be read"));
     }
     LogAppender appender = LogAppender.newLogAppenderDefault(division, leader, follower);

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.group.GroupLog.Voter;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HexFormat;
+import java.util.List;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -18,6 +19,10 @@ final class RaftIds {
 
   static RaftPeer peerOf(Voter voter) {
     return RaftPeer.newBuilder().setId(of(voter)).build();
+  }
+
+  static List<RaftPeer> peersOf(List<Voter> voters) {
+    return voters.stream().map(RaftIds::peerOf).toList();
   }
 
   /** Parses an ID, or throws {@link IllegalArgumentException}. */

@@ -3,10 +3,13 @@ package io.kaiku.keepergroup;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.util.concurrent.atomic.AtomicReference;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIndex;
 
-/** Corrects two faults in Ratis's cache of segments, for which it has no public methods. */
+/** Corrects the faults of Ratis for which it has no public methods. */
 final class RatisInternals {
   private RatisInternals() {}
 
@@ -40,16 +43,46 @@ final class RatisInternals {
     }
   }
 
+  /**
+   * Ends the leader's bootstrapping of a listener. Ratis never does, so a dead listener would fail
+   * the next addition of a member, and any failed addition would end a listener's copy.
+   */
+  static void markCaughtUp(FollowerInfo listener) throws IOException {
+    try {
+      fieldOf(listener, "caughtUp").setBoolean(listener, true);
+    } catch (ReflectiveOperationException e) {
+      throw unsupported(e);
+    }
+  }
+
+  /**
+   * Makes a listener answer like a follower. Ratis would refuse all votes until it has received the
+   * end of its promotion, for which there may be no leader without its vote. Whether a vote counts
+   * is up to the candidate's configuration.
+   */
+  @SuppressWarnings("unchecked") // The field has this type.
+  static void actAsFollower(RaftServer.Division division) throws IOException {
+    try {
+      var role = (AtomicReference<RaftPeerRole>) read(read(division, "role"), "role");
+      role.compareAndSet(RaftPeerRole.LISTENER, RaftPeerRole.FOLLOWER);
+    } catch (ReflectiveOperationException | ClassCastException e) {
+      throw unsupported(e);
+    }
+  }
+
   private static IOException unsupported(Exception cause) {
-    return new IOException(
-        "the cache of Apache Ratis cannot be managed, so check its version: " + cause);
+    return new IOException("Apache Ratis cannot be managed, so check its version: " + cause);
   }
 
   static Object read(Object owner, String name) throws ReflectiveOperationException {
+    return fieldOf(owner, name).get(owner);
+  }
+
+  private static Field fieldOf(Object owner, String name) throws ReflectiveOperationException {
     Field field = owner.getClass().getDeclaredField(name);
     if (!field.trySetAccessible()) {
       throw new IllegalAccessException("its package is not open to kaiku-keeper-group");
     }
-    return field.get(owner);
+    return field;
   }
 }

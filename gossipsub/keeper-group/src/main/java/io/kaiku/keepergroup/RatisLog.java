@@ -4,6 +4,7 @@ import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.GroupLog.Event;
 import io.kaiku.durable.core.group.GroupLog.Snapshot;
 import io.kaiku.durable.core.group.GroupLog.Voter;
+import io.kaiku.durable.core.group.GroupLog.Voters;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
@@ -13,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -375,8 +375,8 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
-  public void setVoters(List<Voter> voters) {
-    Optional.ofNullable(server).ifPresent(current -> current.setVoters(voters));
+  public void setVoters(Voters from, Voters to) {
+    Optional.ofNullable(server).ifPresent(current -> current.setVoters(from, to));
   }
 
   @Override

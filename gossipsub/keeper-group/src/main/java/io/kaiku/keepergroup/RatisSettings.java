@@ -35,6 +35,8 @@ record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
         };
     properties.set(RaftConfigKeys.Rpc.TYPE_KEY, OutboundRpc.Type.class.getName());
 
+    // One voter promotes two listeners at once. InboundRpc lets them vote before they know of it.
+    RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(properties, true);
     configureTimes(properties, isAlone);
     configureLog(properties);
     return properties;

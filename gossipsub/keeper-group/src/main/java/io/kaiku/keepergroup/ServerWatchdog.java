@@ -56,7 +56,7 @@ final class ServerWatchdog {
       if (isVoter(division.getId())) {
         fate.fail(new IOException("Ratis has stopped, and has logged the cause"));
       } else {
-        // A candidate also closes if its log does not yet hold the entry that adds it.
+        // A candidate also closes if it is a listener, or lacks the entry that adds it.
         boolean isRemoved =
             info.isLeader()
                 && division.getRaftConf().getPreviousPeers().isEmpty()

@@ -33,6 +33,7 @@ class TestKeeper {
   volatile GroupLog log;
   volatile Leader leader = new Leader(null, 0);
   volatile List<Voter> voters = List.of();
+  volatile List<Voter> listeners = List.of();
   volatile Snapshot snapshot;
   volatile boolean isStalled;
 
@@ -70,10 +71,17 @@ class TestKeeper {
         }
         case Snapshot received -> snapshot = received;
         case Leader changed -> leader = changed;
-        case Voters changed -> voters = changed.voters();
+        case Voters changed -> {
+          listeners = changed.listeners();
+          voters = changed.voters();
+        }
         case Dropped() -> drops.incrementAndGet();
       }
     }
+  }
+
+  final void setVoters(Voters wanted) {
+    log.setVoters(new Voters(voters, listeners), wanted);
   }
 
   final boolean leads() {
@@ -129,13 +137,24 @@ class TestKeeper {
 
   /** Asks all keepers for a set of voters until those know of it. */
   static void setVoters(List<? extends TestKeeper> keepers, List<? extends TestKeeper> chosen) {
+    setVoters(keepers, chosen, List.of());
+  }
+
+  static void setVoters(
+      List<? extends TestKeeper> keepers,
+      List<? extends TestKeeper> chosen,
+      List<? extends TestKeeper> listening) {
     Wait.until(
         "the voters change",
         () -> {
           List<Voter> voters = chosen.stream().map(TestKeeper::voter).toList();
-          keepers.forEach(keeper -> keeper.log.setVoters(voters));
+          List<Voter> listeners = listening.stream().map(TestKeeper::voter).toList();
+          keepers.forEach(keeper -> keeper.setVoters(new Voters(voters, listeners)));
           return chosen.stream()
-              .allMatch(keeper -> Set.copyOf(keeper.voters).equals(Set.copyOf(voters)));
+              .allMatch(
+                  keeper ->
+                      Set.copyOf(keeper.voters).equals(Set.copyOf(voters))
+                          && Set.copyOf(keeper.listeners).equals(Set.copyOf(listeners)));
         });
   }
 }

@@ -1,9 +1,9 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.durable.core.group.GroupLog.Voters;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -71,8 +71,8 @@ final class DeferredLog implements GroupLog {
   }
 
   @Override
-  public void setVoters(List<GroupLog.Voter> voters) {
-    log().setVoters(voters);
+  public void setVoters(Voters from, Voters to) {
+    log().setVoters(from, to);
   }
 
   @Override

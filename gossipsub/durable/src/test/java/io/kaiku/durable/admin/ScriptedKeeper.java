@@ -234,7 +234,8 @@ public final class ScriptedKeeper implements AutoCloseable {
   /** The new log of a group of one, which commits each proposal at once. */
   private final class SoloLog implements GroupLog {
     private final Queue<GroupLog.Event> events =
-        new ArrayDeque<>(List.of(new Voters(List.of(new Voter(SELF, 1))), new Leader(SELF, 1)));
+        new ArrayDeque<>(
+            List.of(new Voters(List.of(new Voter(SELF, 1)), List.of()), new Leader(SELF, 1)));
 
     @Override
     public GroupLog.@Nullable Event poll() {
@@ -261,7 +262,7 @@ public final class ScriptedKeeper implements AutoCloseable {
     public void saveSnapshot(long index, Bytes tables) {}
 
     @Override
-    public void setVoters(List<Voter> voters) {}
+    public void setVoters(Voters from, Voters to) {}
 
     @Override
     public void handOver(Voter successor) {}

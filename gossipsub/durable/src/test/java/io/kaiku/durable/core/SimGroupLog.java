@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +45,7 @@ final class SimGroupLog implements GroupLog {
   // What the keeper has been told.
   private long polled;
   private Leader polledLeader = NO_LEADER;
-  private List<Voter> polledVoters = List.of();
+  private Voters polledVoters = new Voters(List.of(), List.of());
   private boolean hasDropped;
   private boolean isWoken;
 
@@ -84,9 +85,9 @@ final class SimGroupLog implements GroupLog {
     }
     while (true) {
       Entry last = files.get(polled);
-      if (!last.isJoint() && !last.voters().equals(polledVoters)) {
-        polledVoters = last.voters();
-        return new Voters(polledVoters);
+      if (!last.isJoint() && !last.configuration().equals(polledVoters)) {
+        polledVoters = last.configuration();
+        return polledVoters;
       }
       if (!leader.equals(polledLeader) && polled >= firstOfTerm) {
         polledLeader = leader;
@@ -160,15 +161,15 @@ final class SimGroupLog implements GroupLog {
 
   private void append(long term, Bytes data) {
     if (leadsIn(term)) {
-      append(data, files.last().voters(), files.last().former());
+      append(data, files.last().configuration(), files.last().former());
     } else {
       hasDropped = true;
       wake();
     }
   }
 
-  private void append(Bytes data, List<Voter> voters, List<Voter> former) {
-    files.add(new Entry(files.term, data, voters, former));
+  private void append(Bytes data, Voters next, List<Voter> former) {
+    files.add(new Entry(files.term, data, next.voters(), former, next.listeners()));
     replicate();
   }
 
@@ -180,15 +181,24 @@ final class SimGroupLog implements GroupLog {
   }
 
   @Override
-  public void setVoters(List<Voter> voters) {
+  public void setVoters(Voters from, Voters next) {
     List<Voter> current = files.last().voters();
     Entry committed = files.get(files.committed);
-    if (leads() && !committed.isJoint() && committed.voters().equals(current)) {
-      List<Voter> added = voters.stream().filter(voter -> !current.contains(voter)).toList();
+    if (leads()
+        && !committed.isJoint()
+        && from.equals(committed.configuration())
+        && from.equals(files.last().configuration())) {
+      List<Voter> added =
+          Stream.concat(
+                  next.voters().stream(),
+                  next.listeners().stream()
+                      .filter(listener -> !committed.listeners().contains(listener)))
+              .filter(voter -> !current.contains(voter))
+              .toList();
       if (added.stream().allMatch(voter -> exchangeWith(voter) != null)) {
         added.forEach(voter -> reach(voter).onEntries(this, files.lastIndex(), files.committed));
         added.forEach(voter -> confirmations.put(voter, new Confirmation(0, world.net.nowMs())));
-        append(Bytes.EMPTY, voters, current);
+        append(Bytes.EMPTY, next, current);
       }
     }
   }
@@ -306,7 +316,7 @@ final class SimGroupLog implements GroupLog {
     long term = files.term;
     long last = files.lastIndex();
     long committed = files.committed;
-    for (Voter voter : files.last().allVoters()) {
+    for (Voter voter : files.last().allCopies()) {
       keeper.later(
           delayMs(voter),
           () -> {
@@ -348,7 +358,7 @@ final class SimGroupLog implements GroupLog {
     if (index > files.committed && last.hasQuorum(voter -> confirmationOf(voter).index >= index)) {
       files.committed = index;
       if (last.isJoint() && files.get(index).isJoint()) {
-        append(Bytes.EMPTY, last.voters(), last.voters());
+        append(Bytes.EMPTY, last.configuration(), last.voters());
       } else {
         replicate();
       }

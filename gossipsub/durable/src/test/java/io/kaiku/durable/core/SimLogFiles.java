@@ -26,7 +26,18 @@ final class SimLogFiles {
    * @param data empty in the entries that the log writes for itself
    * @param former equal to {@code voters}, except during a change, which needs a majority of both
    */
-  record Entry(long term, Bytes data, List<Voter> voters, List<Voter> former) {
+  record Entry(
+      long term, Bytes data, List<Voter> voters, List<Voter> former, List<Voter> listeners) {
+    GroupLog.Voters configuration() {
+      return new GroupLog.Voters(voters, listeners);
+    }
+
+    List<Voter> allCopies() {
+      return listeners.isEmpty()
+          ? allVoters()
+          : Stream.concat(allVoters().stream(), listeners.stream()).toList();
+    }
+
     boolean isJoint() {
       return !voters.equals(former);
     }
@@ -49,7 +60,7 @@ final class SimLogFiles {
   SimLogFiles(Bytes group, long replica, List<Voter> voters) {
     this.group = group;
     this.replica = replica;
-    entries.add(new Entry(0, Bytes.EMPTY, voters, voters));
+    entries.add(new Entry(0, Bytes.EMPTY, voters, voters, List.of()));
   }
 
   SimLogFiles copy() {

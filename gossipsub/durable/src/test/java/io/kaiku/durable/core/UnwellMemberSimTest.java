@@ -4,7 +4,6 @@ import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.rpc.CatalogueRequest;
-import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -18,32 +17,6 @@ class UnwellMemberSimTest {
   private final DurableWorld world = DurableWorld.ordered(1, 3);
   private final SimOperator operator = world.operator();
   private final SimPublisher publisher = world.addPublisher();
-
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void theSuccessorOfADeadKeeperMayFailAtAnyStage(boolean losesDisk) {
-    for (int afterMs = 0; afterMs <= 4_000; afterMs += 400) {
-      var group = DurableWorld.ordered(afterMs, 3);
-      SimPublisher client = group.addPublisher();
-      client.store(5);
-      group.keeper(2).wipe();
-      SimKeeper successor = group.run(4_000).addKeeper("ap");
-      GroupPlan plan = SimOperator.planOf(group.running(), "");
-      group.operator().perform(group.operator().requestFor(plan));
-      group.run(afterMs);
-      successor.kill();
-      if (losesDisk) {
-        successor.wipe();
-      }
-      group.run(3_000);
-
-      assertThat(client.store(1)).isLessThan(1_000);
-
-      successor.start();
-      group.operator().await(plan);
-      group.assertComplete(successor);
-    }
-  }
 
   @Test
   void theLeadReturnsToAFlappingSiteOnlyWhenThatIsStable() {

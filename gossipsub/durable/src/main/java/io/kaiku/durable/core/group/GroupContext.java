@@ -260,6 +260,12 @@ final class GroupContext implements GroupView {
             || voters().stream().anyMatch(voter -> voter.peer().equals(peer)));
   }
 
+  @Override
+  public boolean isPlanned(PeerId keeper) {
+    Roster roster = roster();
+    return roster != null && roster.plan().keepers().containsKey(keeper);
+  }
+
   /** Returns the pulse of a keeper that is present, or null. */
   @Nullable Pulse pulseOf(PeerId keeper) {
     Contact contact = contacts.get(keeper);

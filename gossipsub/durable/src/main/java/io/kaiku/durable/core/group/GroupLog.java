@@ -67,8 +67,12 @@ public interface GroupLog extends AutoCloseable {
    */
   record Leader(@Nullable PeerId peer, long term) implements Event {}
 
-  /** A set of voters has been committed, and the previous set no longer votes. */
-  record Voters(List<Voter> voters) implements Event {}
+  /**
+   * A set of voters has been committed, and the previous set no longer votes.
+   *
+   * @param listeners the copies that get all entries, but count in no majority
+   */
+  record Voters(List<Voter> voters, List<Voter> listeners) implements Event {}
 
   /** A proposal has failed, although it may still be committed. */
   record Dropped() implements Event {}
@@ -123,11 +127,11 @@ public interface GroupLog extends AutoCloseable {
   void saveSnapshot(long index, Bytes tables);
 
   /**
-   * Tries to change the voters, if this member leads and no change is under way. The list adds one,
-   * removes one, or replaces the replica ID of one. The keeper repeats the call until it has taken
-   * effect.
+   * Tries to change the voters, if this member leads, no change is under way, and the log still has
+   * those of an event. A new voter must respond, and a listener may be dropped on its way to a
+   * vote. The keeper repeats the call until it has taken effect.
    */
-  void setVoters(List<Voter> voters);
+  void setVoters(Voters from, Voters to);
 
   /** Tries to make another voter the leader, if this member leads. */
   void handOver(Voter successor);

@@ -428,7 +428,10 @@ public final class KeeperPeer
         }
       }
       case GroupLog.Snapshot snapshot -> applier.onSnapshot(snapshot);
-      case GroupLog.Voters(List<GroupLog.Voter> voters) -> member.voters = voters;
+      case GroupLog.Voters changed -> {
+        member.voters = changed.voters();
+        member.listeners = changed.listeners();
+      }
       case GroupLog.Dropped() -> proposer.dropAll();
       case GroupLog.Leader change ->
           onLeader(

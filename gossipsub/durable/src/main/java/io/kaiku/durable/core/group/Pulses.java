@@ -138,7 +138,8 @@ final class Pulses {
                 context.checkpoints.synced(),
                 barriers.token(),
                 verdict,
-                topics)));
+                topics,
+                true)));
   }
 
   private boolean hasDiverged(PeerId keeper, Pulse pulse) {

@@ -4,8 +4,11 @@ import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -16,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * Moves a group towards its plan. Subscriptions and old events are not in the log, so the members
  * change one at a time, and only when all remaining members have copied that data. New members are
  * added before old ones are removed, unless those are absent.
+ *
+ * <p>A keeper whose vote would raise the majority copies as a listener first, so the group does not
+ * need it meanwhile.
  */
 final class Reconfiguration {
   /** How long a step has to take effect before it is tried again. */
@@ -25,6 +31,9 @@ final class Reconfiguration {
   private final Barriers barriers;
   private final HandOver handOver;
   private long retryMs = Long.MIN_VALUE;
+
+  /** Whether this keeper has led since it was the only member, and the roster has at most two. */
+  private boolean hasBeenAlone;
 
   /** What the group waits for, and what the leader does about it. */
   private record Step(String text, Consumer<GroupLog> action) {
@@ -61,10 +70,15 @@ final class Reconfiguration {
 
   void tick() {
     handOver.observe();
+    Roster roster = context.roster();
+    if (roster != null && roster.members().size() != 2) {
+      hasBeenAlone = roster.members().size() == 1 && roster.members().containsKey(context.self);
+    }
     Sequencer sequencer = context.leading();
     if (sequencer == null
         || !(context.role() instanceof Role.Member member)
         || context.voters().isEmpty()) {
+      hasBeenAlone = false;
       handOver.cancel();
       return;
     }
@@ -73,25 +87,8 @@ final class Reconfiguration {
   }
 
   private Step next(Roster roster) {
-    SequencedMap<PeerId, String> members = new TreeMap<>();
-    context
-        .voters()
-        .forEach(
-            voter ->
-                members.put(
-                    voter.peer(),
-                    roster
-                        .plan()
-                        .keepers()
-                        .getOrDefault(
-                            voter.peer(), roster.members().getOrDefault(voter.peer(), ""))));
-    var actual =
-        new Roster(
-            roster.version(),
-            members,
-            roster.plan(),
-            roster.isFormed() || members.equals(roster.plan().keepers()));
-    if (!actual.equals(roster)) {
+    Roster actual = withVoters(roster);
+    if (!actual.equals(roster) && mayFollow(actual, roster)) {
       return new Step(
           "the group records its members",
           log ->
@@ -101,17 +98,74 @@ final class Reconfiguration {
     for (GroupLog.Voter voter : context.voters()) {
       GroupLog.Voter current = context.health.voterOf(voter.peer());
       if (current != null && !current.equals(voter)) {
-        return change("the keeper " + voter.peer() + " rejoins with a new log", voter, current);
+        return change(
+            "the keeper " + voter.peer() + " rejoins with a new log",
+            voter,
+            List.of(current),
+            List.of());
       }
     }
-    for (PeerId keeper : members.keySet()) {
-      String lag =
-          roster.plan().keepers().containsKey(keeper) ? context.health.lagOf(keeper, roster) : null;
-      if (lag != null) {
-        return Step.waiting("the keeper " + keeper + lag);
+    for (GroupLog.Voter listener : listeners()) {
+      GroupLog.Voter current = context.health.voterOf(listener.peer());
+      if (!context.isPlanned(listener.peer()) || (current != null && !current.equals(listener))) {
+        return change(
+            "the keeper " + listener.peer() + " stops copying", listener, List.of(), List.of());
       }
     }
-    return roster.isSettled() ? Step.waiting(handOver.progress(roster)) : addOrRemove(roster);
+    return awaitCopies(actual.members().keySet(), roster)
+        .orElseGet(
+            () ->
+                roster.isSettled() ? Step.waiting(handOver.progress(roster)) : addOrRemove(roster));
+  }
+
+  /** Returns the roster that has the voters as its members, but at most one new one. */
+  private Roster withVoters(Roster roster) {
+    SequencedMap<PeerId, String> members = new TreeMap<>();
+    for (GroupLog.Voter voter : context.voters()) {
+      PeerId keeper = voter.peer();
+      if (roster.members().containsKey(keeper)
+          || roster.members().keySet().containsAll(members.keySet())) {
+        members.put(
+            keeper,
+            roster
+                .plan()
+                .keepers()
+                .getOrDefault(keeper, roster.members().getOrDefault(keeper, "")));
+      }
+    }
+    return new Roster(
+        roster.version(),
+        members,
+        roster.plan(),
+        roster.isFormed() || members.equals(roster.plan().keepers()));
+  }
+
+  /**
+   * One voter becomes three at once, but the roster passes through two. It gets its third member
+   * when each majority has the last subscriptions of the first one, which is so once either new
+   * member has copied them.
+   */
+  private boolean mayFollow(Roster actual, Roster roster) {
+    return roster.members().size() != 2
+        || actual.members().size() != 3
+        || awaitCopies(roster.members().keySet(), roster).isEmpty()
+        || (hasBeenAlone
+            && actual.members().keySet().stream()
+                .anyMatch(
+                    keeper ->
+                        !keeper.equals(context.self)
+                            && context.health.lagOf(keeper, roster) == null));
+  }
+
+  /** Waits for the first of some keepers that is to stay and is not a full copy. */
+  private Optional<Step> awaitCopies(Collection<PeerId> keepers, Roster roster) {
+    return keepers.stream()
+        .filter(context::isPlanned)
+        .flatMap(
+            keeper ->
+                Stream.ofNullable(context.health.lagOf(keeper, roster))
+                    .map(lag -> Step.waiting("the keeper " + keeper + lag)))
+        .findFirst();
   }
 
   private Step addOrRemove(Roster roster) {
@@ -137,10 +191,7 @@ final class Reconfiguration {
         }
       }
       if (!removesFirst) {
-        return change(
-            "the keeper " + missing.getFirst() + " copies the log",
-            null,
-            context.health.voterOf(missing.getFirst()));
+        return add(missing, roster);
       }
     }
     GroupLog.Voter leaving =
@@ -152,22 +203,63 @@ final class Reconfiguration {
                     .thenComparing(voter -> voter.peer().equals(context.self)))
             .orElseThrow();
     String text = "the keeper " + leaving.peer() + " leaves the group";
-    return leaving.peer().equals(context.self) ? Step.waiting(text) : change(text, leaving, null);
+    return leaving.peer().equals(context.self)
+        ? Step.waiting(text)
+        : change(text, leaving, List.of(), List.of());
+  }
+
+  /** Takes the next step for keepers that are present, but not yet members. */
+  private Step add(List<PeerId> missing, Roster roster) {
+    int voters = context.voters().size();
+    boolean listenFirst = voters % 2 == 1 && roster.isFormed() && allServeListeners();
+    // Two voters would need each other.
+    List<PeerId> next = missing.stream().limit(listenFirst && voters == 1 ? 2 : 1).toList();
+    List<GroupLog.Voter> copies =
+        next.stream().map(context.health::voterOf).map(Objects::requireNonNull).toList();
+    String copying = "the keeper " + next.getFirst() + " copies the log";
+    if (!listenFirst) {
+      return change(copying, null, copies, List.of());
+    }
+    if (!listeners().containsAll(copies)) {
+      return change(copying, null, List.of(), copies);
+    }
+    return awaitCopies(next, roster)
+        .orElseGet(
+            () ->
+                change("the keeper " + next.getFirst() + " gets a vote", null, copies, List.of()));
+  }
+
+  private boolean allServeListeners() {
+    return context.contacts.keySet().stream()
+        .filter(context::isFellow)
+        .map(context::pulseOf)
+        .allMatch(pulse -> pulse == null || pulse.servesListeners());
+  }
+
+  private List<GroupLog.Voter> listeners() {
+    return context.role() instanceof Role.Member member ? member.listeners : List.of();
   }
 
   private Step change(
-      String text, GroupLog.@Nullable Voter removed, GroupLog.@Nullable Voter added) {
-    List<GroupLog.Voter> voters =
-        Stream.concat(
-                context.voters().stream().filter(voter -> !voter.equals(removed)),
-                Stream.ofNullable(added))
-            .toList();
+      String text,
+      GroupLog.@Nullable Voter removed,
+      List<GroupLog.Voter> voting,
+      List<GroupLog.Voter> listening) {
+    var voters =
+        new GroupLog.Voters(
+            Stream.concat(context.voters().stream(), voting.stream())
+                .filter(copy -> !copy.equals(removed))
+                .toList(),
+            Stream.concat(listeners().stream(), listening.stream())
+                .filter(copy -> !copy.equals(removed) && !voting.contains(copy))
+                .distinct()
+                .toList());
     return new Step(
         text,
         log -> {
           if (context.nowMs >= retryMs) {
             retryMs = context.nowMs + RETRY_MS;
-            log.setVoters(voters);
+            log.setVoters(new GroupLog.Voters(context.voters(), listeners()), voters);
           }
         });
   }

@@ -127,6 +127,9 @@ sealed interface Role {
      */
     List<GroupLog.Voter> voters = List.of();
 
+    /** The listeners of the same event. None of them is a voter, or in the roster's members. */
+    List<GroupLog.Voter> listeners = List.of();
+
     /**
      * Whether a leader with a later catalogue has dismissed it. The log stays open, because the
      * group can add it again.

@@ -23,6 +23,9 @@ public interface GroupView {
    */
   boolean hears(PeerId keeper);
 
+  /** Returns whether the plan of the group has a keeper, which may not be a member yet. */
+  boolean isPlanned(PeerId keeper);
+
   /**
    * Returns the latest time of day that the clocks of a majority have reached, or 0 if no majority
    * is reachable, or this keeper's catalogue may be out of date.

@@ -71,6 +71,9 @@ sealed interface Order permits PublisherOrder, TopicOrder {
   /** Returns whether to poll another keeper, which is known to have news or not. */
   boolean needsPoll(PeerId other, BooleanSupplier hasNews);
 
+  /** Returns whether a peer is to hold all events, even if it is not yet in the manifest. */
+  boolean copiesTopic(PeerId peer);
+
   /** Returns false if another keeper is known to be absent. */
   boolean mayRespond(PeerId other);
 

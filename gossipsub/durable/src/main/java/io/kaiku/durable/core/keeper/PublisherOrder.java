@@ -303,6 +303,11 @@ final class PublisherOrder implements Order {
   }
 
   @Override
+  public boolean copiesTopic(PeerId peer) {
+    return context.manifest.isKeeper(peer);
+  }
+
+  @Override
   public boolean mayRespond(PeerId other) {
     return true;
   }

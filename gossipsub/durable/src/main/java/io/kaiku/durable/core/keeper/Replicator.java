@@ -232,7 +232,7 @@ final class Replicator {
     }
     replica.fetching.clear();
     List<Want> wants =
-        responds && context.manifest.isKeeper(context.self) ? wantsFrom(replica) : List.of();
+        responds && context.order.copiesTopic(context.self) ? wantsFrom(replica) : List.of();
     wants.forEach(want -> replica.fetching.add(want.stream()));
     int extraBytes = replica.meter.next(context.nowMs - replica.sentMs, replica.roundTripMs);
     replica.hasNews = false;

@@ -54,7 +54,9 @@ final class RequestGuard {
     return switch (message) {
       case Read request when request.replica() ->
           rights.check(
-              from, manifest.isKeeper(from) || manifest.retired().contains(from), rights.keep);
+              from,
+              context.order.copiesTopic(from) || manifest.retired().contains(from),
+              rights.keep);
       case DurableMessage.Description response -> rights.check(from, true, rights.keep);
       case Page response -> rights.check(from, true, rights.keep);
       case PagePart response -> rights.check(from, true, rights.keep);

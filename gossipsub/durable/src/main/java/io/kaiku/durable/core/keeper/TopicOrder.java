@@ -151,6 +151,11 @@ final class TopicOrder implements Order {
   }
 
   @Override
+  public boolean copiesTopic(PeerId peer) {
+    return context.manifest.isKeeper(peer) || group.isPlanned(peer);
+  }
+
+  @Override
   public boolean mayRespond(PeerId other) {
     return group.hears(other);
   }

@@ -14,6 +14,7 @@ import java.util.List;
  * @param replica the ID of its copy of the log, or 0
  * @param logVersion the latest version of the log that it can apply
  * @param barrier the token of a barrier that it asks the leader to commit, or 0
+ * @param servesListeners whether it can copy topics without a vote, and lets other keepers do so
  */
 public record Pulse(
     Bytes group,
@@ -24,7 +25,8 @@ public record Pulse(
     Synced synced,
     long barrier,
     Verdict verdict,
-    Topics topics) {
+    Topics topics,
+    boolean servesListeners) {
   /** The most names in each list of {@link Topics}. */
   public static final int MAX_TOPICS = 512;
 
@@ -82,6 +84,7 @@ public record Pulse(
         .setChange(topics.cursor.change())
         .addAllChanged(topics.changed)
         .addAllUnordered(topics.unordered)
+        .setServesListeners(servesListeners)
         .build();
   }
 
@@ -102,6 +105,7 @@ public record Pulse(
                 wire.getSeenIncarnation(), ValueDecoder.number(wire.getSeenChange())),
             new DurableMessage.Cursor(wire.getIncarnation(), ValueDecoder.number(wire.getChange())),
             List.copyOf(wire.getChangedList()),
-            List.copyOf(wire.getUnorderedList())));
+            List.copyOf(wire.getUnorderedList())),
+        wire.getServesListeners());
   }
 }

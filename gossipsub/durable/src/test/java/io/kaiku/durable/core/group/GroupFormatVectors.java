@@ -162,7 +162,8 @@ class GroupFormatVectors {
     for (var verdict : Pulse.Verdict.values()) {
       messages.put(
           "pulse." + verdict,
-          new Announce(new Pulse(GROUP, 10, 1, CLOCK_MS, MEMBER, synced, 11, verdict, topics)));
+          new Announce(
+              new Pulse(GROUP, 10, 1, CLOCK_MS, MEMBER, synced, 11, verdict, topics, false)));
     }
     return messages;
   }
