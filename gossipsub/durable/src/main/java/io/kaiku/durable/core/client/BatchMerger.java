@@ -118,7 +118,7 @@ final class BatchMerger {
 
   /** Adds a batch if it contains the next event to fetch, and returns whether it does. */
   boolean add(KeptBatch batch, long nowMs) {
-    if (!contains(batch, next(batch.stream()))) {
+    if (!batch.contains(next(batch.stream()))) {
       return false;
     }
     Input input = inputOf(batch.stream());
@@ -201,17 +201,13 @@ final class BatchMerger {
     entry.input.batches.removeFirst();
     bytes -= sizeOf(entry.batch);
     // The position moves ahead when a member gives up buckets.
-    if (contains(entry.batch, destination.next(entry.batch.stream()))) {
+    if (entry.batch.contains(destination.next(entry.batch.stream()))) {
       destination.onBatch(entry.batch);
     }
   }
 
   private Input inputOf(StreamId stream) {
     return inputs.computeIfAbsent(stream, same -> new Input());
-  }
-
-  static boolean contains(KeptBatch batch, long number) {
-    return batch.first() <= number && number <= batch.last();
   }
 
   private static long sizeOf(KeptBatch batch) {

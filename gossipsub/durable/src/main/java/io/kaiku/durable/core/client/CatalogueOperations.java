@@ -76,11 +76,7 @@ public final class CatalogueOperations {
 
   /** Finds the topic. The result is empty if it is ordered by publisher. */
   public static Operation<Optional<TopicEntry>> find() {
-    return session ->
-        locate(
-            session,
-            (member, found) -> completeWithAny(session, found),
-            () -> failAsAbsent(session));
+    return session -> locate(session, (member, found) -> completeWithAny(session, found));
   }
 
   /** Changes the topic. If another change comes first, {@code change} is applied again. */
@@ -89,8 +85,7 @@ public final class CatalogueOperations {
         locate(
             session,
             (member, found) ->
-                requireEntry(session, found, entry -> change(session, member, entry, change)),
-            () -> failAsAbsent(session));
+                requireEntry(session, found, entry -> change(session, member, entry, change)));
   }
 
   private static void change(
@@ -151,11 +146,7 @@ public final class CatalogueOperations {
 
   /** Converts the topic, and waits until it is ordered; see {@link CatalogueRequest#convert}. */
   public static Operation<TopicEntry> convert(boolean isForced) {
-    return session ->
-        locate(
-            session,
-            (member, found) -> convert(session, member, isForced),
-            () -> failAsAbsent(session));
+    return session -> locate(session, (member, found) -> convert(session, member, isForced));
   }
 
   private static void convert(
@@ -217,6 +208,13 @@ public final class CatalogueOperations {
             }
           });
     }
+  }
+
+  /** Locates a topic that must exist. */
+  private static void locate(
+      CatalogueSession<?> session, BiConsumer<PeerId, CatalogueReply> ifFound) {
+    String absence = "the topic " + session.topic + " does not exist";
+    locate(session, ifFound, () -> session.fail(Outcome.NOT_FOUND, absence));
   }
 
   /** Continues with a keeper of the topic and its reply to {@link CatalogueRequest#find}. */
@@ -314,9 +312,5 @@ public final class CatalogueOperations {
   private static void requireEntry(
       CatalogueSession<?> session, CatalogueReply reply, Consumer<TopicEntry> next) {
     session.require(reply, reply.topics().stream().findFirst(), next);
-  }
-
-  private static void failAsAbsent(CatalogueSession<?> session) {
-    session.fail(Outcome.NOT_FOUND, "the topic " + session.topic + " does not exist");
   }
 }

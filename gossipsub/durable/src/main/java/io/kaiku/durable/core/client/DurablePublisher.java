@@ -254,7 +254,7 @@ public final class DurablePublisher
   }
 
   private String explain(long nowMs) {
-    var text = new StringBuilder(view.explainToPublisher(nowMs));
+    var text = new StringBuilder(PublishChecks.explain(view, nowMs));
     for (PeerId keeper : refusingStream(nowMs)) {
       text.append("; keeper ")
           .append(keeper)
@@ -274,7 +274,10 @@ public final class DurablePublisher
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
   private boolean isDenied(long nowMs) {
     List<PeerId> denying =
-        view.keepers().stream().filter(keeper -> view.isDenying(keeper, nowMs)).toList();
+        view.keepers().stream()
+            .filter(
+                keeper -> view.refusalOf(keeper, nowMs) instanceof Refusal why && why.isDenial())
+            .toList();
     Manifest manifest = view.manifest();
     return !denying.isEmpty() && (manifest == null || !manifest.canBeMetWithout(denying));
   }
@@ -327,7 +330,7 @@ public final class DurablePublisher
     }
     List<PeerId> excluded = new ArrayList<>(rule.refusing(nowMs));
     excluded.addAll(refusingStream(nowMs));
-    if (view.objection(nowMs) != null
+    if (PublishChecks.objection(view, nowMs) != null
         || view.rival(nowMs) != null
         || !manifest.canBeMetWithout(excluded)) {
       failQueued(Long.MAX_VALUE, nowMs, out);
@@ -343,7 +346,7 @@ public final class DurablePublisher
       LongStream.Builder deadlinesMs = LongStream.builder();
       while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
         Queued event = dequeue();
-        String objection = view.objectionToDevice(event.entry);
+        String objection = PublishChecks.objectionToDevice(view, event.entry);
         if (objection == null) {
           writer.add(event.entry);
           tokens.add(event.token);
@@ -356,10 +359,9 @@ public final class DurablePublisher
         continue;
       }
       Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
-      sender =
-          sender == null
-              ? new StreamSender(view, batch.stream().epoch(), batch.first() - 1)
-              : sender;
+      if (sender == null) {
+        sender = new StreamSender(view, batch.stream().epoch(), batch.first() - 1);
+      }
       sender.add(batch, tokens, nowMs, deadlinesMs.build().toArray());
       sealedMs = nowMs;
       if (sender.batches() > UNBORROWED_BATCHES) {

@@ -49,6 +49,10 @@ final class GroupSurvey {
     int descriptions;
     long heardMs = Long.MIN_VALUE;
 
+    @Nullable Roster roster() {
+      return status == null ? null : status.roster();
+    }
+
     boolean hasAnswered() {
       return descriptions >= (status == null ? PROBES_WITHOUT_STATUS : 1);
     }
@@ -146,8 +150,7 @@ final class GroupSurvey {
 
   /** Returns whether the policy lets any member of a keeper's group keep a topic. */
   boolean mayKeep(PeerId keeper, String topic) {
-    GroupStatus status = contactOf(keeper).status;
-    Roster roster = status == null ? null : status.roster();
+    Roster roster = contactOf(keeper).roster();
     return (roster == null ? List.of(keeper) : roster.members().keySet())
         .stream().anyMatch(member -> config.trust().mayKeep(member, topic));
   }
@@ -168,11 +171,8 @@ final class GroupSurvey {
   private List<PeerId> unknown(List<PeerId> keepers) {
     List<Roster> rosters =
         contacts.values().stream()
-            .map(
-                contact ->
-                    contact.status != null && contact.hasAnswered()
-                        ? contact.status.roster()
-                        : null)
+            .filter(Contact::hasAnswered)
+            .map(Contact::roster)
             .filter(Objects::nonNull)
             .toList();
     return keepers.stream()

@@ -101,7 +101,7 @@ public final class Inspection extends RequestLoop<Inspection.Request, Inspection
   private RequestEvent<Reports> result(long nowMs) {
     Manifest manifest = view.manifest();
     if (manifest == null) {
-      return RequestEvent.unavailable(view.explain(nowMs));
+      return RequestEvent.unavailable(Diagnosis.explain(view, nowMs));
     }
     KeeperView.Route route = view.route(nowMs);
     Refusal denial = refusals.values().stream().filter(Refusal::isDenial).findFirst().orElse(null);

@@ -144,6 +144,6 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
                 + " dead letters already wait for their retry; repeat the request when a consumer"
                 + " has handled them"
             : "no majority of the keepers has confirmed it, which needs a release after 1.0: "
-                + view.explain(nowMs));
+                + Diagnosis.explain(view, nowMs));
   }
 }

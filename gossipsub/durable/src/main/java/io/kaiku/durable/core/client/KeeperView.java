@@ -1,17 +1,12 @@
 package io.kaiku.durable.core.client;
 
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
-import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
-import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.DeviceEvents;
-import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -28,7 +23,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +38,9 @@ final class KeeperView {
    * How long a request waits for a topic that {@linkplain #isAbsent is absent}, which may be new.
    */
   static final long ABSENCE_MS = 2_000;
+
+  /** How long the response to a heartbeat counts. */
+  static final long RESPONSE_MS = 2_500;
 
   private static final long PROBE_MS = 1_000;
 
@@ -61,16 +58,15 @@ final class KeeperView {
   /** How long a keeper counts as reachable after its last response. */
   private static final long SILENCE_MS = 3_500;
 
-  private static final long MAX_CLOCK_DIFFERENCE_MS = 240_000;
+  /** Stands for the description of a keeper that has not responded. */
+  private static final Description UNKNOWN =
+      new Description(0, 0, null, 0, Bytes.EMPTY, null, null, null, null);
 
   /** Identifies this client among those of its peer. */
   final long client;
 
   final ClientConfig config;
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
-
-  /** When each keeper last showed in another response that it serves the topic. */
-  private final Map<PeerId, Long> servedMs = new HashMap<>();
 
   /** The keepers that have not responded to their latest probe. */
   private final Map<PeerId, OpenProbes> unanswered = new HashMap<>();
@@ -92,16 +88,22 @@ final class KeeperView {
     }
   }
 
-  private record Contact(
-      long heardMs,
-      long roundTripMs,
-      long leastRoundTripMs,
-      long clockOffsetMs,
-      Bytes store,
-      @Nullable Manifest manifest,
-      @Nullable Refusal refusal,
-      @Nullable Enforcement enforcement,
-      @Nullable Leadership leader) {}
+  private static final class Contact {
+    Description description;
+    long heardMs;
+    long leastRoundTripMs = Long.MAX_VALUE;
+
+    /** When the keeper last showed in another response that it serves the topic. */
+    long servedMs = Long.MIN_VALUE;
+
+    Contact(Description description) {
+      this.description = description;
+    }
+
+    long roundTripMs() {
+      return heardMs - description.sentMs();
+    }
+  }
 
   /**
    * The keeper to which the batches of an ordered topic go: the leader, or one that forwards them
@@ -127,14 +129,15 @@ final class KeeperView {
   boolean isLoneKeeper() {
     return keepers().size() == 1
         && contacts.values().stream()
-            .anyMatch(contact -> contact.leader != null && contact.leader.term() == 0);
+            .map(contact -> contact.description.leader())
+            .anyMatch(leader -> leader != null && leader.term() == 0);
   }
 
   /** Returns the way to the latest leader that a reachable keeper knows, or null. */
   @Nullable Route route(long nowMs) {
     Route best = null;
     for (PeerId keeper : keepers()) {
-      Leadership leader = isReachable(keeper, nowMs) ? contactOf(keeper).leader : null;
+      Leadership leader = isReachable(keeper, nowMs) ? descriptionOf(keeper).leader() : null;
       if (leader != null
           && (best == null
               || leader.term() > best.leader.term()
@@ -150,6 +153,10 @@ final class KeeperView {
     reachable(nowMs).stream()
         .filter(keeper -> !unanswered.containsKey(keeper))
         .forEach(keeper -> describe(keeper, nowMs, out));
+  }
+
+  List<PeerId> seeds() {
+    return seeds;
   }
 
   Collection<PeerId> keepers() {
@@ -183,15 +190,14 @@ final class KeeperView {
 
   /** Records a response that a keeper sends only while it serves the topic with this manifest. */
   void onServed(PeerId keeper, long version, long nowMs) {
-    Contact contact = contacts.get(keeper);
-    if (contact != null
-        && contact.refusal != Refusal.STORE_FAILED
-        && contact.refusal != Refusal.NOT_KEPT
-        && contact.manifest != null
-        && contact.manifest.equals(manifest)
-        && contact.manifest.version() == version
+    Description latest = descriptionOf(keeper);
+    if (manifest != null
+        && manifest.version() == version
+        && manifest.equals(latest.manifest())
+        && latest.refusal() != Refusal.STORE_FAILED
+        && latest.refusal() != Refusal.NOT_KEPT
         && config.trust().denialOf(keeper) == null) {
-      servedMs.put(keeper, nowMs);
+      contactOf(keeper).servedMs = nowMs;
     }
   }
 
@@ -203,7 +209,7 @@ final class KeeperView {
     if (nowMs >= probeDueMs) {
       seeds = config.seeds().get();
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
-      servedMs.keySet().retainAll(contacts.keySet());
+
       Set<PeerId> targets = new LinkedHashSet<>(keepers());
       seeds.stream().filter(seed -> !isBystander(seed, nowMs)).forEach(targets::add);
       unanswered.keySet().retainAll(targets);
@@ -214,10 +220,10 @@ final class KeeperView {
   }
 
   private boolean needsProbe(PeerId keeper, long nowMs) {
-    Long lastMs = servedMs.get(keeper);
-    if (lastMs != null
-        && nowMs - lastMs <= KeeperVotes.RESPONSE_MS
-        && nowMs - contactOf(keeper).heardMs < SERVING_PROBE_MS) {
+    Contact contact = contacts.get(keeper);
+    if (contact != null
+        && contact.servedMs >= nowMs - RESPONSE_MS
+        && nowMs - contact.heardMs < SERVING_PROBE_MS) {
       return false;
     }
     OpenProbes open = unanswered.get(keeper);
@@ -225,10 +231,8 @@ final class KeeperView {
   }
 
   private boolean isBystander(PeerId seed, long nowMs) {
-    Contact contact = contacts.get(seed);
-    return contact != null
-        && contact.refusal == Refusal.NOT_KEPT
-        && nowMs - contact.heardMs < BYSTANDER_PROBE_MS
+    return descriptionOf(seed).refusal() == Refusal.NOT_KEPT
+        && nowMs - contactOf(seed).heardMs < BYSTANDER_PROBE_MS
         && nearest(nowMs) != null
         && config.trust().isCatalogueOnly(seed);
   }
@@ -260,7 +264,7 @@ final class KeeperView {
     } else if (replacedSinceMs > nowMs) {
       replacedSinceMs = nowMs;
     } else if (nowMs - replacedSinceMs >= PATIENCE_MS) {
-      manifest = contactOf(rival).manifest;
+      manifest = descriptionOf(rival).manifest();
     }
   }
 
@@ -271,7 +275,7 @@ final class KeeperView {
       describe(up.peer(), nowMs, out);
     } else if (in instanceof In.PeerDown<?, ?, ?> down) {
       contacts.remove(down.peer());
-      servedMs.remove(down.peer());
+
     } else if (in instanceof In.Received<?, ?, ?> received
         && received.message() instanceof Description response) {
       onDescription(received.from(), response, nowMs, out);
@@ -284,7 +288,6 @@ final class KeeperView {
     if (!current.equals(authorizer)) {
       authorizer = current;
       contacts.keySet().removeIf(keeper -> config.trust().denialOf(keeper) != null);
-      servedMs.keySet().retainAll(contacts.keySet());
     }
   }
 
@@ -322,20 +325,10 @@ final class KeeperView {
       contacts.remove(from);
       return;
     }
-    long roundTripMs = nowMs - response.sentMs();
-    Contact earlier = contacts.get(from);
-    contacts.put(
-        from,
-        new Contact(
-            nowMs,
-            roundTripMs,
-            earlier == null ? roundTripMs : Math.min(roundTripMs, earlier.leastRoundTripMs),
-            response.clockMs() - nowMs,
-            response.store(),
-            response.manifest(),
-            response.refusal(),
-            response.enforcement(),
-            response.leader()));
+    Contact contact = contacts.computeIfAbsent(from, same -> new Contact(response));
+    contact.description = response;
+    contact.heardMs = nowMs;
+    contact.leastRoundTripMs = Math.min(contact.leastRoundTripMs, contact.roundTripMs());
     checkStore(from, response);
     Manifest offered = response.manifest();
     if (offered != null
@@ -379,20 +372,17 @@ final class KeeperView {
     return manifest != null
         && offered.topicId() != manifest.topicId()
         && keepers().stream()
-            .map(contacts::get)
+            .map(this::descriptionOf)
             .allMatch(
-                contact ->
-                    contact != null
-                        && (contact.manifest == null
-                            ? contact.refusal == Refusal.NOT_KEPT
-                            : contact.manifest.topicId() == offered.topicId()));
+                latest ->
+                    latest.manifest() == null
+                        ? latest.refusal() == Refusal.NOT_KEPT
+                        : latest.manifest().topicId() == offered.topicId());
   }
 
   boolean isReachable(PeerId keeper, long nowMs) {
     Contact contact = contacts.get(keeper);
-    return contact != null
-        && nowMs - Math.max(contact.heardMs, servedMs.getOrDefault(keeper, Long.MIN_VALUE))
-            <= SILENCE_MS;
+    return contact != null && nowMs - Math.max(contact.heardMs, contact.servedMs) <= SILENCE_MS;
   }
 
   List<PeerId> reachable(long nowMs) {
@@ -401,13 +391,7 @@ final class KeeperView {
 
   /** Returns why a reachable keeper refuses this peer's batches, or null. */
   @Nullable Refusal refusalOf(PeerId keeper, long nowMs) {
-    return isReachable(keeper, nowMs) ? contactOf(keeper).refusal : null;
-  }
-
-  /** Returns whether a keeper's access lists or policy refuse this peer's batches. */
-  boolean isDenying(PeerId keeper, long nowMs) {
-    Refusal refusal = refusalOf(keeper, nowMs);
-    return refusal != null && refusal.isDenial();
+    return isReachable(keeper, nowMs) ? descriptionOf(keeper).refusal() : null;
   }
 
   /** Returns whether a keeper responds, and has a working store with the topic. */
@@ -424,7 +408,7 @@ final class KeeperView {
    * created again.
    */
   boolean hasEarlierTopic(PeerId keeper) {
-    Manifest other = contacts.containsKey(keeper) ? contactOf(keeper).manifest : null;
+    Manifest other = descriptionOf(keeper).manifest();
     return manifest != null && other != null && other.topicId() != manifest.topicId();
   }
 
@@ -434,7 +418,7 @@ final class KeeperView {
    */
   @Nullable PeerId rival(long nowMs) {
     for (PeerId seed : seeds) {
-      Manifest other = isReachable(seed, nowMs) ? contactOf(seed).manifest : null;
+      Manifest other = isReachable(seed, nowMs) ? descriptionOf(seed).manifest() : null;
       if (manifest != null
           && other != null
           && !manifest.retired().contains(seed)
@@ -445,66 +429,8 @@ final class KeeperView {
     return null;
   }
 
-  /**
-   * Returns why this peer's access lists forbid publishing to the keepers, or null. One keeper is
-   * reason enough, because it would fetch the events from the others.
-   */
-  @Nullable String objection(long nowMs) {
-    String objection = manifest == null ? null : config.trust().objectionTo(keepers());
-    for (PeerId keeper : keepers()) {
-      Enforcement enforcement = isReachable(keeper, nowMs) ? contactOf(keeper).enforcement : null;
-      if (objection == null && enforcement != null) {
-        objection = config.trust().objectionTo(keeper, enforcement);
-      }
-    }
-    return objection;
-  }
-
-  /**
-   * Returns why this peer must not publish the event of a device, or null. The keepers check only
-   * the author of a batch, and keep their lists to themselves. Where they have one, the relay
-   * therefore needs one too.
-   */
-  @Nullable String objectionToDevice(Batch.Entry event) {
-    if (!DeviceEvents.mayBeCarried(event.attributes())
-        || keepers().stream().noneMatch(this::mayRestrictPublishers)) {
-      return null;
-    }
-    EventAttributes attributes = EventAttributes.decode(event.attributes());
-    PeerId device =
-        attributes.headers().containsKey(TopicSpec.REPUBLISHED_HEADER)
-            ? null
-            : DeviceEvents.authorOf(config.topic(), attributes, event.payload());
-    return device == null || config.trust().listsPublisher(device)
-        ? null
-        : "a keeper restricts the topic's publishers, or runs release 1.0, and the relay does not"
-            + " list "
-            + device
-            + "; add it to the topic's publishers there too";
-  }
-
-  private boolean mayRestrictPublishers(PeerId keeper) {
-    Contact contact = contacts.get(keeper);
-    return contact != null
-        && contact.manifest != null
-        && (contact.enforcement == null || contact.enforcement.restrictsPublishers());
-  }
-
-  /**
-   * A timestamp never falls within a stream, so a batch is sealed only with one that enough keepers
-   * accept.
-   */
-  boolean hasCommonTime(PeerId keeper, long clockMs, long nowMs) {
-    return Math.abs(nowMs + contactOf(keeper).clockOffsetMs - clockMs) <= MAX_CLOCK_DIFFERENCE_MS;
-  }
-
-  /** Returns the store of a reachable keeper. */
-  Bytes storeOf(PeerId keeper) {
-    return contactOf(keeper).store;
-  }
-
   long roundTripMs(PeerId keeper) {
-    return contacts.containsKey(keeper) ? contactOf(keeper).roundTripMs : 0;
+    return contacts.containsKey(keeper) ? contactOf(keeper).roundTripMs() : 0;
   }
 
   /** Returns the round trip without queueing, which is the least since the keeper has connected. */
@@ -531,9 +457,9 @@ final class KeeperView {
   long clockMs(long nowMs) {
     List<Long> clocks = new ArrayList<>();
     keepers().stream()
-        .filter(
-            keeper -> contacts.containsKey(keeper) && contactOf(keeper).refusal != Refusal.NOT_KEPT)
-        .forEach(keeper -> clocks.add(nowMs + contactOf(keeper).clockOffsetMs));
+        .filter(contacts::containsKey)
+        .filter(keeper -> descriptionOf(keeper).refusal() != Refusal.NOT_KEPT)
+        .forEach(keeper -> clocks.add(clockOf(keeper, nowMs)));
     if (clocks.size() % 2 == 0) {
       clocks.add(config.clock().applyAsLong(nowMs));
     }
@@ -541,71 +467,15 @@ final class KeeperView {
     return Math.clamp(clocks.get(clocks.size() / 2), 0, Batch.MAX_NUMBER);
   }
 
-  /** Returns the state of each keeper, for the error message of a client that does not publish. */
-  String explain(long nowMs) {
-    return explain(false, nowMs);
+  /** Returns the time of day at a keeper that has responded. */
+  long clockOf(PeerId keeper, long nowMs) {
+    return descriptionOf(keeper).clockMs() + nowMs - contactOf(keeper).heardMs;
   }
 
-  /** Returns the state of each keeper, including what would only keep it from storing a batch. */
-  String explainToPublisher(long nowMs) {
-    return explain(true, nowMs);
-  }
-
-  private String explain(boolean publishes, long nowMs) {
-    String objection = publishes ? objection(nowMs) : null;
-    String cause = objection != null ? objection : config.trust().explainIgnored();
-    if (cause == null) {
-      return explainKeepers(publishes, nowMs);
-    }
-    return manifest == null && seeds.isEmpty()
-        ? cause
-        : explainKeepers(publishes, nowMs) + "; " + cause;
-  }
-
-  private String explainKeepers(boolean publishes, long nowMs) {
-    PeerId rival = rival(nowMs);
-    if (rival != null) {
-      return "the peer "
-          + rival
-          + " keeps the topic independently of "
-          + keepers()
-          + "; stop one of them, or list all keepers in one manifest";
-    }
-    if (isAbsent(nowMs)) {
-      String denied = config.trust().explainDenied();
-      return "the topic "
-          + DeadLetterRecord.originOf(config.topic())
-          + " does not exist; create it first, or correct its name"
-          + (denied == null ? "" : "; " + denied);
-    }
-    if (manifest == null && seeds.isEmpty()) {
-      return Objects.requireNonNullElse(
-          config.trust().explainDenied(), "no peer of the network is known to keep the topic");
-    }
-    return (manifest == null ? seeds : keepers())
-        .stream()
-            .map(keeper -> "keeper " + keeper + stateOf(keeper, publishes, nowMs))
-            .collect(Collectors.joining("; "));
-  }
-
-  private String stateOf(PeerId keeper, boolean publishes, long nowMs) {
-    if (!isReachable(keeper, nowMs)) {
-      String denial = config.trust().denialOf(keeper);
-      return denial == null ? " is unreachable" : " is not used, because " + denial;
-    }
-    Refusal refusal = contactOf(keeper).refusal;
-    if (refusal == Refusal.NOT_KEPT && config.trust().isCatalogueOnly(keeper)) {
-      return " has no topic of this name";
-    }
-    if (refusal != null && (publishes || refusal.concernsAllClients())) {
-      return " refuses, because " + refusal.text();
-    }
-    if (isOrdered() && contactOf(keeper).leader == null) {
-      return " is reachable, but " + Refusal.NO_LEADER.text();
-    }
-    return !publishes || hasCommonTime(keeper, clockMs(nowMs), nowMs)
-        ? " is reachable"
-        : " has a clock that differs from the others by more than four minutes";
+  /** Returns the latest description from a keeper, or an empty one if there is none. */
+  Description descriptionOf(PeerId keeper) {
+    Contact contact = contacts.get(keeper);
+    return contact == null ? UNKNOWN : contact.description;
   }
 
   private Contact contactOf(PeerId keeper) {

@@ -22,8 +22,6 @@ import org.jspecify.annotations.Nullable;
  * on.
  */
 final class KeeperVotes {
-  /** How long the last response of a keeper counts. */
-  static final long RESPONSE_MS = 2_500;
 
   private final KeeperView view;
   private final Map<PeerId, Vote> votes = new LinkedHashMap<>();
@@ -169,7 +167,7 @@ final class KeeperVotes {
   }
 
   private static boolean isRecent(Vote vote, long nowMs) {
-    return nowMs - vote.receivedMs <= RESPONSE_MS;
+    return nowMs - vote.receivedMs <= KeeperView.RESPONSE_MS;
   }
 
   private List<PeerId> voters(Predicate<Vote> condition) {

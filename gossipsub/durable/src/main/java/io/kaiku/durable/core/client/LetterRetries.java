@@ -74,7 +74,7 @@ final class LetterRetries {
     for (Retry retry : offered) {
       EventRef place = retry.event();
       if (place.stream().equals(batch.stream())
-          && BatchMerger.contains(batch, place.number())
+          && batch.contains(place.number())
           && isWanted(retry, buckets)) {
         fetchDueMs = Long.MIN_VALUE;
         var event =

@@ -22,7 +22,7 @@ final class RecordChain {
   boolean extend(KeptBatch batch) {
     if (batch.isRecord() && conflict == null) {
       if (batch.stream().equals(stream)
-          && BatchMerger.contains(batch, last + 1)
+          && batch.contains(last + 1)
           && !batch.header().previous().equals(hash)) {
         onConflict(batch.stream());
       }

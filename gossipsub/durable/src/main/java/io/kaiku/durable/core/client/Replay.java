@@ -111,7 +111,7 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
    */
   public Replay(ClientConfig config, StartPoint start, boolean follows) {
     this.view = new KeeperView(config);
-    this.reader = new StreamReader(config, view, new Output(), null);
+    this.reader = new StreamReader(view, new Output(), null);
     this.start = start;
     this.follows = follows;
   }
@@ -129,19 +129,17 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
       case In.Received(PeerId from, Description response) -> locate(from, nowMs, out);
       case In.Received(PeerId from, Page page) -> reader.onPage(from, page, nowMs);
       case In.Received(PeerId from, PagePart part) -> reader.onPart(from, part, nowMs);
-      case In.Received(PeerId from, Located response)
-          when response.client() == view.client && view.keepers().contains(from) ->
-          onLocated(from, response, nowMs);
-      case In.Received(PeerId from, Refused response)
-          when response.client() == view.client
-              && response.refusal().isDenial()
-              && view.keepers().contains(from) -> {
-        denying.add(from);
-        denial = response.refusal();
+      case In.Received(PeerId from, DurableMessage.Response response)
+          when response.client() == view.client && view.keepers().contains(from) -> {
+        if (response instanceof Located place) {
+          onLocated(from, place, nowMs);
+        } else if (response instanceof Refused refused && refused.refusal().isDenial()) {
+          denying.add(from);
+          denial = refused.refusal();
+        } else if (response instanceof Refused refused) {
+          startsBeyondEnd |= refused.refusal() == Refusal.BEYOND_END;
+        }
       }
-      case In.Received(PeerId from, Refused response)
-          when response.client() == view.client && view.keepers().contains(from) ->
-          startsBeyondEnd |= response.refusal() == Refusal.BEYOND_END;
       case In.PeerDown(PeerId peer) -> reader.onDisconnected(peer);
       default -> {}
     }
@@ -255,7 +253,7 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
     long silenceMs = started ? nowMs - progressMs : 0;
     if (!located && silenceMs > KeeperView.PATIENCE_MS - view.impatienceMs(nowMs)) {
       return denying.isEmpty()
-          ? new Failed(view.explain(nowMs))
+          ? new Failed(Diagnosis.explain(view, nowMs))
           : new Failed("a keeper refuses, because " + denial.text(), true);
     }
     if (!located || follows) {
@@ -279,7 +277,7 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
         ? new Failed(
             "its end is unconfirmed, because the keepers that have not responded may hold further"
                 + " events: "
-                + view.explain(nowMs))
+                + Diagnosis.explain(view, nowMs))
         : null;
   }
 
@@ -290,7 +288,7 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
                 ? "offset " + LogStream.offsetOf(stream, nextOf(stream))
                 : "event " + nextOf(stream) + " of publisher " + stream.author())
             + " (if no copy is left, kaiku store give-up skips them): "
-            + view.explain(nowMs));
+            + Diagnosis.explain(view, nowMs));
   }
 
   private final class Output implements StreamReader.Destination {

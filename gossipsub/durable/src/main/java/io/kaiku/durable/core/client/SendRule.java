@@ -89,8 +89,8 @@ sealed interface SendRule {
         if (!view.isReachable(keeper, nowMs)) {
           missing.add(keeper);
         } else if (view.refusalOf(keeper, nowMs) == null
-            && view.hasCommonTime(keeper, clockMs, nowMs)) {
-          stores.put(keeper, view.storeOf(keeper));
+            && PublishChecks.hasCommonTime(view, keeper, clockMs, nowMs)) {
+          stores.put(keeper, view.descriptionOf(keeper).store());
         }
       }
       return manifest.isMetBy(stores) && manifest.canBeMetWithout(missing);

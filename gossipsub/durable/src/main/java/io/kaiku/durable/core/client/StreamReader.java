@@ -73,7 +73,6 @@ final class StreamReader {
 
   private static final long MAX_PACED_MERGE_MS = 3_000;
 
-  private final ClientConfig config;
   private final KeeperView view;
   private final Destination destination;
   private final @Nullable UnaryOperator<Read> pacer;
@@ -177,12 +176,8 @@ final class StreamReader {
    *
    * @param pacer reduces the wants of each request for a small device, or null
    */
-  StreamReader(
-      ClientConfig config,
-      KeeperView view,
-      Destination destination,
-      @Nullable UnaryOperator<Read> pacer) {
-    this.config = config;
+  StreamReader(KeeperView view, Destination destination, @Nullable UnaryOperator<Read> pacer) {
+
     this.view = view;
     this.destination = destination;
     this.pacer = pacer;
@@ -243,7 +238,7 @@ final class StreamReader {
               source.extraBytes = 0;
             }
           });
-      config.memory().resize(borrowedBytes());
+      view.config.memory().resize(borrowedBytes());
     }
   }
 
@@ -380,7 +375,7 @@ final class StreamReader {
     List<Want> wants =
         streams.stream().map(id -> new Want(id, merger.next(id), Batch.MAX_NUMBER)).toList();
     int extraBytes = source.meter.next(nowMs - source.sentMs, view.leastRoundTripMs(keeper));
-    if (config.memory().resize(borrowedBytes() - source.extraBytes + extraBytes)) {
+    if (view.config.memory().resize(borrowedBytes() - source.extraBytes + extraBytes)) {
       source.extraBytes = extraBytes;
     }
     var full =
@@ -510,7 +505,8 @@ final class StreamReader {
     // Keepers apply the publisher list when they accept a batch. It may have changed since.
     return known != null && known.encoded.equals(encoded)
         ? known.batches
-        : SignedBatches.verify(config.topic(), encoded, author -> true, config.isSigned());
+        : SignedBatches.verify(
+            view.config.topic(), encoded, author -> true, view.config.isSigned());
   }
 
   void onPart(PeerId from, PagePart part, long nowMs) {
@@ -580,7 +576,7 @@ final class StreamReader {
     for (KeptBatch batch : batches) {
       Want want = source.wants.get(batch.stream());
       if (want != null
-          && BatchMerger.contains(batch, merger.next(batch.stream()))
+          && batch.contains(merger.next(batch.stream()))
           && chain.extend(batch)
           && merger.add(batch, nowMs)) {
         progressed = true;
@@ -591,7 +587,7 @@ final class StreamReader {
         }
       }
       // Another keeper may have been faster, which is no fault of this one.
-      progressed |= want != null && BatchMerger.contains(batch, want.first());
+      progressed |= want != null && batch.contains(want.first());
     }
     // A page is sorted, so the wanted batches that have not arrived are no older than its last.
     for (Want want : source.wants.values()) {

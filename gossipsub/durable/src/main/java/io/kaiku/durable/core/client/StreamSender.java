@@ -275,7 +275,7 @@ final class StreamSender {
     absentSinceMs = view.isAbsent(nowMs) ? Math.min(absentSinceMs, nowMs) : Long.MAX_VALUE;
     if (absentSinceMs <= nowMs - KeeperView.ABSENCE_MS) {
       // Otherwise the batches would be stored in a later topic of the same name.
-      reportUnknown(Long.MAX_VALUE, () -> view.explainToPublisher(nowMs), out);
+      reportUnknown(Long.MAX_VALUE, () -> PublishChecks.explain(view, nowMs), out);
       abandoned = true;
       return;
     }
@@ -292,7 +292,7 @@ final class StreamSender {
             (delay == null
                     ? "too few keepers have acknowledged in time: "
                     : "the keeper has not taken it in time, because " + delay.text() + ": ")
-                + view.explainToPublisher(nowMs),
+                + PublishChecks.explain(view, nowMs),
         out);
   }
 

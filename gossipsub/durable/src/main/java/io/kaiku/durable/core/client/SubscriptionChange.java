@@ -162,7 +162,7 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     var result = view.manifest() == null ? null : advancePhase(given, nowMs, out);
     return result == null && isOverdue(nowMs)
         ? RequestEvent.unavailable(
-            "no majority of the keepers has confirmed it: " + view.explain(nowMs))
+            "no majority of the keepers has confirmed it: " + Diagnosis.explain(view, nowMs))
         : result;
   }
 

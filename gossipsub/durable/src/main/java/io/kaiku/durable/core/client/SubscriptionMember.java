@@ -219,7 +219,7 @@ public final class SubscriptionMember
     this.dispatcher = new Dispatcher(options, view, lock);
     this.commits = new MemberCommits(dispatcher);
     this.votes = new KeeperVotes(view);
-    this.reader = new StreamReader(config, view, dispatcher, pacer);
+    this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
   }
 
@@ -336,7 +336,8 @@ public final class SubscriptionMember
     } else if (nowMs - waitingSinceMs >= KeeperView.PATIENCE_MS) {
       waitingSinceMs = nowMs;
       out.emit(
-          new MemberEvent.Waiting(commitProblem == null ? view.explain(nowMs) : commitProblem));
+          new MemberEvent.Waiting(
+              commitProblem == null ? Diagnosis.explain(view, nowMs) : commitProblem));
     }
   }
 
@@ -455,7 +456,7 @@ public final class SubscriptionMember
       usedMs = Math.max(usedMs, progress.usedMs());
       dispatcher.position.merge(progress.offsets());
       failures.buckets().forEach(dispatcher.attempts::merge);
-    } else if (nowMs - confirmedMs > KeeperVotes.RESPONSE_MS) {
+    } else if (nowMs - confirmedMs > KeeperView.RESPONSE_MS) {
       // No keeper reports this generation of the subscription, so their stores have lost its
       // definition. They grant no lease until it is sent again.
       out.send(from, new Define(view.client, lastRequest, definition));

@@ -181,6 +181,10 @@ public final class KeptBatch {
     return first() + count() - 1;
   }
 
+  public boolean contains(long number) {
+    return first() <= number && number <= last();
+  }
+
   public int count() {
     return batch.count();
   }

@@ -28,13 +28,13 @@ class KeeperViewTest {
   void aReaderIsNotToldWhyItCouldNotPublish(Refusal forecast) {
     Refusal cause = OF_THE_KEEPER.contains(forecast.name()) ? forecast : Refusal.NO_LEADER;
 
-    assertThat(viewWithoutLeader(forecast).explain(0)).endsWith(cause.text());
+    assertThat(Diagnosis.explain(viewWithoutLeader(forecast), 0)).endsWith(cause.text());
   }
 
   @ParameterizedTest
   @EnumSource
   void aPublisherIsToldEveryRefusal(Refusal forecast) {
-    assertThat(viewWithoutLeader(forecast).explainToPublisher(0)).endsWith(forecast.text());
+    assertThat(PublishChecks.explain(viewWithoutLeader(forecast), 0)).endsWith(forecast.text());
   }
 
   private static KeeperView viewWithoutLeader(Refusal forecast) {
