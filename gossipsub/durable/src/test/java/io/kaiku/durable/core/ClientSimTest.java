@@ -10,7 +10,7 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.keeper.Keeper;
-import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -19,6 +19,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -297,29 +298,31 @@ class ClientSimTest {
               1,
               DurableWorld.WEEK,
               Manifest.Access.OPEN);
+      var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
       var keeper =
-          Keeper.open(
-              new Keeper.Config(
-                  topic,
-                  SimPeer.numbered(0),
-                  manifest,
-                  Keeper.Succession.CHECKED,
-                  0,
-                  message -> true,
-                  nowMs -> 1),
+          new KeeperHost(
+              List.of(
+                  new Keeper.Config(
+                      topic,
+                      SimPeer.numbered(0),
+                      manifest,
+                      Keeper.Succession.CHECKED,
+                      0,
+                      message -> true,
+                      nowMs -> 1)),
               LogStore.open(new SimDisk(random), random, new LogStore.Options(8 << 10, 0, 0)),
               random,
-              0);
+              0,
+              out);
       BiFunction<PeerId, DurableMessage, DurableMessage> ask =
           (from, request) -> {
-            var out = new Outbox<DurableMessage, Keeper.Timer, KeeperEvent>();
-            keeper.handle(new In.Received<>(from, request), 0, out);
-            keeper.handle(new In.Fired<>(Keeper.Timer.SYNC), 0, out);
+            keeper.handle(new In.Received<>(from, new Envelope(topic, request)));
+            keeper.handle(new In.Fired<>(new KeeperHost.Timer(topic, Keeper.Timer.SYNC)));
             List<DurableMessage> sent = new ArrayList<>();
             out.drain(
                 effect -> {
-                  if (effect instanceof Out.Send<DurableMessage, ?, ?> send) {
-                    sent.add(send.message());
+                  if (effect instanceof Out.Send<Envelope, ?, ?> send) {
+                    sent.add(send.message().message());
                   }
                 });
             return sent.getFirst();

@@ -95,7 +95,7 @@ final class CatalogueRules {
 
   /** Returns whether a member has a topic of this name that is ordered by publisher. */
   boolean isUnordered(String name) {
-    return context.unordered.takenNames().contains(name)
+    return context.host.takenNames().contains(name)
         || context.contacts.entrySet().stream()
             .anyMatch(
                 other ->
@@ -271,7 +271,7 @@ final class CatalogueRules {
               CatalogueReply.Outcome.IN_PROGRESS, conversion.progressOf(entry, sequencer.roster()));
     }
     CatalogueConfig.Configured configured = context.config.configured().get(name);
-    if (configured == null || !context.unordered.topics().contains(name)) {
+    if (configured == null || !context.host.publisherTopics().contains(name)) {
       return isUnordered(name)
           ? Decision.refused(
               "all members of the group must keep the topic "
@@ -286,7 +286,7 @@ final class CatalogueRules {
       return Decision.refused("the topic " + name + " cannot be converted, because " + objection);
     }
     // The manifest in effect can be later than the settings.
-    Manifest manifest = context.unordered.manifest(name);
+    Manifest manifest = context.host.manifest(name);
     TopicSpec settings = configured.spec();
     var spec =
         new TopicSpec(
@@ -295,13 +295,12 @@ final class CatalogueRules {
             settings.copies(),
             settings.dataCentres(),
             Math.min(settings.deduplicationMs(), manifest.retention().maxAgeMs()),
-            context.unordered.status(name).report().getHealth().getIgnoredVersion() == 0
+            context.host.status(name).report().getHealth().getIgnoredVersion() == 0
                 ? settings.settingsVersion()
                 : Math.max(manifest.version(), settings.settingsVersion() + 1));
     long version =
         Math.max(
-            manifest.version(),
-            context.unordered.manifest(DeadLetterRecord.topicFor(name)).version());
+            manifest.version(), context.host.manifest(DeadLetterRecord.topicFor(name)).version());
     return put(0, new TopicEntry(name, 0, version, spec, TopicEntry.Origin.CONVERTING), sequencer);
   }
 

@@ -37,7 +37,7 @@ final class Conversion {
 
   /** Returns why a topic that this keeper keeps cannot be converted now, or null. */
   @Nullable String objectionTo(String name, Roster roster, boolean isForced) {
-    Manifest manifest = context.unordered.manifest(name);
+    Manifest manifest = context.host.manifest(name);
     if (!roster.isSettled()
         || !manifest.keepers().keySet().equals(roster.members().keySet())
         || !manifest.retired().isEmpty()) {
@@ -52,7 +52,7 @@ final class Conversion {
       }
     }
     for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
-      KeeperStatus status = context.unordered.status(topic);
+      KeeperStatus status = context.host.status(topic);
       if (!status.report().getUpToDate()) {
         return "not all its keepers have recently reported what they hold of " + topic;
       }
@@ -73,7 +73,7 @@ final class Conversion {
     if (shortfall != null) {
       return shortfall + "; force the conversion to accept any majority";
     }
-    List<PeerId> earlier = context.unordered.earlierClientsOf(name, context.nowMs);
+    List<PeerId> earlier = context.host.earlierClientsOf(name);
     return earlier.isEmpty()
         ? null
         : "the peers "
@@ -106,17 +106,17 @@ final class Conversion {
       sealedMs.clear();
       return;
     }
-    sealedMs.keySet().retainAll(context.unordered.topics());
-    for (String name : context.unordered.topics()) {
+    sealedMs.keySet().retainAll(context.host.publisherTopics());
+    for (String name : context.host.publisherTopics()) {
       TopicEntry entry = sequencer.entries().get(name);
       if (entry != null
           && !entry.isOrdered()
           && unsealedKeeper(entry, sequencer.roster()) == null) {
         long sinceMs = sealedMs.computeIfAbsent(name, same -> context.nowMs);
         Set<PeerId> members = sequencer.roster().members().keySet();
-        List<StreamEnd> events = context.unordered.commonEnds(name, members, sinceMs);
+        List<StreamEnd> events = context.host.commonEnds(name, members, sinceMs);
         List<StreamEnd> letters =
-            context.unordered.commonEnds(DeadLetterRecord.topicFor(name), members, sinceMs);
+            context.host.commonEnds(DeadLetterRecord.topicFor(name), members, sinceMs);
         if (events != null && letters != null && context.nowMs > sinceMs) {
           barriers.proposeOnce(name, new LogCommand.Adopt(entry.version(), name, events, letters));
         }

@@ -54,7 +54,7 @@ final class GroupContext implements GroupView {
   final SystemTopic system;
   final Sluggishness pace;
   final Membership membership;
-  final KeeperHost unordered;
+  final KeeperHost host;
   final OrderedTopics topics;
   final StoredCatalogue catalogue;
   final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
@@ -104,7 +104,7 @@ final class GroupContext implements GroupView {
         .values()
         .forEach(entry -> membership.revision = Math.max(membership.revision, entry.version()));
     Set<String> present = new HashSet<>(store.topics());
-    this.unordered =
+    this.host =
         new KeeperHost(
             configured.stream()
                 .filter(
@@ -112,8 +112,9 @@ final class GroupContext implements GroupView {
                 .toList(),
             store,
             random,
-            nowMs);
-    this.topics = new OrderedTopics(unordered, this, config.topicConfigs(), random, nowMs, out);
+            nowMs,
+            out);
+    this.topics = new OrderedTopics(host, this, config.topicConfigs());
     GroupPlan alone = GroupPlan.of(self, config.dataCentre());
     this.catalogue =
         new StoredCatalogue(
@@ -145,7 +146,7 @@ final class GroupContext implements GroupView {
   void beginStep(long stepMs) {
     nowMs = stepMs;
     clockMs = config.clock().applyAsLong(stepMs);
-    topics.beginStep(stepMs);
+    host.beginStep(stepMs);
   }
 
   Role role() {

@@ -3,7 +3,6 @@ package io.kaiku.durable.core.group;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
-import io.kaiku.durable.core.keeper.OrderedTopics;
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
@@ -32,7 +31,6 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -179,43 +177,20 @@ public final class KeeperPeer
       case In.Do(Command command) when command == Command.WAKE -> round();
       case In.Do(Command command) when command == Command.RESIGN -> reconfiguration.resign();
       case In.Do(Command start) -> {
-        stepUnordered(new In.Do<>(new Keeper.Start()));
+        context.host.handle(in);
         tick();
       }
-      case In.Fired(KeeperHost.Timer timer) -> onTimer(timer);
-      case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) ->
-          onMessage(topic, from, message);
-      case In.PeerUp(PeerId peer, PeerLink link) -> {
-        stepUnordered(new In.PeerUp<>(peer, link));
-        if (context.isFellow(peer)) {
-          context.topics.onConnection(new In.PeerUp<>(peer, link));
+      case In.Fired(KeeperHost.Timer timer) when timer.topic().equals(Envelope.GROUP) -> {
+        if (timer.timer() == Keeper.Timer.SYNC) {
+          roundDueMs = Long.MAX_VALUE;
+          round();
+        } else {
+          tick();
         }
       }
-      case In.PeerDown(PeerId peer) -> {
-        stepUnordered(new In.PeerDown<>(peer));
-        context.topics.onConnection(new In.PeerDown<>(peer));
-      }
-      default -> {}
-    }
-  }
-
-  private void stepUnordered(In<Keeper.Start, Envelope, KeeperHost.Timer> in) {
-    context.unordered.handle(in, context.nowMs, context.out);
-  }
-
-  private void onTimer(KeeperHost.Timer timer) {
-    boolean isSync = timer.timer() == Keeper.Timer.SYNC;
-    if (timer.topic().equals(Envelope.GROUP)) {
-      if (isSync) {
-        roundDueMs = Long.MAX_VALUE;
-        round();
-      } else {
-        tick();
-      }
-    } else if (isSync && context.topics.has(timer.topic())) {
-      context.topics.onSync(timer.topic());
-    } else {
-      stepUnordered(new In.Fired<>(timer));
+      case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) ->
+          onMessage(topic, from, message);
+      default -> context.host.handle(in);
     }
   }
 
@@ -252,15 +227,10 @@ public final class KeeperPeer
   }
 
   private void deliver(String topic, PeerId from, DurableMessage message) {
-    if (context.topics.has(topic)) {
-      context.topics.onMessage(topic, from, message);
-    } else if (message instanceof Read poll
-        && poll.replica()
-        && context.isFellow(from)
-        && !context.unordered.topics().contains(topic)) {
+    if (message instanceof Read poll && poll.replica() && context.isFellow(from) && !keeps(topic)) {
       context.send(from, topic, new Refused(poll.client(), poll.request(), Refusal.NOT_KEPT));
     } else {
-      stepUnordered(new In.Received<>(from, new Envelope(topic, message)));
+      context.host.handle(new In.Received<>(from, new Envelope(topic, message)));
     }
   }
 
@@ -283,8 +253,7 @@ public final class KeeperPeer
   }
 
   private void tick() {
-    context.out.after(
-        OrderedTopics.TICK_MS, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK));
+    context.out.after(KeeperHost.TICK_MS, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK));
     context.pace.tick(context.nowMs);
     updateHalt();
     pulses.tick();
@@ -351,8 +320,8 @@ public final class KeeperPeer
 
   private boolean needsCatalogue() {
     return context.system.exists()
-        || context.unordered.topics().isEmpty()
-        || !context.unordered.topics().containsAll(context.config.configured().keySet());
+        || context.host.publisherTopics().isEmpty()
+        || !context.host.publisherTopics().containsAll(context.config.configured().keySet());
   }
 
   private void round() {
@@ -484,26 +453,22 @@ public final class KeeperPeer
 
   /** Returns all topics that it keeps now, including those of their dead letters. */
   public List<String> topics() {
-    return Stream.concat(context.unordered.topics().stream(), context.topics.names().stream())
+    return Stream.concat(context.host.publisherTopics().stream(), context.topics.names().stream())
         .toList();
   }
 
   public boolean keeps(String topic) {
-    return context.topics.has(topic) || context.unordered.topics().contains(topic);
+    return context.host.keeps(topic);
   }
 
   /** Returns the state of a topic that it keeps; see {@link Keeper#status}. */
   public KeeperStatus status(String topic) {
-    return context.topics.has(topic)
-        ? context.topics.status(topic)
-        : context.unordered.status(topic);
+    return context.host.status(topic);
   }
 
   /** Returns the manifest of a topic that it keeps. */
   public Manifest manifest(String topic) {
-    return context.topics.has(topic)
-        ? context.topics.manifest(topic)
-        : context.unordered.manifest(topic);
+    return context.host.manifest(topic);
   }
 
   public GroupStatus groupStatus() {

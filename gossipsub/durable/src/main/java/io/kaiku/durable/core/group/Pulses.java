@@ -115,7 +115,7 @@ final class Pulses {
             changed,
             isKnown
                 ? List.of()
-                : context.unordered.takenNames().stream().limit(Pulse.MAX_TOPICS).toList()));
+                : context.host.takenNames().stream().limit(Pulse.MAX_TOPICS).toList()));
   }
 
   private void send(PeerId keeper, Pulse.Verdict verdict, Pulse.Topics topics) {
@@ -224,7 +224,7 @@ final class Pulses {
     for (String name : unordered) {
       if (context.config.configured().containsKey(name)
           && !context.topics.has(name)
-          && !context.unordered.topics().contains(name)) {
+          && !context.host.publisherTopics().contains(name)) {
         context.warn(
             name,
             "it does not keep the topic, because the keeper "

@@ -134,7 +134,7 @@ final class TableRecovery {
     }
     long missing = Ranges.of(1, last).minus(present).count();
     if (missing > 0
-        && context.clockMs - timeMs < context.topics.manifest(topic).retention().maxAgeMs()) {
+        && context.clockMs - timeMs < context.host.manifest(topic).retention().maxAgeMs()) {
       context.emit(
           topic,
           new KeeperEvent.Loss(

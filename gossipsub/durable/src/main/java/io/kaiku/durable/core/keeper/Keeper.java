@@ -18,12 +18,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.rpc.ValueEncoder;
-import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.proto.Wire;
@@ -31,10 +31,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
-import io.kaiku.kernel.machine.Machine;
-import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
-import io.kaiku.kernel.machine.Reason;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -42,7 +39,6 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
-import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,9 +48,8 @@ import org.jspecify.annotations.Nullable;
  * <p>It calls its store directly, so it must run on a thread that may block. Requests only write.
  * One sync follows for all that have arrived, and only then is anything acknowledged or announced.
  */
-public final class Keeper
-    implements Machine<Keeper.Start, DurableMessage, Keeper.Timer, KeeperEvent> {
-  private static final long TICK_MS = 250;
+public final class Keeper {
+
   private static final long EXPIRY_MS = 1_000;
   private static final long GIVE_UP_TIMEOUT_MS = 10_000;
 
@@ -105,9 +100,6 @@ public final class Keeper
   private long expiryDueMs;
   private long forgetDueMs;
   private long scrubDueMs = Long.MIN_VALUE;
-
-  /** Starts the timers. It must be the first input. */
-  public record Start() {}
 
   /** How a manifest may follow the one that the keeper has run before. */
   public enum Succession {
@@ -175,24 +167,12 @@ public final class Keeper
     }
   }
 
-  /**
-   * Opens a topic that is ordered by publisher.
-   *
-   * @throws IllegalArgumentException if the manifest cannot follow the stored one
-   * @throws StoreException if the store fails
-   */
-  public static Keeper open(Config config, EventStore store, RandomGenerator random, long nowMs) {
-    return new PublisherOrder(config, store, new PageSizer<>(), random, nowMs).keeper;
-  }
-
-  /** Opens one of several topics, which record their recent pages in {@code pages}. */
   Keeper(
       Config config,
       KeeperContext context,
       SavedState saved,
       StreamIndex streams,
-      PageSizer<ReadServer.Client> pages,
-      RandomGenerator random) {
+      KeeperHost host) {
     this.context = context;
     this.streams = streams;
     clock = config.clock;
@@ -200,7 +180,7 @@ public final class Keeper
     lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams, config.maxDeadLetters);
 
-    replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
+    replicator = new Replicator(context, streams, appender, host.random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
     requests = new RequestGuard(context, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
@@ -208,20 +188,21 @@ public final class Keeper
     warnings = new WarningLog(context, this::health);
     reads =
         new ReadServer(
-            context, streams, subscriptions, expiry, pages, random.nextLong(1, Long.MAX_VALUE));
+            context,
+            streams,
+            subscriptions,
+            expiry,
+            host.pages,
+            host.random.nextLong(1, Long.MAX_VALUE));
     expiryDueMs = context.nowMs;
     forgetDueMs = context.nowMs;
   }
 
-  @Override
-  public void handle(
-      In<Start, DurableMessage, Timer> in,
-      long nowMs,
-      Outbox<DurableMessage, Timer, KeeperEvent> out) {
-    beginStep(nowMs, out);
+  /** Handles an input of its host. {@link #beginStep} must precede it. */
+  void handle(In<?, Envelope, KeeperHost.Timer> in) {
     if (halt != null) {
       syncScheduled = false;
-      if (in instanceof In.Received(PeerId from, DurableMessage request)) {
+      if (in instanceof In.Received(PeerId from, Envelope(String topic, DurableMessage request))) {
         refuse(from, request, halt);
       }
       return;
@@ -232,18 +213,22 @@ public final class Keeper
       onStateFull(in, e);
     } catch (StoreException.Failed e) {
       halt = Refusal.STORE_FAILED;
-      out.emit(new KeeperEvent.Failed(String.valueOf(e.getMessage())));
+      context.out.emit(new KeeperEvent.Failed(String.valueOf(e.getMessage())));
     }
   }
 
   /** Prepares its parts for calls at a time. */
-  void beginStep(long nowMs, Outbox<DurableMessage, Timer, KeeperEvent> out) {
+  void beginStep(long nowMs) {
     context.nowMs = nowMs;
     context.clockMs = clock.applyAsLong(nowMs);
-    context.out = out;
+
     if (lists.refresh()) {
       reads.onAccessChanged();
     }
+  }
+
+  boolean isHalted() {
+    return halt != null;
   }
 
   /** Refuses all requests for a reason, or with null, serves them again. */
@@ -252,9 +237,9 @@ public final class Keeper
   }
 
   /** Refuses a request whose state did not fit. Everything else goes on. */
-  private void onStateFull(In<Start, DurableMessage, Timer> in, StoreException.Full cause) {
+  private void onStateFull(In<?, Envelope, KeeperHost.Timer> in, StoreException.Full cause) {
     context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
-    if (in instanceof In.Received(PeerId from, DurableMessage message)) {
+    if (in instanceof In.Received(PeerId from, Envelope(String topic, DurableMessage message))) {
       refuse(from, message, Refusal.DISK_FULL);
       if (message instanceof Page || message instanceof PagePart) {
         replicator.restart(from);
@@ -263,13 +248,13 @@ public final class Keeper
     scheduleSync();
   }
 
-  private void dispatch(In<Start, DurableMessage, Timer> in) {
+  private void dispatch(In<?, Envelope, KeeperHost.Timer> in) {
     switch (in) {
-      case In.Fired(Timer timer) when timer == Timer.SYNC -> {
+      case In.Fired(KeeperHost.Timer timer) when timer.timer() == Timer.SYNC -> {
         sync();
         return;
       }
-      case In.Fired(Timer timer) -> {
+      case In.Fired(KeeperHost.Timer timer) -> {
         tick();
         // With nothing to make durable, a timer for each of many topics costs more than its sync.
         if (!context.order.syncsBatches() && !syncScheduled && !hasChangedState) {
@@ -277,11 +262,12 @@ public final class Keeper
           return;
         }
       }
-      case In.Do(Start start) -> tick();
-      case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message);
+
+      case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) ->
+          onMessage(from, message);
       case In.PeerUp(PeerId peer, PeerLink link) -> replicator.onConnected(peer);
       case In.PeerDown(PeerId peer) -> reads.onDisconnected(peer);
-      case In.Unreachable(PeerId peer, Reason why) -> {}
+
       default -> throw in.unexpected();
     }
     scheduleSync();
@@ -407,7 +393,7 @@ public final class Keeper
   }
 
   private void tick() {
-    context.out.after(TICK_MS, Timer.TICK);
+
     warnings.tick();
     if (!context.order.writeWaiting()) {
       givingUp.clear(); // Records that wait for space are still in the log.

@@ -3,13 +3,11 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.Outbox;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +25,7 @@ final class KeeperContext {
   final ChangeLog<Change> changes = new ChangeLog<>();
 
   final Order order;
+  final TopicOutbox out;
 
   Manifest manifest;
 
@@ -42,7 +41,6 @@ final class KeeperContext {
   // Valid during a step.
   long nowMs;
   long clockMs;
-  Outbox<DurableMessage, Keeper.Timer, KeeperEvent> out = new Outbox<>();
 
   /** Something that other keepers replicate. */
   sealed interface Change {}
@@ -57,7 +55,8 @@ final class KeeperContext {
   /** A change to a part of a {@link FailureTable}. */
   record FailureChange(String name, int part) implements Change {}
 
-  KeeperContext(Keeper.Config config, EventStore store, Order order, long nowMs) {
+  KeeperContext(Keeper.Config config, KeeperHost host, Order order) {
+    this.out = new TopicOutbox(config.topic(), host.out);
     this.order = order;
     this.topic = config.topic();
     this.self = config.self();
@@ -65,10 +64,10 @@ final class KeeperContext {
     this.manifest = config.manifest();
     this.access = manifest.access();
     this.rights = new KeeperRights(topic);
-    this.storeId = store.id();
-    this.store = store.topic(topic);
+    this.storeId = host.storeId;
+    this.store = host.store.topic(topic);
     this.isSigned = config.isSigned();
-    this.nowMs = nowMs;
+    this.nowMs = host.nowMs;
     this.clockMs = config.clock().applyAsLong(nowMs);
   }
 

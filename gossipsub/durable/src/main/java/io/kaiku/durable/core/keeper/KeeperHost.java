@@ -13,28 +13,36 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
-import io.kaiku.kernel.machine.Machine;
-import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the {@link Keeper}s of the topics that are ordered by publisher. They share one store, which
- * only one thread may use.
+ * Runs the {@link Keeper}s of all topics in a store, which only one thread may use. A topic that is
+ * ordered by publisher has a timer of its own. The ordered topics can be thousands, so {@link
+ * OrderedTopics} chooses which of them to tick.
  */
-public final class KeeperHost
-    implements Machine<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+public final class KeeperHost {
+  /** The time between two ticks. */
+  public static final long TICK_MS = 250;
+
+  /** How long a topic is in use after a request. It exceeds the longest wait of a read. */
+  static final long ACTIVE_MS = 12_000;
+
   private static final KeeperEvent ABANDONED =
       new KeeperEvent.Warning(
           "the topic is in the store but no longer kept, so its events cannot be read and never"
@@ -42,13 +50,28 @@ public final class KeeperHost
 
   final EventStore store;
   final PageSizer<ReadServer.Client> pages = new PageSizer<>();
-  private final Bytes storeId;
+  final Bytes storeId;
+  final RandomGenerator random;
+  final Outbox<Envelope, Timer, Event> out;
 
   /** The topics that are stored but not kept, without those of their dead letters. */
   final Set<String> abandoned = new TreeSet<>();
 
-  final Map<String, PublisherOrder> keepers = new LinkedHashMap<>();
-  private final Outbox<DurableMessage, Keeper.Timer, KeeperEvent> effects = new Outbox<>();
+  /** No topic is in both maps between two steps. */
+  final Map<String, PublisherOrder> byPublisher = new LinkedHashMap<>();
+
+  final NavigableMap<String, TopicOrder> byTopic = new TreeMap<>();
+
+  /** The ordered topics that are in use. */
+  final Map<String, Long> activeUntilMs = new LinkedHashMap<>();
+
+  /** The ordered topics by their last change. The retention clock does not count. */
+  final ChangeLog<String> changes = new ChangeLog<>();
+
+  /** Those that have changed since {@link OrderedTopics#syncAll}. */
+  final Set<String> unsynced = new LinkedHashSet<>();
+
+  long nowMs;
 
   /** A timer of one topic. */
   public record Timer(String topic, Keeper.Timer timer) {}
@@ -56,31 +79,46 @@ public final class KeeperHost
   /** An event of one topic. */
   public record Event(String topic, KeeperEvent event) {}
 
-  /** Opens the topics; see {@link Keeper#open}. */
+  /**
+   * Opens the topics that are ordered by publisher.
+   *
+   * @throws IllegalArgumentException if a manifest cannot follow the stored one
+   */
   public KeeperHost(
-      List<Keeper.Config> topics, EventStore store, RandomGenerator random, long nowMs) {
+      List<Keeper.Config> topics,
+      EventStore store,
+      RandomGenerator random,
+      long nowMs,
+      Outbox<Envelope, Timer, Event> out) {
+    this.random = random;
+    this.nowMs = nowMs;
+    this.out = out;
     this.storeId = store.id();
     this.store = store;
-    topics.forEach(
-        config ->
-            keepers.put(config.topic(), new PublisherOrder(config, store, pages, random, nowMs)));
+    topics.forEach(config -> byPublisher.put(config.topic(), new PublisherOrder(config, this)));
     store.topics().stream()
         .filter(
             topic ->
-                !keepers.containsKey(topic)
+                !byPublisher.containsKey(topic)
                     && !topic.equals(Envelope.GROUP)
                     && store.topic(topic).stateBytes() + store.topic(topic).bytes() > 0)
         .map(DeadLetterRecord::originOf)
         .forEach(abandoned::add);
   }
 
-  @Override
-  public void handle(
-      In<Keeper.Start, Envelope, Timer> in, long nowMs, Outbox<Envelope, Timer, Event> out) {
+  public void beginStep(long stepMs) {
+    nowMs = stepMs;
+  }
+
+  /** Handles an input. Any command starts the timers. */
+  public void handle(In<?, Envelope, Timer> in) {
     switch (in) {
       case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) -> {
-        if (keepers.containsKey(topic)) {
-          step(topic, new In.Received<>(from, message), nowMs, out);
+        if (byTopic.containsKey(topic)) {
+          activeUntilMs.put(topic, nowMs + ACTIVE_MS);
+        }
+        if (keeps(topic)) {
+          step(topic, in);
         } else if (message instanceof Describe request) {
           out.send(
               from,
@@ -98,32 +136,88 @@ public final class KeeperHost
                       null)));
         }
       }
-      case In.Fired(Timer timer) when keepers.containsKey(timer.topic) ->
-          step(timer.topic, new In.Fired<>(timer.timer), nowMs, out);
-      case In.Do(Keeper.Start start) -> {
+      case In.Fired(Timer timer) when timer.timer == Keeper.Timer.SYNC && keeps(timer.topic) ->
+          step(timer.topic, in);
+      case In.Fired(Timer timer) when byPublisher.containsKey(timer.topic) -> tick(timer.topic);
+      case In.Do(var start) -> {
         abandoned.forEach(topic -> out.emit(new Event(topic, ABANDONED)));
-        stepAll(new In.Do<>(start), nowMs, out);
+        byPublisher.keySet().forEach(this::tick);
       }
-      case In.PeerUp(PeerId peer, PeerLink link) ->
-          stepAll(new In.PeerUp<>(peer, link), nowMs, out);
-      case In.PeerDown(PeerId peer) -> stepAll(new In.PeerDown<>(peer), nowMs, out);
+      case In.PeerUp(PeerId peer, PeerLink link) -> {
+        byPublisher.keySet().forEach(topic -> step(topic, in));
+        activeUntilMs.keySet().stream()
+            .filter(topic -> manifest(topic).isKeeper(peer))
+            .forEach(topic -> step(topic, in));
+      }
+      case In.PeerDown(PeerId peer) ->
+          Stream.concat(byPublisher.keySet().stream(), activeUntilMs.keySet().stream())
+              .forEach(topic -> step(topic, in));
       default -> {}
     }
   }
 
-  /** Returns the state of a topic; see {@link Keeper#status}. */
+  void tick(String topic) {
+    var timer = new Timer(topic, Keeper.Timer.TICK);
+    if (byPublisher.containsKey(topic) && !keeperOf(topic).isHalted()) {
+      out.after(TICK_MS, timer);
+    }
+    step(topic, new In.Fired<>(timer));
+  }
+
+  private void step(String topic, In<?, Envelope, Timer> in) {
+    run(topic, keeper -> keeper.handle(in));
+  }
+
+  /** Runs an action that may change what the other keepers copy. */
+  void run(String topic, Consumer<Keeper> action) {
+    Keeper keeper = begin(topic);
+    long before = keeper.context.changes.latest();
+    try {
+      action.accept(keeper);
+    } finally {
+      if (keeper.context.changes.latest() != before && byTopic.containsKey(topic)) {
+        changes.touch(topic);
+        unsynced.add(topic);
+      }
+    }
+  }
+
+  Keeper begin(String topic) {
+    Keeper keeper = keeperOf(topic);
+    keeper.beginStep(nowMs);
+    return keeper;
+  }
+
+  Keeper keeperOf(String topic) {
+    TopicOrder order = byTopic.get(topic);
+    return order != null ? order.keeper : Objects.requireNonNull(byPublisher.get(topic)).keeper;
+  }
+
+  void remove(String topic) {
+    byPublisher.remove(topic);
+    byTopic.remove(topic);
+    activeUntilMs.remove(topic);
+    unsynced.remove(topic);
+    changes.remove(topic);
+    out.emit(new Event(topic, new KeeperEvent.Changed()));
+  }
+
+  public boolean keeps(String topic) {
+    return byTopic.containsKey(topic) || byPublisher.containsKey(topic);
+  }
+
+  /** Returns the state of a topic that it keeps; see {@link Keeper#status}. */
   public KeeperStatus status(String topic) {
-    return Objects.requireNonNull(keepers.get(topic)).keeper.status();
+    return keeperOf(topic).status();
   }
 
-  /** Returns the manifest of a topic; see {@link Keeper#manifest}. */
   public Manifest manifest(String topic) {
-    return Objects.requireNonNull(keepers.get(topic)).keeper.manifest();
+    return keeperOf(topic).manifest();
   }
 
-  /** Returns its topics, including those of their dead letters. */
-  public Set<String> topics() {
-    return Collections.unmodifiableSet(keepers.keySet());
+  /** Returns the topics that are ordered by publisher, including those of their dead letters. */
+  public Set<String> publisherTopics() {
+    return Collections.unmodifiableSet(byPublisher.keySet());
   }
 
   /**
@@ -132,14 +226,14 @@ public final class KeeperHost
    */
   public List<String> takenNames() {
     return Stream.concat(
-            keepers.keySet().stream().map(DeadLetterRecord::originOf), abandoned.stream())
+            byPublisher.keySet().stream().map(DeadLetterRecord::originOf), abandoned.stream())
         .distinct()
         .toList();
   }
 
   /** Returns some peers of release 1.0 that have used a topic during the last day. */
-  public List<PeerId> earlierClientsOf(String topic, long nowMs) {
-    return Objects.requireNonNull(keepers.get(topic)).earlierClients.recent(nowMs);
+  public List<PeerId> earlierClientsOf(String topic) {
+    return Objects.requireNonNull(byPublisher.get(topic)).earlierClients.recent(nowMs);
   }
 
   /**
@@ -148,48 +242,9 @@ public final class KeeperHost
    */
   public @Nullable List<StreamEnd> commonEnds(
       String topic, Collection<PeerId> members, long sinceMs) {
-    PublisherOrder order = keepers.get(topic);
+    PublisherOrder order = byPublisher.get(topic);
     return order != null && order.keeper.replicator.isUpToDateSince(sinceMs, members::contains)
         ? order.commonEnds(members)
         : null;
-  }
-
-  private void stepAll(
-      In<Keeper.Start, DurableMessage, Keeper.Timer> in,
-      long nowMs,
-      Outbox<Envelope, Timer, Event> out) {
-    keepers.keySet().forEach(topic -> step(topic, in, nowMs, out));
-  }
-
-  private void step(
-      String topic,
-      In<Keeper.Start, DurableMessage, Keeper.Timer> in,
-      long nowMs,
-      Outbox<Envelope, Timer, Event> out) {
-    Objects.requireNonNull(keepers.get(topic)).keeper.handle(in, nowMs, effects);
-    tag(topic, effects, out, true);
-  }
-
-  /** Moves the effects of a topic's keeper to those of its host. */
-  static void tag(
-      String topic,
-      Outbox<DurableMessage, Keeper.Timer, KeeperEvent> effects,
-      Outbox<Envelope, Timer, Event> out,
-      boolean withTicks) {
-    effects.drain(
-        effect -> {
-          switch (effect) {
-            case Out.Send(PeerId to, DurableMessage message) ->
-                out.send(to, new Envelope(topic, message));
-            case Out.After(long delayMs, Keeper.Timer timer) -> {
-              if (withTicks || timer != Keeper.Timer.TICK) {
-                out.after(delayMs, new Timer(topic, timer));
-              }
-            }
-            case Out.Dial(PeerId peer) -> out.dial(peer);
-            case Out.Emit(KeeperEvent event) -> out.emit(new Event(topic, event));
-            default -> throw new IllegalStateException("unexpected effect of a keeper: " + effect);
-          }
-        });
   }
 }

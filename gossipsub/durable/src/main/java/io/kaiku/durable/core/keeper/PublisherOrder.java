@@ -15,7 +15,6 @@ import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StreamState;
-import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -31,7 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,18 +68,13 @@ final class PublisherOrder implements Order {
 
   private record Proposal(long horizonMs, long receivedMs) {}
 
-  PublisherOrder(
-      Keeper.Config config,
-      EventStore store,
-      PageSizer<ReadServer.Client> pages,
-      RandomGenerator random,
-      long nowMs) {
-    context = new KeeperContext(config, store, this, nowMs);
+  PublisherOrder(Keeper.Config config, KeeperHost host) {
+    context = new KeeperContext(config, host, this);
     SavedState saved = context.load();
     isSealed = saved.entry != null;
     manifests = new ManifestGuard(context, saved, config.succession());
     streams = new StreamIndex(context);
-    keeper = new Keeper(config, context, saved, streams, pages, random);
+    keeper = new Keeper(config, context, saved, streams, host);
     appender = keeper.appender;
   }
 

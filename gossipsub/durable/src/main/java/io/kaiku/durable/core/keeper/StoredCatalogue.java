@@ -23,15 +23,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StoredCatalogue {
   private final OrderedTopics topics;
-  private final KeeperHost unordered;
+  private final KeeperHost host;
   private final EventStore store;
   private final NavigableMap<String, TopicEntry> entries;
 
   /** Opens the ordered topics among the {@code stored} entries; see {@link #read}. */
   public StoredCatalogue(OrderedTopics topics, Map<String, TopicEntry> stored, Roster roster) {
     this.topics = topics;
-    this.unordered = topics.unordered;
-    this.store = unordered.store;
+    this.host = topics.host;
+    this.store = host.store;
     this.entries = new TreeMap<>(stored);
     entries.values().forEach(entry -> open(entry, roster));
   }
@@ -82,7 +82,7 @@ public final class StoredCatalogue {
    * are ordered by publisher, or null if there is none.
    */
   public @Nullable String clashWith(Sequencer sequencer) {
-    for (String name : unordered.takenNames()) {
+    for (String name : host.takenNames()) {
       TopicEntry entry = sequencer.entries().get(name);
       if (entry != null
           && entry.origin() == TopicEntry.Origin.CREATED
@@ -105,7 +105,7 @@ public final class StoredCatalogue {
    * converted.
    */
   private boolean hasUnadoptedEvents(String topic, TopicEntry entry, Sequencer sequencer) {
-    PublisherOrder earlier = unordered.keepers.get(topic);
+    PublisherOrder earlier = host.byPublisher.get(topic);
     long horizonMs = sequencer.timeMs() - entry.spec().retention().maxAgeMs();
     return earlier != null
         && earlier.keeper.streams.all().stream()
@@ -172,17 +172,17 @@ public final class StoredCatalogue {
   }
 
   private void open(TopicEntry entry, Roster roster) {
-    unordered.abandoned.remove(entry.name());
+    host.abandoned.remove(entry.name());
     for (String topic : entry.names()) {
-      PublisherOrder earlier = unordered.keepers.get(topic);
+      PublisherOrder earlier = host.byPublisher.get(topic);
       if (earlier != null) {
         earlier.seal();
       }
       if (entry.isOrdered()
           && !(topics.has(topic)
-              && topics.manifest(topic).version() == Math.max(entry.version(), roster.version()))) {
+              && host.manifest(topic).version() == Math.max(entry.version(), roster.version()))) {
         topics.open(topic, entry.manifestOf(topic, roster));
-        unordered.keepers.remove(topic);
+        host.byPublisher.remove(topic);
       }
     }
   }
@@ -190,7 +190,6 @@ public final class StoredCatalogue {
   private void delete(TopicEntry entry) {
     for (String topic : entry.names()) {
       topics.remove(topic);
-      unordered.keepers.remove(topic);
       store.delete(topic);
     }
     entries.remove(entry.name());

@@ -11,14 +11,12 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
-import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,17 +31,11 @@ final class TopicOrder implements Order {
   private final GroupView group;
   private final EarlierClients earlierClients = new EarlierClients();
 
-  TopicOrder(
-      Keeper.Config config,
-      EventStore store,
-      PageSizer<ReadServer.Client> pages,
-      GroupView group,
-      RandomGenerator random,
-      long nowMs) {
+  TopicOrder(Keeper.Config config, KeeperHost host, GroupView group) {
     this.group = group;
-    context = new KeeperContext(config, store, this, nowMs);
+    context = new KeeperContext(config, host, this);
     streams = new StreamIndex(context);
-    keeper = new Keeper(config, context, context.load(), streams, pages, random);
+    keeper = new Keeper(config, context, context.load(), streams, host);
     records = new RecordWriter(context, streams, keeper.appender, group);
   }
 

@@ -42,6 +42,7 @@ final class HostFixture {
   /** The warnings so far, each after the name of its topic. */
   final List<String> warnings = new ArrayList<>();
 
+  private final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
   private KeeperHost host;
   private Keeper.Config config;
   private long nowMs = 1;
@@ -60,8 +61,8 @@ final class HostFixture {
 
   void start(Keeper.Config next) {
     config = next;
-    host = new KeeperHost(List.of(config), store, random, nowMs);
-    step(new In.Do<>(new Keeper.Start()));
+    host = new KeeperHost(List.of(config), store, random, nowMs, out);
+    step(new In.Do<>("start"));
   }
 
   /** Lets time pass, and returns what the keeper sends then. */
@@ -100,11 +101,10 @@ final class HostFixture {
         request(author, new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
   }
 
-  private List<DurableMessage> step(In<Keeper.Start, Envelope, KeeperHost.Timer> in) {
-    var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
-    host.handle(in, nowMs, out);
-    host.handle(
-        new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.SYNC)), nowMs, out);
+  private List<DurableMessage> step(In<?, Envelope, KeeperHost.Timer> in) {
+    host.beginStep(nowMs);
+    host.handle(in);
+    host.handle(new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.SYNC)));
     List<DurableMessage> sent = new ArrayList<>();
     for (var effect : out.effects()) {
       if (effect instanceof Out.Send(PeerId to, Envelope envelope)) {
@@ -114,6 +114,7 @@ final class HostFixture {
         warnings.add(name + ": " + text);
       }
     }
+    out.drain(effect -> {});
     return sent;
   }
 
