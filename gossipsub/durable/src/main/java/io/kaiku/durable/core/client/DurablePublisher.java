@@ -273,11 +273,13 @@ public final class DurablePublisher
 
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
   private boolean isDenied(long nowMs) {
-    List<PeerId> denying =
-        view.keepers().stream()
-            .filter(
-                keeper -> view.refusalOf(keeper, nowMs) instanceof Refusal why && why.isDenial())
-            .toList();
+    List<PeerId> denying = new ArrayList<>();
+    for (PeerId keeper : view.keepers()) {
+      Refusal refusal = view.refusalOf(keeper, nowMs);
+      if (refusal != null && refusal.isDenial()) {
+        denying.add(keeper);
+      }
+    }
     Manifest manifest = view.manifest();
     return !denying.isEmpty() && (manifest == null || !manifest.canBeMetWithout(denying));
   }
