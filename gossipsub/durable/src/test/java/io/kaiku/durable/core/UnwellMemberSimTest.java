@@ -90,6 +90,54 @@ class UnwellMemberSimTest {
     publisher.store(1);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aMemberWhoseLogHasNoSpaceFollowsDeletionsAndLowerLimits(boolean restarts) {
+    long version = operator.declare("large", DurableWorld.SPEC).version();
+    world.addPublisher(other -> other.topic = "large").store(5);
+    publisher.store(5);
+    SimKeeper full = world.run(1_000).followers().getFirst();
+    full.isLogFull = true;
+    if (restarts) {
+      full.isLogStalled = true;
+      full.restart(full.manifest);
+    }
+
+    operator.perform(CatalogueRequest.delete("large", version));
+    operator.declare("large", DurableWorld.SPEC);
+
+    assertThat(world.run(2_000).keepers)
+        .filteredOn(keeper -> !keeper.machine().keeps("large"))
+        .containsExactly(full);
+    assertThat(full.status().report().getHeld()).isEqualTo(5);
+
+    var tiny = new Manifest.Retention(DurableWorld.DAY_MS, 1, true);
+    operator.perform(
+        CatalogueRequest.change(
+            TOPIC,
+            operator.find(TOPIC).version(),
+            DurableWorld.specOf(tiny, Manifest.Access.OPEN)));
+
+    assertThat(world.run(30_000).keepers)
+        .allMatch(keeper -> keeper.status().report().getBytes() == 0);
+
+    full.isLogFull = false;
+    full.isLogStalled = false;
+    operator.await(SimOperator.planOf(world.keepers, ""));
+    assertThat(world.replayAt(full, "large")).isEmpty();
+  }
+
+  @Test
+  void theStatusOfATopicCountsTheEventsThatAMemberHasNotApplied() {
+    SimKeeper late = world.run(1_000).followers().getFirst();
+    late.isLogStalled = true;
+
+    publisher.store(7);
+    world.run(2_000);
+
+    assertThat(late.status().report().getBehind()).isEqualTo(7);
+  }
+
   @Test
   void aLeaderWhoseStoreHangsIsReplacedWithinTenSeconds() {
     publisher.store(1);

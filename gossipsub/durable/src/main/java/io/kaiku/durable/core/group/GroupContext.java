@@ -382,7 +382,10 @@ final class GroupContext implements GroupView {
   @Override
   public long deletableBeforeMs(long horizonMs) {
     // Until the ends of the streams are known, a deletion could not record what has expired.
-    return storedRevision() == 0 ? 0 : checkpoints.deletableBeforeMs(horizonMs);
+    // A log without space cannot tell them, but the horizon then comes from keepers that know them.
+    return storedRevision() == 0 && !(role instanceof Role.Member member && member.log.isFull())
+        ? 0
+        : checkpoints.deletableBeforeMs(horizonMs);
   }
 
   @Override

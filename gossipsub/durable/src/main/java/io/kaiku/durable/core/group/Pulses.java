@@ -7,19 +7,23 @@ import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Mark;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Exchanges {@link Pulse}s with the other keepers of the group, and with those that may add this
@@ -115,7 +119,22 @@ final class Pulses {
             changed,
             isKnown
                 ? List.of()
-                : context.host.takenNames().stream().limit(Pulse.MAX_TOPICS).toList()));
+                : context.host.takenNames().stream().limit(Pulse.MAX_TOPICS).toList(),
+            last != null && verdict == Pulse.Verdict.WANTED ? catalogueFor(last.status()) : null));
+  }
+
+  /**
+   * A member may have no space for the entries before a deletion, so it learns of that beside the
+   * log.
+   */
+  private @Nullable List<Long> catalogueFor(GroupStatus.Member member) {
+    Sequencer sequencer = Objects.requireNonNull(context.leading());
+    return !member.problem().isEmpty()
+            && member.revision() < sequencer.revision()
+            && context.storedRevision() == sequencer.revision()
+            && sequencer.hasApplied(member.mark())
+        ? sequencer.entries().values().stream().map(TopicEntry::id).toList()
+        : null;
   }
 
   private void send(PeerId keeper, Pulse.Verdict verdict, Pulse.Topics topics) {
@@ -147,7 +166,7 @@ final class Pulses {
   }
 
   private void dismiss(PeerId keeper, Pulse.Verdict verdict) {
-    send(keeper, verdict, new Pulse.Topics(Cursor.START, Cursor.START, List.of(), List.of()));
+    send(keeper, verdict, new Pulse.Topics(Cursor.START, Cursor.START, List.of(), List.of(), null));
   }
 
   void onPulse(PeerId from, Pulse pulse) {
@@ -240,7 +259,15 @@ final class Pulses {
 
   private void onVerdict(Role.Member member, PeerId from, Pulse pulse) {
     switch (pulse.verdict()) {
-      case WANTED -> member.isRemoved = false;
+      case WANTED -> {
+        member.isRemoved = false;
+        List<Long> ids = pulse.topics().catalogue();
+        if (ids != null
+            && pulse.topics().seen().incarnation() == incarnation
+            && pulse.status().revision() >= context.membership.revision) {
+          context.catalogue.deleteAllBut(new HashSet<>(ids));
+        }
+      }
       case REMOVED ->
           member.isRemoved |=
               !context.leads() && pulse.status().revision() > context.membership.revision;

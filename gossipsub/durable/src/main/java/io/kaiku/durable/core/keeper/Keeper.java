@@ -499,7 +499,10 @@ public final class Keeper {
             .setOldestMs(streams.oldestMsAfter(stream -> 0))
             .setBehind(
                 count(
-                    stream -> Ranges.of(1, stream.stable).minus(stream.gone).minus(stream.synced)))
+                    stream ->
+                        Ranges.of(1, Math.max(stream.stable, stream.reported))
+                            .minus(stream.gone)
+                            .minus(stream.synced)))
             .setUnavailable(count(streams::unavailable))
             .setUnderReplicated(count(streams::underReplicated))
             .addAllSubscriptions(subscriptions.status())

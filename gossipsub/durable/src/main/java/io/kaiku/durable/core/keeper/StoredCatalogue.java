@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -149,6 +150,17 @@ public final class StoredCatalogue {
               return wanted == null || wanted.id() != own.id();
             })
         .toList();
+  }
+
+  /**
+   * Deletes topics ahead of the log. Until the log has done so too, {@link #follow} may create them
+   * again.
+   */
+  public void deleteAllBut(Set<Long> ids) {
+    entries.values().stream()
+        .filter(entry -> !ids.contains(entry.id()))
+        .toList()
+        .forEach(this::delete);
   }
 
   /** Takes over the ends of all streams, after entries have been skipped. */

@@ -56,6 +56,12 @@ final class StreamIndex {
     long stable;
     long lastMs;
 
+    /**
+     * The highest number that another keeper has reported as stable. A log may not have delivered
+     * it yet.
+     */
+    long reported;
+
     KeptStream(StreamId id) {
       this.id = id;
     }
@@ -171,6 +177,7 @@ final class StreamIndex {
     stream.lastMs = Math.max(stream.lastMs, state.lastMs());
     // A retired keeper is trusted with nothing but signed batches.
     if (context.manifest.isKeeper(keeper)) {
+      stream.reported = Math.max(stream.reported, state.stable());
       markGone(stream, state.gone());
       markStable(stream, context.order.stableOf(stream, state.stable()));
     }

@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The heartbeat that a keeper sends to each other keeper of its group twice a second. One pulse
@@ -29,6 +30,9 @@ public record Pulse(
     boolean servesListeners) {
   /** The most names in each list of {@link Topics}. */
   public static final int MAX_TOPICS = 512;
+
+  /** Twice the limit of a catalogue, which converted topics can exceed. */
+  public static final int MAX_TOPIC_IDS = 8_192;
 
   /**
    * The latest checkpoint up to which the sender has synced its store, and the hash of its tables
@@ -60,16 +64,22 @@ public record Pulse(
    * @param changed the topics that have changed between what the receiver has seen and the cursor
    * @param unordered the topics that the sender keeps in the order of their publishers, until the
    *     receiver has seen its incarnation
+   * @param catalogue the IDs of all topics in the revision of the sender's status, or null. A
+   *     leader sends them to a member that cannot follow the log.
    */
   public record Topics(
       DurableMessage.Cursor seen,
       DurableMessage.Cursor cursor,
       List<String> changed,
-      List<String> unordered) {}
+      List<String> unordered,
+      @Nullable List<Long> catalogue) {}
 
   Wire.Pulse toWire() {
-    return Wire.Pulse.newBuilder()
-        .setGroup(ProtoBytes.toByteString(group))
+    var wire = Wire.Pulse.newBuilder();
+    if (topics.catalogue != null) {
+      wire.setCatalogue(Wire.TopicIds.newBuilder().addAllIds(topics.catalogue));
+    }
+    return wire.setGroup(ProtoBytes.toByteString(group))
         .setReplica(replica)
         .setLogVersion(logVersion)
         .setClockMs(clockMs)
@@ -105,7 +115,8 @@ public record Pulse(
                 wire.getSeenIncarnation(), ValueDecoder.number(wire.getSeenChange())),
             new DurableMessage.Cursor(wire.getIncarnation(), ValueDecoder.number(wire.getChange())),
             List.copyOf(wire.getChangedList()),
-            List.copyOf(wire.getUnorderedList())),
+            List.copyOf(wire.getUnorderedList()),
+            wire.hasCatalogue() ? wire.getCatalogue().getIdsList() : null),
         wire.getServesListeners());
   }
 }

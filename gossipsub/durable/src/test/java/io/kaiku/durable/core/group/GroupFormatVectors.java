@@ -157,7 +157,8 @@ class GroupFormatVectors {
         new Managed(
             1, 2, new CatalogueReply(CatalogueReply.Outcome.DONE, "", List.of(TOPIC), status)));
     var topics =
-        new Pulse.Topics(new Cursor(1, 2), new Cursor(3, 4), List.of("orders"), List.of("legacy"));
+        new Pulse.Topics(
+            new Cursor(1, 2), new Cursor(3, 4), List.of("orders"), List.of("legacy"), null);
     var synced = new Pulse.Synced(5, Batches.noise(1, 16));
     for (var verdict : Pulse.Verdict.values()) {
       messages.put(
