@@ -44,7 +44,12 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
 
   /** See {@link GroupLog.Factory#open}. */
   record Options(
-      PeerId self, Bytes group, boolean founds, long appliedIndex, RatisSettings settings) {}
+      PeerId self,
+      Bytes group,
+      boolean founds,
+      long appliedIndex,
+      RatisSettings settings,
+      Optional<Path> store) {}
 
   private final LogDirectory directory;
   private final Options options;
@@ -75,7 +80,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
     this.transport = new StallGuard(transport);
     this.wakeUp = wakeUp;
     this.events = new LogEvents(wakeUp);
-    this.headroom = new Headroom(directory);
+    this.headroom = new Headroom(directory, options.store);
     // Founding a group again would give it a second history.
     this.mayFound = options.founds && options.appliedIndex == 0;
   }

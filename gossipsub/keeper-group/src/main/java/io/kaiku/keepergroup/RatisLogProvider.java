@@ -9,6 +9,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ public final class RatisLogProvider implements GroupLogProvider {
   @Override
   public GroupLog.Factory factory(
       Path directory,
+      Optional<Path> store,
       ProtocolContext context,
       Function<PeerId, @Nullable Denial> members,
       Runnable wakeUp) {
@@ -28,7 +30,7 @@ public final class RatisLogProvider implements GroupLogProvider {
         RatisLog.open(
             new LogDirectory(directory, new LogVolume()),
             new RatisLog.Options(
-                context.localPeer(), group, founds, appliedIndex, RatisSettings.DEFAULT),
+                context.localPeer(), group, founds, appliedIndex, RatisSettings.DEFAULT, store),
             new SubstreamTransport(context.swarm(), context.tools(), members),
             wakeUp);
   }

@@ -9,7 +9,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 final class FaultyVolume extends LogVolume {
   final List<String> synced = new CopyOnWriteArrayList<>();
   volatile boolean isFull;
-  volatile long freeBytes = Long.MAX_VALUE;
+
+  volatile Path smallDisk;
   volatile Runnable beforeSync = () -> {};
 
   @Override
@@ -23,6 +24,6 @@ final class FaultyVolume extends LogVolume {
 
   @Override
   long usableBytes(Path directory) {
-    return isFull ? 0 : freeBytes;
+    return isFull ? 0 : directory.equals(smallDisk) ? 1 << 20 : Long.MAX_VALUE;
   }
 }

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Execution(ExecutionMode.CONCURRENT)
 class GroupLogTest {
@@ -227,15 +228,19 @@ class GroupLogTest {
     assertThat(full.voter()).isEqualTo(voter);
   }
 
-  @Test
-  void reportsALackOfSpaceWhileItStillCommits() {
-    group.members.forEach(member -> member.volume.freeBytes = 1 << 20);
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void reportsALackOfSpaceWhileItStillCommits(boolean inStore) {
+    for (Member member : group.members) {
+      Path log = member.directory.root();
+      member.volume.smallDisk = inStore ? log.getParent() : log;
+    }
     Member leader = group.leader();
     Wait.until("it reports", () -> leader.log.condition() == GroupLog.Condition.LOW_ON_SPACE);
 
     assertThat(group.commit("delete")).isPositive();
 
-    leader.volume.freeBytes = Long.MAX_VALUE;
+    leader.volume.smallDisk = null;
     Wait.until("it has space", () -> leader.log.condition() == GroupLog.Condition.NORMAL);
   }
 

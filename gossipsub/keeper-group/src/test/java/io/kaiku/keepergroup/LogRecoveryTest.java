@@ -17,6 +17,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.apache.ratis.util.FileUtils;
@@ -167,7 +168,8 @@ class LogRecoveryTest {
     try (var log =
         RatisLog.open(
             directory,
-            new RatisLog.Options(member.id, TestKeeper.GROUP, true, 0, TestGroup.FAST),
+            new RatisLog.Options(
+                member.id, TestKeeper.GROUP, true, 0, TestGroup.FAST, Optional.empty()),
             member,
             () -> {})) {
       Wait.until("the log fails", () -> log.failure().isPresent());

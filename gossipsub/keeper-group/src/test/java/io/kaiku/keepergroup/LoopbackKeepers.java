@@ -18,6 +18,7 @@ import io.kaiku.node.protocol.ProtocolModule;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
@@ -82,7 +83,12 @@ final class LoopbackKeepers implements AutoCloseable {
       keeper.attach(
           GroupLogProvider.find()
               .orElseThrow()
-              .factory(root.resolve(id.toString()), startPeer(), member -> null, keeper::wake)
+              .factory(
+                  root.resolve(id.toString()),
+                  Optional.empty(),
+                  startPeer(),
+                  member -> null,
+                  keeper::wake)
               .open(TestKeeper.GROUP, keepers.isEmpty(), 0));
       keeper.log.allow(Set.copyOf(TestGroup.PEERS));
       keepers.add(keeper);

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -101,7 +102,13 @@ final class TestGroup implements AutoCloseable {
       attach(
           RatisLog.open(
               directory,
-              new RatisLog.Options(id, GROUP, founds, appliedIndex(), settings),
+              new RatisLog.Options(
+                  id,
+                  GROUP,
+                  founds,
+                  appliedIndex(),
+                  settings,
+                  Optional.of(directory.root().getParent())),
               this,
               this::wake));
       log.allow(Set.copyOf(PEERS));

@@ -32,6 +32,8 @@ public interface GroupLogProvider {
    * Returns a factory, which uses no resources until it opens a log. Each log must be closed before
    * the next is opened.
    *
+   * @param store the directory of the member's events, on whose disk the log also keeps some space
+   *     free
    * @param context of a module that declares {@link #PROTOCOL}, so that a shutdown does not wait
    *     for its substreams. The peerstore must know the addresses of the other members.
    * @param members returns why a peer may neither send nor receive a request now, or null. It does
@@ -40,6 +42,7 @@ public interface GroupLogProvider {
    */
   GroupLog.Factory factory(
       Path directory,
+      Optional<Path> store,
       ProtocolContext context,
       Function<PeerId, @Nullable Denial> members,
       Runnable wakeUp);

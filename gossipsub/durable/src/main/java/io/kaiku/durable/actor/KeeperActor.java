@@ -112,11 +112,7 @@ final class KeeperActor
     }
     this.metrics = new KeeperSampler(setup.self, topics);
     this.groupMetrics = new GroupMetrics(setup.self, setup.settings.allowsOrder(setup.kept));
-    this.disk =
-        settings
-            .directory()
-            .filter(unused -> settings.url().isEmpty())
-            .map(directory -> new DiskMonitor(directory, setup.self));
+    this.disk = settings.files().map(directory -> new DiskMonitor(directory, setup.self));
   }
 
   private KeeperPeer open() {

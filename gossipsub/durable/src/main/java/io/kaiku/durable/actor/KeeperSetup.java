@@ -95,6 +95,7 @@ final class KeeperSetup {
                         .orElseThrow()
                         .factory(
                             settings.groupLog.orElseThrow(),
+                            settings.store.files(),
                             context.get(),
                             rights::denialOf,
                             wakeUp)

@@ -31,6 +31,11 @@ public record StoreSettings(
   private static final int MAX_PASSWORD_BYTES = 4 << 10;
   private static final String SOCKET_TIMEOUT_SECONDS = "30";
 
+  /** Returns the directory, unless the store is a database. */
+  Optional<Path> files() {
+    return url.isEmpty() ? directory : Optional.empty();
+  }
+
   /** Parses the section {@code kaiku.durable}. */
   public static StoreSettings parse(Config durable, Optional<Path> dataDirectory) {
     String directory = durable.getString("directory");

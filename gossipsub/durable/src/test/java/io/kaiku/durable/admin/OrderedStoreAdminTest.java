@@ -34,6 +34,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -311,6 +312,7 @@ class OrderedStoreAdminTest {
     @Override
     public GroupLog.Factory factory(
         Path directory,
+        Optional<Path> store,
         ProtocolContext context,
         Function<PeerId, Denial> members,
         Runnable wakeUp) {
