@@ -173,7 +173,7 @@ final class Admission {
     if (context.checkpoints.usage().isReached()) {
       return Refusal.LOG_LIMIT;
     }
-    return proposer.hasRoom() ? null : Refusal.BUSY;
+    return proposer.hasRoom(batch.stream().topic()) ? null : Refusal.BUSY;
   }
 
   private static boolean hasIds(Batch batch, TopicTables tables) {

@@ -112,7 +112,7 @@ final class CatalogueServer {
       barriers.awaitFor(caller.peer, caller, () -> onManage(caller.peer, caller.via, message));
       return;
     }
-    if (command != null && proposer.hasRoom()) {
+    if (command != null && proposer.hasRoom(Envelope.GROUP)) {
       changing.add(caller);
       proposer.add(command);
       context.emit(

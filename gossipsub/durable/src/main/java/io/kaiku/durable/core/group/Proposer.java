@@ -20,10 +20,6 @@ final class Proposer {
 
   private static final long MIN_WINDOW_BYTES = 128 << 10;
   private static final long MAX_WINDOW_BYTES = 8 << 20;
-  private static final long MAX_QUEUED_BYTES = 32 << 20;
-
-  /** An estimate of a command's memory beyond its bytes. */
-  private static final int OVERHEAD_BYTES = 512;
 
   /** The window may grow if a commit takes at most this long, and shrinks otherwise. */
   private static final long PROMPT_MS = 400;
@@ -39,9 +35,8 @@ final class Proposer {
   private static final long MIN_PAUSE_MS = 2;
 
   private final GroupContext context;
-  private final Deque<Queued> queue = new ArrayDeque<>();
+  private CommandQueue queue = new CommandQueue();
   private final Deque<Sent> uncommitted = new ArrayDeque<>();
-  private long queuedBytes;
   private long uncommittedBytes;
   private long windowBytes = MIN_WINDOW_BYTES;
   private long commitMs;
@@ -56,8 +51,6 @@ final class Proposer {
 
   /** Counts the times that commands may have been lost. */
   private long generation;
-
-  private record Queued(LogCommand command, int bytes, long clockMs) {}
 
   private record Sent(long number, long bytes, long sentMs) {}
 
@@ -80,9 +73,9 @@ final class Proposer {
    * they still need.
    */
   void dropAll() {
-    queue.clear();
+    queue = new CommandQueue();
     uncommitted.clear();
-    queuedBytes = 0;
+
     uncommittedBytes = 0;
     windowBytes = MIN_WINDOW_BYTES;
     generation++;
@@ -103,8 +96,8 @@ final class Proposer {
         Math.max(0, previousEntryMs - timeMs) + context.nowMs - reignSinceMs);
   }
 
-  boolean hasRoom() {
-    return queuedBytes + (long) OVERHEAD_BYTES * queue.size() < MAX_QUEUED_BYTES;
+  boolean hasRoom(String topic) {
+    return queue.hasRoom(topic);
   }
 
   boolean isIdle() {
@@ -120,8 +113,7 @@ final class Proposer {
    * set back meanwhile.
    */
   void add(LogCommand command, long clockMs) {
-    queue.add(new Queued(command, LogEntry.sizeOf(command), clockMs));
-    queuedBytes += queue.getLast().bytes;
+    queue.add(command, clockMs);
   }
 
   /** Returns all commands as the entry of a lone keeper, or null if there are none. */
@@ -137,9 +129,15 @@ final class Proposer {
     if (!uncommitted.isEmpty() && context.nowMs - uncommitted.getFirst().sentMs > TIMEOUT_MS) {
       dropAll();
     }
+    // More records without space would block the entries that free it, and the batches of a deleted
+    // topic must not reach a new one with its name.
+    boolean isFull = context.topics.unwrittenBytes() > 0;
+    if (queue.dropBatches(topic -> isFull || context.tablesOf(topic) == null)) {
+      generation++;
+    }
     while (!queue.isEmpty() && uncommittedBytes < windowBytes) {
       long pauseMs =
-          uncommitted.isEmpty() || queuedBytes >= ENTRY_BYTES
+          uncommitted.isEmpty() || queue.bytes() >= ENTRY_BYTES
               ? 0
               : uncommitted.getLast().sentMs
                   + Math.max(MIN_PAUSE_MS, commitMs / PARTIAL_ENTRIES_PER_COMMIT)
@@ -160,11 +158,11 @@ final class Proposer {
     long bytes = 0;
     long clockMs = context.medianClockMs();
     do {
-      clockMs = Math.max(clockMs, queue.getFirst().clockMs);
-      bytes += queue.getFirst().bytes;
-      commands.add(queue.remove().command);
-    } while (!queue.isEmpty() && bytes + queue.getFirst().bytes <= maxBytes);
-    queuedBytes -= bytes;
+      CommandQueue.Queued next = queue.remove();
+      clockMs = Math.max(clockMs, next.clockMs());
+      bytes += next.bytes();
+      commands.add(next.command());
+    } while (!queue.isEmpty() && bytes + queue.peek().bytes() <= maxBytes);
     return new LogEntry(reign, ++number, clockMs, ageMs(), commands);
   }
 

@@ -295,7 +295,7 @@ final class Pulses {
     if (sequencer == null) {
       return;
     }
-    if (pulse.barrier() != 0 && proposer.hasRoom()) {
+    if (pulse.barrier() != 0 && proposer.hasRoom(Envelope.GROUP)) {
       proposer.add(new LogCommand.Barrier(pulse.barrier()));
     }
     Mark mark = pulse.status().mark();
