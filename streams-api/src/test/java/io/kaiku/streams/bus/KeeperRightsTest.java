@@ -5,6 +5,7 @@ import static io.kaiku.streams.bus.Catalogues.declare;
 import static io.kaiku.streams.bus.Catalogues.keeperIn;
 import static io.kaiku.streams.bus.ServiceNetwork.apply;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.GroupPlan;
@@ -20,6 +21,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -30,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Takes the right to a topic from one of three running keepers. */
+/** Keepers with certificates found a group, and one of them loses the right to a topic. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class KeeperRightsTest {
   private static final String POLICY =
@@ -41,6 +44,7 @@ class KeeperRightsTest {
       keeper-1 may keep orders, news
       keeper-2 may keep orders, news
       """;
+  private static final String AWAIT = "durable.catalogue.await-group = on";
   private static final String REDUCED = POLICY.replace("keeper-0 may keep orders", "");
   private static final String MISSING = "the policy lacks 'keeper-0 may keep orders'";
 
@@ -88,6 +92,56 @@ class KeeperRightsTest {
             Orders.failureOf(
                 catalogueOf(admin).changePlan(via, plan -> planOf(keepers), text -> {})))
         .hasMessageContaining(MISSING);
+  }
+
+  @Test
+  @Tag("system")
+  void keepersOfOneServiceFoundAGroupWithoutAList() throws Exception {
+    var keepers = new EventBus[3];
+    for (int i = 0; i < keepers.length; i++) {
+      keepers[i] = startWaiting("keeper-1", i);
+    }
+    EventBus stranger = startWaiting("keeper-2", 3);
+    apply(admin, POLICY, keepers[0], keepers[1], keepers[2], stranger);
+    // The lowest PeerId founds the group, so it must accept the request of another keeper.
+    EventBus last =
+        Stream.of(keepers).max(Comparator.comparing(keeper -> keeper.peer().id())).orElseThrow();
+    List<String> addresses =
+        Stream.of(keepers)
+            .map(keeper -> keeper.peer().addresses().getFirst().withoutPeerId().toString())
+            .toList();
+    var groups = new KeeperGroups(last.peer());
+    assertThatThrownBy(() -> new KeeperGroups(stranger.peer()).found(addresses, ""))
+        .hasMessageContaining("may not manage");
+
+    String id = groups.found(addresses, "").id();
+
+    Poll.until("the group is healthy", () -> statusAt(last).isHealthy());
+    assertThat(groups.found(addresses, "").id()).isEqualTo(id);
+    assertThatThrownBy(() -> groups.add("", List.of("mars")))
+        .hasMessageContaining("names no keeper");
+    Poll.done(declare(admin, "orders"));
+
+    Poll.until("the waiting keeper is known", () -> groups.status("").size() == 2);
+    assertThat(groups.add("", List.of("eu")).members())
+        .anyMatch(member -> member.id().equals(stranger.peer().id()));
+    EventBus successor = startWaiting("keeper-1", 4);
+    apply(admin, POLICY, successor);
+    publish("orders", "the first order");
+    assertThat(statusAt(last).progress()).contains(stranger.id(), "their service certificate");
+    groups.replace("", stranger.id(), successor.peer().addresses().getFirst().toString());
+    Poll.until("the new member has the event", () -> holds(4, "the first order"));
+    assertThat(statusAt(stranger).role()).isEqualTo(GroupReport.Role.WAITING);
+  }
+
+  @Test
+  void aKeeperCannotAwaitAGroupWithoutCertificates() {
+    assertThatThrownBy(() -> buses.start("eu", "kaiku {" + keeperIn(volume(0)) + AWAIT + "}"))
+        .hasMessageContaining("needs service certificates");
+  }
+
+  private EventBus startWaiting(String service, int volume) throws IOException {
+    return network.start(service, keeperIn(volume(volume)) + AWAIT, admin);
   }
 
   private EventBus[] startGroup(int founder) throws IOException {

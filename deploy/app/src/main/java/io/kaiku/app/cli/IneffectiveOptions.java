@@ -165,7 +165,8 @@ final class IneffectiveOptions {
 
   /** A keeper's defaults yield to the file of {@code --config}, but not to that of the settings. */
   private void checkDefaultsOfKeeper() {
-    if (!(has("--keeper") || has("--keep")) || has("--config")) {
+    boolean isKeeper = has("--keeper") || has("--await-group");
+    if (!(isKeeper || has("--keep")) || has("--config")) {
       return;
     }
     String reason = "on a keeper; name the file with --config instead";
@@ -175,7 +176,7 @@ final class IneffectiveOptions {
     if (!has("--listen") && !has("--proxy")) {
       reportSetting("--settings", "kaiku.node.listen", reason);
     }
-    if (has("--keeper")) {
+    if (isKeeper) {
       reportSetting("--settings", "kaiku.durable.topic.order", reason);
     }
   }

@@ -35,12 +35,13 @@ import picocli.CommandLine.Parameters;
     footer = {
       "",
       "Examples: kaiku group status --seed 127.0.0.1:4001",
-      "          kaiku group add us=PEERID ap=PEERID --seed 127.0.0.1:4001"
+      "          kaiku group found eu-1:4001 us-1:4001 ap-1:4001 --admin 9464"
     })
 public final class GroupCommand extends CommandGroup {
   private static final String KEEPER_HELP =
-      "[DATA-CENTRE=]PEERID, or an address that ends in the PeerId. A new keeper must run with"
-          + " --keeper, and list the group's keepers in kaiku.durable.topic.keepers.";
+      "HOST:PORT, [DATA-CENTRE=]PEERID, a multiaddr, or the data centre of a single keeper. A new"
+          + " keeper must run with --await-group, or with --keeper and the group's keepers in"
+          + " kaiku.durable.topic.keepers.";
 
   private static void print(JsonNode group, Output output) {
     output.event(

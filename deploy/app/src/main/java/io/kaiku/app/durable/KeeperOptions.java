@@ -30,6 +30,13 @@ public final class KeeperOptions {
   private boolean isKeeper;
 
   @Option(
+      names = "--await-group",
+      description =
+          "Be a --keeper that waits for `kaiku group found` or `kaiku group add` instead of running"
+              + " alone. All members need a certificate of the same service.")
+  private boolean awaitsGroup;
+
+  @Option(
       names = "--keep",
       paramLabel = "TOPIC",
       arity = "1..*",
@@ -45,6 +52,10 @@ public final class KeeperOptions {
 
   /** Makes a peer keep the topics, with a PeerId and a port that outlast a restart. */
   public PeerBuilder configure(PeerBuilder builder, PeerOptions options) {
+    if (awaitsGroup) {
+      isKeeper = true;
+      builder.config("kaiku.durable.catalogue.await-group = on");
+    }
     if (topics.isEmpty() && !isKeeper) {
       return builder;
     }
@@ -83,6 +94,7 @@ public final class KeeperOptions {
                 + (topics.isEmpty() ? "ordered topics" : String.join(", ", topics))
                 + " in "
                 + store
+                + (awaitsGroup ? "; `kaiku group found` founds its group once" : "")
                 + (isKeeper ? "; `kaiku topics create` makes a topic" : "")
                 + "; `kaiku pub --durable` stores events");
   }

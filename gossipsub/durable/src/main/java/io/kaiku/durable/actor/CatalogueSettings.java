@@ -13,7 +13,8 @@ import java.util.List;
  *
  * @param managers empty unless the rule is {@link Rule#LISTED}
  */
-record CatalogueSettings(boolean enabled, Rule rule, List<PeerId> managers, List<String> prefixes) {
+record CatalogueSettings(
+    boolean enabled, boolean awaitsGroup, Rule rule, List<PeerId> managers, List<String> prefixes) {
   private static final String PATH = "kaiku.durable.catalogue.";
 
   /** How the managers are chosen. */
@@ -42,6 +43,7 @@ record CatalogueSettings(boolean enabled, Rule rule, List<PeerId> managers, List
     Rule rule = catalogue.getAnyRef("managers") instanceof String word ? ruleOf(word) : Rule.LISTED;
     return new CatalogueSettings(
         catalogue.getBoolean("enabled"),
+        catalogue.getBoolean("await-group"),
         rule,
         rule == Rule.LISTED
             ? ManifestSettings.peers(

@@ -102,7 +102,7 @@ final class KeeperActor
     this.store = new StoreSupervisor(settings, () -> actor().execute(this::resume));
     try {
       KeeperLog.reportDamagedState(store.current());
-      if (!catalogue.others().isEmpty()) {
+      if (catalogue.expectsGroup()) {
         KeeperLog.warnIfServerIsShared(store.current());
       }
       this.keeper = open();

@@ -126,6 +126,16 @@ final class KeeperSetup {
     }
 
     @Override
+    public boolean awaitsGroup() {
+      return settings.catalogue.awaitsGroup();
+    }
+
+    @Override
+    public boolean mayRecruit(PeerId peer) {
+      return awaitsGroup() && rights.isSameService(peer);
+    }
+
+    @Override
     public @Nullable PeerId keeperOf(String topic) {
       return finder.lastAnnouncerOf(topic);
     }

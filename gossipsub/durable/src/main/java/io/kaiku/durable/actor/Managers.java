@@ -42,6 +42,13 @@ final class Managers {
     this.settings = settings;
     this.lists = lists;
     this.node = node;
+    if (settings.catalogue.awaitsGroup()
+        && settings.defaults.keepers().isEmpty()
+        && !node.swarm().access().membership().usesCertificates()) {
+      throw new IllegalArgumentException(
+          "kaiku.durable.catalogue.await-group needs service certificates, by which the keepers"
+              + " know each other; without them, list the keepers in kaiku.durable.topic.keepers");
+    }
     if (includesAll()
         && node.swarm().access().isOpen()
         && !(node.announce().isEmpty()
@@ -64,6 +71,7 @@ final class Managers {
     boolean isKeeper =
         isSelf
             || settings.defaults.keepers().containsKey(peer)
+            || (roster == null && settings.catalogue.awaitsGroup() && rights.isSameService(peer))
             || (roster != null && roster.names(peer));
     if (isKeeper
         && (namesTopic(request)

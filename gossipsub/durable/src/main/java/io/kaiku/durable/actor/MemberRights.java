@@ -77,4 +77,11 @@ final class MemberRights {
   @Nullable Denial denialOf(PeerId member, String topic) {
     return lists.authorizer().ruleOut(member, null, new Permission(Right.KEEP, topic));
   }
+
+  /** Returns whether a peer is an instance of this keeper's service, and may act as a member. */
+  boolean isSameService(PeerId peer) {
+    Authorizer current = lists.authorizer();
+    String service = current.serviceOf(peer);
+    return service != null && service.equals(current.serviceOf(self)) && denialOf(peer) == null;
+  }
 }

@@ -8,11 +8,14 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.store.GroupReport.Role;
+import io.kaiku.swarm.dial.DialFailure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -77,7 +80,8 @@ public final class KeeperGroups {
   public GroupReport found(List<String> names, String preferredDataCentre) {
     SequencedMap<PeerId, String> keepers = new TreeMap<>();
     List<GroupStatus> views = new ArrayList<>();
-    for (NamedKeeper keeper : NamedKeeper.parseAll(names.isEmpty() ? listedKeepers() : names)) {
+    for (NamedKeeper keeper :
+        NamedKeeper.parseAll(names.isEmpty() ? listedKeepers() : names, this::lookUp)) {
       GroupStatus view = statusOf(keeper);
       views.add(view);
       keepers.put(keeper.id(), keeper.dataCentreOr(view.members().getFirst().dataCentre()));
@@ -124,7 +128,7 @@ public final class KeeperGroups {
 
   /** Adds running keepers. A lone keeper founds a group with them. */
   public GroupReport add(String via, List<String> names) {
-    List<NamedKeeper> added = NamedKeeper.parseAll(names);
+    List<NamedKeeper> added = NamedKeeper.parseAll(names, this::lookUp);
     GroupStatus group = select(via, added);
     Map<PeerId, String> places = admit(added, group);
     return change(group, plan -> withKeepers(plan, List.of(), places));
@@ -133,7 +137,7 @@ public final class KeeperGroups {
   /** Adds a running keeper, and then removes another one, which may be dead. */
   public GroupReport replace(String via, String oldName, String newName) {
     PeerId old = NamedKeeper.parse(oldName).id();
-    NamedKeeper successor = NamedKeeper.parse(newName);
+    NamedKeeper successor = NamedKeeper.parse(newName, this::lookUp);
     if (old.equals(successor.id())) {
       throw new IllegalArgumentException(
           "a keeper that still has its key needs no replacement; start it with an empty data"
@@ -253,12 +257,48 @@ public final class KeeperGroups {
     return groups.getFirst();
   }
 
-  /** Returns the groups that meet a condition, or all if none does. */
-  private static List<GroupStatus> narrow(
-      List<GroupStatus> groups, Predicate<GroupStatus> condition) {
-    return groups.stream().anyMatch(condition)
-        ? groups.stream().filter(condition).toList()
-        : groups;
+  /** Returns the candidates that meet a condition, or all if none does. */
+  private static <T> List<T> narrow(List<T> all, Predicate<T> condition) {
+    return all.stream().anyMatch(condition) ? all.stream().filter(condition).toList() : all;
+  }
+
+  /**
+   * Returns the peer at an address, or the only keeper in a data centre. One that waits for a group
+   * comes first.
+   */
+  private PeerId lookUp(String name) {
+    if (name.contains(":") || name.startsWith("/")) {
+      return peerAt(name);
+    }
+    List<GroupReport.Member> there =
+        narrow(
+            status("").stream()
+                .flatMap(group -> group.members().stream())
+                .filter(member -> member.dataCentre().equals(name))
+                .toList(),
+            member -> member.state() == GroupReport.State.WAITING);
+    List<PeerId> keepers = there.stream().map(GroupReport.Member::id).distinct().toList();
+    if (keepers.size() != 1 || name.isEmpty()) {
+      throw new IllegalArgumentException(
+          "'"
+              + name
+              + (keepers.size() > 1 ? "' has the keepers " + keepers : "' names no keeper")
+              + "; give HOST:PORT, the data centre of one running keeper, or the PeerId that it"
+              + " prints at its start");
+    }
+    return keepers.getFirst();
+  }
+
+  private PeerId peerAt(String address) {
+    try {
+      return Blocking.join(peer.connect(address));
+    } catch (KaikuException.Unreachable e) {
+      if (e.getCause() instanceof SwarmException.DialFailed failed
+          && failed.failure().kind() == DialFailure.Kind.SELF) {
+        return peer.id();
+      }
+      throw e;
+    }
   }
 
   private GroupStatus statusOf(NamedKeeper keeper) {
@@ -294,7 +334,7 @@ public final class KeeperGroups {
             + reporterOf(view)
             + " cannot join, because it "
             + (view.id().isEmpty() ? "runs alone" : "is a member of another group"),
-        "start it with an empty store, and with all keepers of the group in"
+        "start it with an empty store, and with --await-group or all keepers of the group in"
             + " kaiku.durable.topic.keepers");
   }
 

@@ -55,4 +55,13 @@ public record CatalogueConfig(
       long checkpointBytes, long checkpointMs, int topics, int ids, int producers) {
     public static final Limits DEFAULT = new Limits(256 << 20, 600_000, 4_096, 1_000_000, 100_000);
   }
+
+  /** Returns whether it must not begin a catalogue of its own. */
+  public boolean expectsGroup() {
+    return !others.isEmpty() || policy.awaitsGroup();
+  }
+
+  boolean mayRecruit(PeerId peer) {
+    return others.contains(peer) || policy.mayRecruit(peer);
+  }
 }

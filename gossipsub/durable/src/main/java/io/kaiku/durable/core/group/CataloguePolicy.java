@@ -12,6 +12,16 @@ public interface CataloguePolicy {
   /** Returns whether a peer may make a request as a manager. */
   boolean mayManage(PeerId peer, CatalogueRequest request);
 
+  /** Returns whether this keeper belongs in a group, even if its settings list no other keeper. */
+  default boolean awaitsGroup() {
+    return false;
+  }
+
+  /** Returns whether a peer that the settings do not list may add this keeper to a group. */
+  default boolean mayRecruit(PeerId peer) {
+    return false;
+  }
+
   /** Returns a peer that announces a topic, or has recently done so, or null. */
   default @Nullable PeerId keeperOf(String topic) {
     return null;

@@ -122,14 +122,14 @@ public final class KeeperPeer
       context.emit(Envelope.GROUP, new KeeperEvent.Loss(membership.divergence));
     } else if (membership.isMember()) {
       context.becomeMember();
-    } else if (membership.roster != null || config.others().isEmpty()) {
+    } else if (membership.roster != null || !config.expectsGroup()) {
       startAlone();
     }
     updateHalt();
   }
 
   private void startAlone() {
-    boolean mayBeMember = context.membership.isReplaced && !context.config.others().isEmpty();
+    boolean mayBeMember = context.membership.isReplaced && context.config.expectsGroup();
     context.becomeLone(mayBeMember ? context.nowMs + CLAIM_WAIT_MS : Long.MIN_VALUE);
     applier.install(TableRecovery.recover(context));
     proposer.onLeaderChanged();

@@ -143,7 +143,7 @@ final class MemberHealth {
     Pulse pulse = context.pulseOf(keeper);
     if (pulse == null) {
       return " does not respond; it must run, and kaiku.durable.topic.keepers must list the group's"
-          + " keepers there";
+          + " keepers there, unless it has their service certificate and --await-group";
     }
     if (!pulse.status().problem().isEmpty()) {
       return " cannot work: " + pulse.status().problem();

@@ -15,7 +15,6 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -77,11 +76,13 @@ final class Pulses {
     others.remove(context.self);
     if (context.role() instanceof Role.Member member) {
       member.log.allow(others);
-      if (!others.isEmpty() && Collections.disjoint(others, context.config.others())) {
+      if (others.stream().anyMatch(context::isPresent)
+          && others.stream().noneMatch(context.config::mayRecruit)) {
         context.warn(
             Envelope.GROUP,
             "its settings list no other keeper of its group, so it could not rejoin if it lost its"
-                + " store; list them in kaiku.durable.topic.keepers");
+                + " store; list them in kaiku.durable.topic.keepers, or give all the same service"
+                + " certificate and --await-group");
       }
     }
     for (PeerId keeper : others) {
@@ -180,7 +181,7 @@ final class Pulses {
       dismiss(from, Pulse.Verdict.REMOVED);
     }
     if (!pulse.status().peer().equals(from)
-        || !(context.isFellow(from) || context.config.others().contains(from))) {
+        || !(context.isFellow(from) || context.config.mayRecruit(from))) {
       return;
     }
     if (!isAnswer) {
