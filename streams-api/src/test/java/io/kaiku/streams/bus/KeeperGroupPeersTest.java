@@ -10,6 +10,7 @@ import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
@@ -154,6 +155,51 @@ class KeeperGroupPeersTest {
         .allSatisfy(
             keeper ->
                 assertThat(PeerAccess.durableOf(keeper.peer()).module().keeperProblem()).isEmpty());
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @ValueSource(booleans = {false, true})
+  void aLeaderWhoseDatabaseHangsIsReplacedAndReturns(boolean isIdle, @TempDir Path data)
+      throws Exception {
+    var database = new PostgresServer(data);
+    try {
+      EventBus shop = BUSES.start("eu", "");
+      List<PeerId> ids = identities(3);
+      PeerId hung = ids.getFirst();
+      start(
+          hung,
+          listing(ids)
+              + "durable.jdbc { user = kaiku, url = "
+              + ConfigUtil.quoteString(database.dataSource("public").getUrl())
+              + " }",
+          shop);
+      ids.subList(1, 3).forEach(id -> start(id, listing(ids), shop));
+      var places = new TreeMap<>(planOf(ids).keepers());
+      places.put(hung, "preferred");
+      Poll.done(catalogueOf(shop).found(hung, new GroupPlan(places, "preferred"), text -> {}));
+      Poll.done(declare(shop, "orders"));
+      Traffic before = isIdle ? null : new Traffic(shop);
+      var module = PeerAccess.durableOf(keepers.get(hung).peer()).module();
+
+      database.signal("STOP");
+
+      Poll.until("its probes fail", () -> module.storeFailure().isPresent());
+      Traffic traffic = isIdle ? new Traffic(shop) : before;
+      traffic.awaitMore();
+      database.signal("CONT");
+      Poll.until("its probes succeed", () -> module.storeFailure().isEmpty());
+      assertThat(
+              Poll.done(catalogueOf(shop).changePlan(hung, plan -> plan, text -> {}))
+                  .leader()
+                  .peer())
+          .isEqualTo(hung);
+      traffic.stopAndCheckFrom(1);
+    } finally {
+      database.signal("CONT");
+      BUSES.stopAll();
+      database.stop();
+    }
   }
 
   private List<PeerId> identities(int count) {

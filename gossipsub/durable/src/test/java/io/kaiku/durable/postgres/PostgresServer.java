@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /**
@@ -75,6 +76,14 @@ public final class PostgresServer {
     server.descendants().forEach(ProcessHandle::destroyForcibly);
     server.toHandle().destroyForcibly();
     awaitExit();
+  }
+
+  /** Sends a signal, such as STOP or CONT, to all processes of the server. */
+  public void signal(String name) throws Exception {
+    for (ProcessHandle process :
+        Stream.concat(Stream.of(server.toHandle()), server.descendants()).toList()) {
+      new ProcessBuilder("sh", "-c", "kill -" + name + " " + process.pid()).start().waitFor();
+    }
   }
 
   /** Starts the server after {@link #kill}. */
