@@ -1,6 +1,6 @@
 package io.kaiku.natlab;
 
-import io.kaiku.natlab.Histories.Result;
+import io.kaiku.natlab.DeliveryHistory.Result;
 import io.kaiku.natlab.HostLayout.Addresses;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -114,8 +114,8 @@ final class DeliveryCase implements Callable<Integer> {
             ? Files.createTempDirectory(prefix)
             : Files.createTempDirectory(Files.createDirectories(directory), prefix);
     String settings = unordered ? "kaiku.gossipsub.topic.ordered = off" : "";
-    var histories = new Histories();
-    try (var cluster = new Cluster(layout, files, settings)) {
+    var histories = new DeliveryHistory();
+    try (var cluster = new DeliveryCluster(layout, files, settings)) {
       do {
         DeliveryFault fault = remaining.removeFirst();
         String name = fault + ", " + kind + " addresses, " + rate + " events/s";
@@ -136,12 +136,13 @@ final class DeliveryCase implements Callable<Integer> {
   }
 
   /** Runs one fault, prints its table, and returns the violations. */
-  private List<String> run(DeliveryFault fault, Cluster cluster, int rate, Histories histories) {
+  private List<String> run(
+      DeliveryFault fault, DeliveryCluster cluster, int rate, DeliveryHistory histories) {
     long startNanos = System.nanoTime();
-    Trial trial;
+    DeliveryTrial trial;
     try {
       cluster.complete();
-      trial = new Trial(cluster, rate);
+      trial = new DeliveryTrial(cluster, rate);
       trial.run(fault);
     } catch (RuntimeException e) {
       return List.of(Objects.requireNonNullElse(e.getMessage(), e.toString()));
@@ -162,7 +163,7 @@ final class DeliveryCase implements Callable<Integer> {
     return problems;
   }
 
-  private static Optional<String> violation(Trial trial, Result result) {
+  private static Optional<String> violation(DeliveryTrial trial, Result result) {
     String name = result.subscriber().name;
     boolean mustMiss = trial.isExpectedToMiss(result.subscriber());
     if (!result.isCorrect()) {
@@ -175,7 +176,7 @@ final class DeliveryCase implements Callable<Integer> {
     return Optional.empty();
   }
 
-  private static void print(Trial trial, List<Result> results) {
+  private static void print(DeliveryTrial trial, List<Result> results) {
     printRow(
         "subscriber",
         "published",

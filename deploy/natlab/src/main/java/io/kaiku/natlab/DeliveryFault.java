@@ -34,8 +34,8 @@ enum DeliveryFault {
   }
 
   /** Applies the fault while events flow, and returns when it is over. */
-  void inject(Trial trial) {
-    Cluster cluster = trial.cluster;
+  void inject(DeliveryTrial trial) {
+    DeliveryCluster cluster = trial.cluster;
     HostLayout hosts = cluster.layout;
     List<Host> us = hosts.subscribersIn("us");
     List<Host> ap = hosts.subscribersIn("ap");
@@ -69,7 +69,7 @@ enum DeliveryFault {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  private static void cutOff(Trial trial, List<Host> victims, int seconds) {
+  private static void cutOff(DeliveryTrial trial, List<Host> victims, int seconds) {
     List<Host> others =
         trial.cluster.layout.services().stream().filter(host -> !victims.contains(host)).toList();
     try (var filter = PacketFilter.partition(victims, others)) {
@@ -78,14 +78,14 @@ enum DeliveryFault {
     }
   }
 
-  private static void freeze(Trial trial, Host victim) {
+  private static void freeze(DeliveryTrial trial, Host victim) {
     trial.cluster.on(victim).signal("STOP");
     holdStalled(trial, List.of(victim), 30);
     trial.cluster.on(victim).signal("CONT");
   }
 
   /** Waits, and checks that the victims handle no event from after the first two seconds. */
-  private static void holdStalled(Trial trial, List<Host> victims, int seconds) {
+  private static void holdStalled(DeliveryTrial trial, List<Host> victims, int seconds) {
     trial.hold(2);
     long published = trial.published();
     trial.hold(seconds - 2);
@@ -95,7 +95,7 @@ enum DeliveryFault {
     }
   }
 
-  private static void losePackets(Trial trial) {
+  private static void losePackets(DeliveryTrial trial) {
     try (var filter = PacketFilter.loss(trial.cluster.layout.services(), LOSS_PERCENT)) {
       trial.hold(20);
       double percent = 100 * filter.matchedShare();
@@ -106,7 +106,7 @@ enum DeliveryFault {
   }
 
   /** Cuts a subscriber off from the publisher only, so events must take another path. */
-  private static void cutPath(Trial trial, Host victim) {
+  private static void cutPath(DeliveryTrial trial, Host victim) {
     List<Host> publisher = List.of(trial.cluster.layout.publisher());
     try (var filter = PacketFilter.partition(publisher, List.of(victim))) {
       trial.hold(10);
@@ -117,8 +117,8 @@ enum DeliveryFault {
     }
   }
 
-  private static void restart(Trial trial, Host victim) {
-    Cluster cluster = trial.cluster;
+  private static void restart(DeliveryTrial trial, Host victim) {
+    DeliveryCluster cluster = trial.cluster;
     cluster.on(victim).kill();
     cluster.start(victim);
     Lab.require(
@@ -131,7 +131,7 @@ enum DeliveryFault {
    * Kills the publisher just after it was cut off from the other data centres. Without the cut, its
    * kernel would still send the same last events to all subscribers.
    */
-  private static void killPublisher(Trial trial) {
+  private static void killPublisher(DeliveryTrial trial) {
     HostLayout hosts = trial.cluster.layout;
     List<Host> remote =
         hosts.subscribers().stream().filter(host -> !host.dataCentre().equals("eu")).toList();
@@ -147,13 +147,13 @@ enum DeliveryFault {
   }
 
   /** Returns the subscriber through which the publisher's events enter the data centre us. */
-  private static Host bridge(Trial trial) {
+  private static Host bridge(DeliveryTrial trial) {
     HostLayout hosts = trial.cluster.layout;
     return busiest(trial, hosts.subscribersIn("us"), List.of(hosts.publisher()));
   }
 
   /** Returns the host that receives the most from the senders, and checks that it gets events. */
-  private static Host busiest(Trial trial, List<Host> candidates, List<Host> senders) {
+  private static Host busiest(DeliveryTrial trial, List<Host> candidates, List<Host> senders) {
     try (var meter = PacketFilter.meter(candidates, senders)) {
       long before = trial.published();
       trial.hold(METER_SECONDS);

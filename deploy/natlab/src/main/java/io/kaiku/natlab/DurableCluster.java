@@ -40,7 +40,7 @@ final class DurableCluster implements AutoCloseable {
   final List<DurableNode> keepers;
   final List<DurableNode> nodes;
   final Path directory;
-  final DurableHistories histories;
+  final DurableHistory histories;
 
   private final Duration timeout;
   private final String settings;
@@ -72,7 +72,7 @@ final class DurableCluster implements AutoCloseable {
     this.directory = directory;
     this.timeout = timeout;
     this.histories =
-        new DurableHistories(new SharedHistory(directory.resolve("history")), layout.isOrdered());
+        new DurableHistory(new SharedHistory(directory.resolve("history")), layout.isOrdered());
     nodes.forEach(this::giveNewHost);
     keepers.forEach(keeper -> disks.put(keeper, new LoopDisk(directory, keeper.toString())));
     this.settings =

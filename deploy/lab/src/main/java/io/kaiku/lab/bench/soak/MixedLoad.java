@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.lab.faults.Traffic;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;

@@ -1,6 +1,9 @@
 package io.kaiku.lab.bench.soak;
 
-import io.kaiku.lab.bench.soak.HistoryEntry.Kind;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
+import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.DurableException;
@@ -82,7 +85,7 @@ final class Participant implements AutoCloseable {
     var unused =
         ordered
             .consumer()
-            .onMissed(count -> record(Kind.MISSED, Traffic.ORDERED, SoakEvent.NONE, count))
+            .onMissed(count -> record(Kind.MISSED, Traffic.ORDERED, LabEvent.NONE, count))
             .start(
                 message -> {
                   onMessage(Traffic.ORDERED, message);
@@ -105,7 +108,7 @@ final class Participant implements AutoCloseable {
     return durable
         .consumer(subscription.label())
         .concurrency(CONCURRENCY)
-        .onMissed(count -> record(Kind.MISSED, subscription, SoakEvent.NONE, count))
+        .onMissed(count -> record(Kind.MISSED, subscription, LabEvent.NONE, count))
         .start(message -> onMessage(subscription, message))
         .ready();
   }
@@ -119,7 +122,7 @@ final class Participant implements AutoCloseable {
             .consumer()
             .group("workers")
             .concurrency(CONCURRENCY)
-            .onMissed(count -> record(Kind.MISSED, Traffic.GROUP, SoakEvent.NONE, count))
+            .onMissed(count -> record(Kind.MISSED, Traffic.GROUP, LabEvent.NONE, count))
             .start(message -> onMessage(Traffic.GROUP, message));
     return ordered.ready(1, READY_TIMEOUT);
   }
@@ -134,12 +137,12 @@ final class Participant implements AutoCloseable {
   }
 
   /** Sends the next event or call of a round. The stage never fails. */
-  CompletionStage<SoakEvent> send(Traffic traffic, int inRound) {
+  CompletionStage<LabEvent> send(Traffic traffic, int inRound) {
     if (round != inRound) {
       round = inRound;
       numbers.clear();
     }
-    var event = new SoakEvent(name, round, numbers.merge(traffic, 1, Integer::sum));
+    var event = new LabEvent(name, round, numbers.merge(traffic, 1, Integer::sum));
     record(Kind.SENT, traffic, event, 0);
     open.incrementAndGet();
     CompletionStage<?> result =
@@ -164,12 +167,12 @@ final class Participant implements AutoCloseable {
   }
 
   /** Replays the durable topic until it has found an event. */
-  CompletionStage<?> replay(Instant since, SoakEvent event) {
+  CompletionStage<?> replay(Instant since, LabEvent event) {
     return durable
         .replay(Start.at(since))
         .following()
         .source()
-        .filter(message -> SoakEvent.parse(message.value()).equals(event))
+        .filter(message -> LabEvent.parse(message.value()).equals(event))
         .runWith(Sink.head(), bus.peer().system());
   }
 
@@ -196,7 +199,7 @@ final class Participant implements AutoCloseable {
     bus.close();
   }
 
-  private CompletionStage<?> call(SoakEvent event) {
+  private CompletionStage<?> call(LabEvent event) {
     return switch (event.number() % CALL_CYCLE) {
       case 0 ->
           Source.fromPublisher(feed.follow(event.content()))
@@ -219,14 +222,14 @@ final class Participant implements AutoCloseable {
   }
 
   /** Records a wrong response as an altered event. */
-  private void check(SoakEvent call, List<String> responses) {
+  private void check(LabEvent call, List<String> responses) {
     if (!responses.stream().allMatch(call.toString()::equals)) {
-      record(Kind.HANDLED, Traffic.CALL, SoakEvent.NONE, 0);
+      record(Kind.HANDLED, Traffic.CALL, LabEvent.NONE, 0);
     }
   }
 
   private String respond(String content) {
-    SoakEvent call = SoakEvent.parse(content);
+    LabEvent call = LabEvent.parse(content);
     record(Kind.HANDLED, Traffic.CALL, call, 0);
     if (call.number() % CALL_CYCLE == CALL_CYCLE - 1) {
       throw new CallException(CallException.Code.NOT_FOUND, call.toString());
@@ -241,7 +244,7 @@ final class Participant implements AutoCloseable {
         .runWith(Sink.asPublisher(AsPublisher.WITHOUT_FANOUT), bus.peer().system());
   }
 
-  private void onResult(Traffic traffic, SoakEvent event, @Nullable Throwable failure) {
+  private void onResult(Traffic traffic, LabEvent event, @Nullable Throwable failure) {
     if (failure == null) {
       if (traffic == Traffic.DURABLE || traffic == Traffic.CALL) {
         record(Kind.ACKNOWLEDGED, traffic, event, 0);
@@ -260,12 +263,12 @@ final class Participant implements AutoCloseable {
   }
 
   private void onMessage(Traffic traffic, Message<String> message) {
-    SoakEvent event = SoakEvent.parse(message.value());
+    LabEvent event = LabEvent.parse(message.value());
     boolean isIntact = traffic == Traffic.PLAIN || message.key().equals(event.key());
-    record(Kind.HANDLED, traffic, isIntact ? event : SoakEvent.NONE, message.token());
+    record(Kind.HANDLED, traffic, isIntact ? event : LabEvent.NONE, message.token());
   }
 
-  private void record(Kind kind, Traffic traffic, SoakEvent event, long value) {
+  private void record(Kind kind, Traffic traffic, LabEvent event, long value) {
     history.accept(new HistoryEntry(name, kind, traffic, event, value));
   }
 }

@@ -1,5 +1,7 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.Traffic;
 import io.netty.buffer.ByteBufAllocator;
 import java.io.IOException;
 import java.nio.file.Files;

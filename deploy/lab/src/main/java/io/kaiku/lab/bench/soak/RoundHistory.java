@@ -1,5 +1,8 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.TopicHistory;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.simkit.DurableHistoryChecker;
 import io.kaiku.simkit.HistoryChecker;
 import java.util.ArrayList;

@@ -1,6 +1,9 @@
 package io.kaiku.lab.bench.soak;
 
 import io.kaiku.harness.HistoryFile;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.Traffic;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -136,7 +139,7 @@ public final class SoakChecker implements Closeable {
   /** A new subscriber may receive events from before it has joined. */
   private boolean precedesSubscription(HistoryEntry entry) {
     return (entry.traffic() == Traffic.ORDERED || entry.traffic() == Traffic.PLAIN)
-        && !entry.event().equals(SoakEvent.NONE)
+        && !entry.event().equals(LabEvent.NONE)
         && entry.event().round() < subscribers.getOrDefault(entry.participant(), round);
   }
 

@@ -4,6 +4,8 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.harness.HistoryFile;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import java.io.BufferedReader;

@@ -1,6 +1,10 @@
 package io.kaiku.lab.bench.soak;
 
-import io.kaiku.lab.bench.soak.HistoryEntry.Kind;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
+import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.Pause;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.streams.bus.EventBusBuilder;
 import java.time.Duration;
 import java.time.Instant;
@@ -40,7 +44,7 @@ final class Visits {
   /** Runs a visit, which needs the publishers' traffic, and records whether it has failed. */
   void visit(int round) throws InterruptedException {
     String name = "visitor-" + ++visits;
-    var event = new SoakEvent(name, round, 1);
+    var event = new LabEvent(name, round, 1);
     history.accept(new HistoryEntry(name, Kind.SENT, Traffic.VISIT, event, 0));
     String dataCentre = DATA_CENTRES.get(random.nextInt(DATA_CENTRES.size()));
     try (var visitor =

@@ -3,6 +3,8 @@ package io.kaiku.lab.bench.soak;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.HistoryFile;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.LabEvent;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -181,11 +183,11 @@ class SoakCheckerTest {
 
   @Test
   void anAlteredEventHasNoIdentity() {
-    var event = new SoakEvent("publisher-a", 3, 7);
+    var event = new LabEvent("publisher-a", 3, 7);
 
-    assertThat(SoakEvent.parse(event.content())).isEqualTo(event);
+    assertThat(LabEvent.parse(event.content())).isEqualTo(event);
     assertThat(List.of(event.content() + "0", event.content().replace(" 7 ", " 8 "), "", "a b c"))
-        .allMatch(content -> SoakEvent.parse(content).equals(SoakEvent.NONE));
+        .allMatch(content -> LabEvent.parse(content).equals(LabEvent.NONE));
   }
 
   private void runRounds(int count) throws IOException {

@@ -1,9 +1,9 @@
-package io.kaiku.lab.bench.soak;
+package io.kaiku.lab.faults;
 
 import java.util.Locale;
 
 /** A kind of traffic with guarantees of its own. */
-enum Traffic {
+public enum Traffic {
   ORDERED,
   PLAIN,
   DURABLE,
@@ -16,7 +16,7 @@ enum Traffic {
   AUDIT,
   VISIT;
 
-  String label() {
+  public String label() {
     return name().toLowerCase(Locale.ROOT);
   }
 }

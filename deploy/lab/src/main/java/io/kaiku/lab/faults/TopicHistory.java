@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.soak;
+package io.kaiku.lab.faults;
 
 import io.kaiku.simkit.HistoryChecker;
 import java.util.HashSet;
@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** Feeds one round of a live topic, whose subscribers come and go, to a {@link HistoryChecker}. */
-final class TopicHistory {
+public final class TopicHistory {
   private final HistoryChecker checker = new HistoryChecker();
   private final Set<String> publishers = new LinkedHashSet<>();
   private final Map<String, HistoryChecker.Subscriber> subscribers = new LinkedHashMap<>();
@@ -17,60 +17,60 @@ final class TopicHistory {
   private final Set<String> departed = new HashSet<>();
 
   /** Adds a subscriber. It is due no event until it has {@link #joined}. */
-  void joining(String subscriber) {
+  public void joining(String subscriber) {
     subscribers.put(subscriber, checker.subscriber(subscriber));
     joining.add(subscriber);
     publishers.forEach(publisher -> makeOptional(subscriber, publisher));
   }
 
-  void joined(String subscriber) {
+  public void joined(String subscriber) {
     joining.remove(subscriber);
   }
 
   /** Records that a subscriber is not due the events that it has not received yet. */
-  void departed(String subscriber) {
+  public void departed(String subscriber) {
     departed.add(subscriber);
   }
 
   /** Records that only those events of a publisher are due that some subscriber has received. */
-  void cutOff(String publisher) {
+  public void cutOff(String publisher) {
     if (publishers.contains(publisher)) {
       checker.publisher(publisher).killed();
     }
   }
 
-  void sent(SoakEvent event) {
+  public void sent(LabEvent event) {
     publishers.add(event.sender());
     checker.publisher(event.sender()).published(event.number());
     joining.forEach(subscriber -> makeOptional(subscriber, event.sender()));
   }
 
-  boolean wasSent(SoakEvent event) {
+  public boolean wasSent(LabEvent event) {
     return publishers.contains(event.sender())
         && event.number() <= checker.publisher(event.sender()).count();
   }
 
   /** Records a delivery. It ignores a subscriber that has joined in a later round. */
-  void delivered(String subscriber, SoakEvent event) {
+  public void delivered(String subscriber, LabEvent event) {
     HistoryChecker.Subscriber history = subscribers.get(subscriber);
     if (history != null) {
       history.delivered(event.sender(), event.number(), event.number());
     }
   }
 
-  void missed(String subscriber, long count) {
+  public void missed(String subscriber, long count) {
     HistoryChecker.Subscriber history = subscribers.get(subscriber);
     if (history != null) {
       history.missed(count);
     }
   }
 
-  List<HistoryChecker.Verdict> verdicts() {
+  public List<HistoryChecker.Verdict> verdicts() {
     return checker.verdicts();
   }
 
   /** Returns the events that a subscriber is due, and has neither received nor been notified of. */
-  long outstanding(HistoryChecker.Verdict verdict) {
+  public long outstanding(HistoryChecker.Verdict verdict) {
     return departed.contains(verdict.subscriber()) ? 0 : verdict.lost();
   }
 

@@ -14,7 +14,7 @@ import java.util.function.BooleanSupplier;
 /**
  * The processes on a {@link HostLayout}. They run until they are killed or the cluster is closed.
  */
-final class Cluster implements AutoCloseable {
+final class DeliveryCluster implements AutoCloseable {
   private static final Duration CONNECT_TIMEOUT = Duration.ofMinutes(2);
 
   final HostLayout layout;
@@ -31,7 +31,7 @@ final class Cluster implements AutoCloseable {
    * @param directory the directory for histories and logs
    * @param settings the settings of all services, in HOCON
    */
-  Cluster(HostLayout layout, Path directory, String settings) {
+  DeliveryCluster(HostLayout layout, Path directory, String settings) {
     this.layout = layout;
     this.directory = directory;
     this.settings = settings;

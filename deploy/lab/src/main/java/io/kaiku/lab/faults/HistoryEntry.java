@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.soak;
+package io.kaiku.lab.faults;
 
 /**
  * What a participant has done or observed.
@@ -6,11 +6,12 @@ package io.kaiku.lab.bench.soak;
  * @param participant a name that differs for each start of a bus
  * @param value the fencing token of a handler call, or the number of missed events
  */
-record HistoryEntry(String participant, Kind kind, Traffic traffic, SoakEvent event, long value) {
+public record HistoryEntry(
+    String participant, Kind kind, Traffic traffic, LabEvent event, long value) {
   /** The name of the history file in the directory of a run. */
-  static final String FILE = "history";
+  public static final String FILE = "history";
 
-  enum Kind {
+  public enum Kind {
     /** Recorded before the event is published, or the call is made. */
     SENT,
     /** The event is stored, or the call has the right response. */
@@ -34,12 +35,12 @@ record HistoryEntry(String participant, Kind kind, Traffic traffic, SoakEvent ev
   }
 
   /** Returns an entry that concerns no event. */
-  static HistoryEntry of(String participant, Kind kind) {
-    return new HistoryEntry(participant, kind, Traffic.VISIT, SoakEvent.NONE, 0);
+  public static HistoryEntry of(String participant, Kind kind) {
+    return new HistoryEntry(participant, kind, Traffic.VISIT, LabEvent.NONE, 0);
   }
 
   /** Parses the result of {@link #toString}. */
-  static HistoryEntry parse(String line) {
+  public static HistoryEntry parse(String line) {
     String[] fields = line.split(" ");
     if (fields.length == 2) {
       return of(fields[0], Kind.valueOf(fields[1]));
@@ -48,7 +49,7 @@ record HistoryEntry(String participant, Kind kind, Traffic traffic, SoakEvent ev
         fields[0],
         Kind.valueOf(fields[1]),
         Traffic.valueOf(fields[2]),
-        new SoakEvent(fields[3], Integer.parseInt(fields[4]), Integer.parseInt(fields[5])),
+        new LabEvent(fields[3], Integer.parseInt(fields[4]), Integer.parseInt(fields[5])),
         Long.parseLong(fields[6]));
   }
 

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.soak;
+package io.kaiku.lab.faults;
 
 import java.util.Objects;
 import java.util.SplittableRandom;
@@ -8,11 +8,11 @@ import java.util.SplittableRandom;
  *
  * @param number counts from 1 for each sender, round and kind of traffic
  */
-record SoakEvent(String sender, int round, int number) {
+public record LabEvent(String sender, int round, int number) {
   /** Stands for no event, and for one that was altered. */
-  static final SoakEvent NONE = new SoakEvent("-", 0, 0);
+  public static final LabEvent NONE = new LabEvent("-", 0, 0);
 
-  static final int KEYS = 128;
+  public static final int KEYS = 128;
 
   /** One event in so many is large, so that it spans several frames. */
   private static final int LARGE_ONE_IN = 1_000;
@@ -21,26 +21,25 @@ record SoakEvent(String sender, int round, int number) {
   private static final int MAX_SMALL_BYTES = 256;
 
   /** Returns the event with this content, or {@link #NONE}. */
-  static SoakEvent parse(String content) {
+  public static LabEvent parse(String content) {
     String[] fields = content.split(" ", 4);
     try {
-      var event =
-          new SoakEvent(fields[0], Integer.parseInt(fields[1]), Integer.parseInt(fields[2]));
+      var event = new LabEvent(fields[0], Integer.parseInt(fields[1]), Integer.parseInt(fields[2]));
       return event.content().equals(content) ? event : NONE;
     } catch (NumberFormatException | IndexOutOfBoundsException e) {
       return NONE;
     }
   }
 
-  int keyIndex() {
+  public int keyIndex() {
     return number % KEYS;
   }
 
-  String key() {
+  public String key() {
     return "k" + keyIndex();
   }
 
-  String content() {
+  public String content() {
     var random = new SplittableRandom(Objects.hash(sender, round, number));
     var content = new StringBuilder().append(this).append(' ');
     int size = random.nextInt(LARGE_ONE_IN) == 0 ? LARGE_BYTES : random.nextInt(MAX_SMALL_BYTES);

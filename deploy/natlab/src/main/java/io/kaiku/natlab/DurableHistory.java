@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * Feeds a {@link SharedHistory} to a {@link DurableHistoryChecker}. The history continues from one
  * fault to the next, so damage to much earlier events is detected too.
  */
-final class DurableHistories {
+final class DurableHistory {
   private final SharedHistory history;
   private final boolean isOrdered;
   private final Map<Integer, String> names = new HashMap<>();
@@ -27,7 +27,7 @@ final class DurableHistories {
   private DurableHistoryChecker checker;
   private Verdict previous;
 
-  DurableHistories(SharedHistory history, boolean isOrdered) {
+  DurableHistory(SharedHistory history, boolean isOrdered) {
     this.history = history;
     this.isOrdered = isOrdered;
     beginHistory();

@@ -15,7 +15,7 @@ import java.util.function.BooleanSupplier;
  * One fault on a running cluster. The publisher runs from before the fault until all subscribers
  * have caught up, and then pauses so that the histories can be judged.
  */
-final class Trial {
+final class DeliveryTrial {
   /** The share of its rate that the publisher must reach during the fault. */
   private static final double MIN_RATE_SHARE = 0.9;
 
@@ -29,7 +29,7 @@ final class Trial {
   /** How long all subscribers must stay at the same last event, so that a repeat would show. */
   private static final Duration QUIET = Duration.ofSeconds(2);
 
-  final Cluster cluster;
+  final DeliveryCluster cluster;
 
   private final int rate;
   private final Service publisher;
@@ -46,7 +46,7 @@ final class Trial {
   }
 
   /** Prepares a trial on a cluster whose services are all connected. */
-  Trial(Cluster cluster, int rate) {
+  DeliveryTrial(DeliveryCluster cluster, int rate) {
     this.cluster = cluster;
     this.rate = rate;
     this.publisher = cluster.publisher();

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.soak;
+package io.kaiku.lab.faults;
 
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;

@@ -13,7 +13,7 @@ import java.util.Set;
  * Feeds the history files of one cluster to a {@link HistoryChecker}. The histories continue from
  * one trial to the next, so an event that is repeated much later is detected too.
  */
-final class Histories {
+final class DeliveryHistory {
   private final HistoryChecker checker = new HistoryChecker();
   private final Set<String> publishers = new HashSet<>();
   private final Map<Service, Account> accounts = new LinkedHashMap<>();
@@ -72,7 +72,7 @@ final class Histories {
     }
     services.stream().filter(service -> service.publisher > 0).forEach(this::readPublisher);
     // The end of a killed publisher's stream depends on all subscribers, so all are read first.
-    accounts.forEach(Histories::readDeliveries);
+    accounts.forEach(DeliveryHistory::readDeliveries);
     return accounts.entrySet().stream()
         .filter(each -> !each.getValue().closed)
         .map(each -> settle(each.getKey(), each.getValue()))

@@ -1,0 +1,11 @@
+/**
+ * The fault harness, on which the soak and the NAT lab's cases with faults run.
+ *
+ * <p>A test controls a {@code Cluster} of processes, each through a {@code WorkerHandle}. Each
+ * process is a {@code Worker} that runs the test's {@code Workload}. Workloads record what they
+ * send and receive in a history, which the test passes to the simulator's history checkers.
+ */
+@NullMarked
+package io.kaiku.lab.faults;
+
+import org.jspecify.annotations.NullMarked;
