@@ -36,6 +36,11 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-lab</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-leaf</artifactId>
     </dependency>
     <dependency>

@@ -3,23 +3,13 @@ package io.kaiku.natlab;
 import io.kaiku.natlab.DeliveryHistory.Result;
 import io.kaiku.natlab.HostLayout.Addresses;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Spec;
 
 /**
  * Checks the delivery guarantees of the event bus under faults. For each kind of addresses and each
@@ -29,10 +19,8 @@ import picocli.CommandLine.Spec;
     name = "delivery",
     description =
         "Events reach three data centres once and in order while links and processes fail.")
-final class DeliveryCase implements Callable<Integer> {
+final class DeliveryCase extends FaultCase {
   private static final int MAX_RATE = 100_000;
-
-  @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
       names = "--faults",
@@ -64,90 +52,51 @@ final class DeliveryCase implements Callable<Integer> {
               + " events.")
   private boolean unordered;
 
-  @Option(
-      names = "--directory",
-      paramLabel = "DIR",
-      description = "Keep all histories and logs here. Default: keep only those of failures.")
-  private @Nullable Path directory;
-
-  private final List<String> failed = new ArrayList<>();
-  private int passed;
-
   @Override
   public Integer call() throws IOException {
-    if (rates.stream().anyMatch(rate -> rate < 100 || rate > MAX_RATE)) {
-      throw new ParameterException(spec.commandLine(), "--rates must be 100 to " + MAX_RATE);
-    }
+    requireOption(
+        rates.stream().allMatch(rate -> rate >= 100 && rate <= MAX_RATE),
+        "--rates must be 100 to " + MAX_RATE);
     List<Addresses> kinds =
         addresses.stream().distinct().filter(kind -> !faultsWith(kind).isEmpty()).toList();
-    if (kinds.isEmpty()) {
-      throw new ParameterException(
-          spec.commandLine(),
-          "no fault runs with these addresses: relay-killed needs nat, and the other faults need"
-              + " private or public");
-    }
+    requireOption(
+        !kinds.isEmpty(),
+        "no fault runs with these addresses: relay-killed needs nat, and the other faults need"
+            + " private or public");
+    String settings = unordered ? "kaiku.gossipsub.topic.ordered = off" : "";
     for (Addresses kind : kinds) {
-      HostLayout layout = HostLayout.create(kind);
+      HostLayout hosts = HostLayout.create(kind);
+      Layout<DeliveryCluster> layout = files -> new DeliveryCluster(hosts, files, settings);
       for (int rate : rates) {
-        Deque<DeliveryFault> remaining = new ArrayDeque<>(faultsWith(kind));
-        while (!remaining.isEmpty()) {
-          runUntilFailure(layout, kind, rate, remaining);
+        List<Step<DeliveryCluster>> steps = new ArrayList<>();
+        for (DeliveryFault fault : faultsWith(kind)) {
+          String name = fault + ", " + kind + " addresses, " + rate + " events/s";
+          steps.add(Step.withHeading(name, cluster -> run(fault, cluster, rate)));
+        }
+        if (unordered) {
+          // In a shared history, the losses of one fault would count for the next.
+          for (Step<DeliveryCluster> step : steps) {
+            runAll(layout, List.of(step));
+          }
+        } else {
+          runAll(layout, steps);
         }
       }
     }
-    System.out.printf(Locale.ROOT, "%n%d passed, %d failed%n", passed, failed.size());
-    failed.forEach(name -> System.out.println("FAILED: " + name));
-    return failed.isEmpty() ? 0 : 1;
+    return summarise();
   }
 
   private List<DeliveryFault> faultsWith(Addresses kind) {
     return faults.stream().filter(fault -> fault.appliesTo(kind)).toList();
   }
 
-  /** Starts a cluster, and takes faults from the queue while its histories are correct. */
-  private void runUntilFailure(
-      HostLayout layout, Addresses kind, int rate, Deque<DeliveryFault> remaining)
-      throws IOException {
-    String prefix = "kaiku-delivery-" + kind + "-" + rate + "-";
-    Path files =
-        directory == null
-            ? Files.createTempDirectory(prefix)
-            : Files.createTempDirectory(Files.createDirectories(directory), prefix);
-    String settings = unordered ? "kaiku.gossipsub.topic.ordered = off" : "";
-    var histories = new DeliveryHistory();
-    try (var cluster = new DeliveryCluster(layout, files, settings)) {
-      do {
-        DeliveryFault fault = remaining.removeFirst();
-        String name = fault + ", " + kind + " addresses, " + rate + " events/s";
-        System.out.println("\n" + name);
-        List<String> problems = run(fault, cluster, rate, histories);
-        if (!problems.isEmpty()) {
-          problems.forEach(problem -> System.out.println("  FAILED: " + problem));
-          System.out.println("  The histories and logs are in " + files);
-          failed.add(name);
-          return;
-        }
-        passed++;
-      } while (!remaining.isEmpty() && !unordered);
-    }
-    if (directory == null) {
-      Lab.delete(files);
-    }
-  }
-
-  /** Runs one fault, prints its table, and returns the violations. */
-  private List<String> run(
-      DeliveryFault fault, DeliveryCluster cluster, int rate, DeliveryHistory histories) {
+  /** Runs one fault, prints its table, and throws on a violation. */
+  private void run(DeliveryFault fault, DeliveryCluster cluster, int rate) {
     long startNanos = System.nanoTime();
-    DeliveryTrial trial;
-    try {
-      cluster.complete();
-      trial = new DeliveryTrial(cluster, rate);
-      trial.run(fault);
-    } catch (RuntimeException e) {
-      return List.of(Objects.requireNonNullElse(e.getMessage(), e.toString()));
-    }
-    List<Result> results = histories.judge(cluster.started());
+    cluster.complete();
+    var trial = new DeliveryTrial(cluster, rate);
+    trial.run(fault);
+    List<Result> results = cluster.history.judge(cluster.processes());
     print(trial, results);
     System.out.printf(
         Locale.ROOT,
@@ -160,7 +109,7 @@ final class DeliveryCase implements Callable<Integer> {
     } else if (results.stream().allMatch(result -> result.lost() == 0)) {
       problems.add("the checker found no lost event, although ordered streams were off");
     }
-    return problems;
+    Lab.require(problems.isEmpty(), String.join("; ", problems));
   }
 
   private static Optional<String> violation(DeliveryTrial trial, Result result) {
@@ -189,7 +138,7 @@ final class DeliveryCase implements Callable<Integer> {
         "catch-up");
     for (Result result : results) {
       OptionalDouble seconds = trial.catchUpSeconds(result.subscriber());
-      String absent = result.subscriber().isKilled() ? "killed" : "never";
+      String absent = result.subscriber().hasEnded() ? "killed" : "never";
       printRow(
           result.subscriber().name,
           result.published(),

@@ -1,6 +1,9 @@
 package io.kaiku.natlab;
 
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.WorkerCluster;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.natlab.HostLayout.Host;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -9,20 +12,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.BooleanSupplier;
 
-/**
- * The processes on a {@link HostLayout}. They run until they are killed or the cluster is closed.
- */
-final class DeliveryCluster implements AutoCloseable {
-  private static final Duration CONNECT_TIMEOUT = Duration.ofMinutes(2);
-
+/** The services and relays on a {@link HostLayout}. */
+final class DeliveryCluster extends WorkerCluster<Host> {
   final HostLayout layout;
-
-  private final Path directory;
+  final DeliveryHistory history;
   private final String settings;
-  private final List<Service> started = new ArrayList<>();
-  private final Map<Host, Service> latest = new LinkedHashMap<>();
   private final Map<Host, PeerProcess> relays = new LinkedHashMap<>();
 
   /**
@@ -32,8 +27,9 @@ final class DeliveryCluster implements AutoCloseable {
    * @param settings the settings of all services, in HOCON
    */
   DeliveryCluster(HostLayout layout, Path directory, String settings) {
+    super(directory, Duration.ofMinutes(2));
     this.layout = layout;
-    this.directory = directory;
+    this.history = new DeliveryHistory(historyFile());
     this.settings = settings;
   }
 
@@ -44,86 +40,70 @@ final class DeliveryCluster implements AutoCloseable {
       relays.computeIfAbsent(
           host, unused -> Lab.kaiku(host.namespace(), "relay", "--json", "--unlimited"));
     }
-    for (Host host : layout.services()) {
-      if (!latest.containsKey(host) || on(host).isKilled()) {
-        start(host);
-      }
-    }
-    boolean connected = await(CONNECT_TIMEOUT, () -> unconnected().isEmpty());
-    Lab.require(connected, "the services did not become ready and connected: " + unconnected());
+    layout.services().stream().filter(host -> !isRunning(host)).forEach(this::start);
+    awaitNone("the services are ready and connected", this::unconnected);
   }
 
-  /** Starts a service with a new key. */
+  /** Starts a service with a new key, in a JVM with default options and a 1 GiB heap. */
   void start(Host host) {
-    int number = 1 + (int) started.stream().filter(other -> other.host.equals(host)).count();
-    String name = number == 1 ? host.name() : host.name() + "." + number;
-    int publisher = host.equals(layout.publisher()) ? number : 0;
-    var service = new Service(host, name, publisher, directory, settings, layout.seeds());
-    started.add(service);
-    latest.put(host, service);
+    List<String> seeds =
+        layout.seeds().stream()
+            .filter(seed -> !seed.equals(host))
+            .map(seed -> seed.address() + ":4001")
+            .toList();
+    var bus = new BusSetup(host.dataCentre(), "0.0.0.0:4001", seeds, null, settings);
+    List<String> options = List.of("-Xmx1g", "-XX:+ExitOnOutOfMemoryError");
+    launch(
+        host,
+        Lab.javaCommand(host.namespace(), options, DeliveryProcess.class),
+        new DeliveryProcess.Setup(bus, host.equals(layout.publisher())));
+  }
+
+  /** Returns whether a service runs, and its topic's {@code ready()} has completed. */
+  boolean isReady(Host host) {
+    return isRunning(host) && on(host).state().has("ready");
   }
 
   void killRelay(Host host) {
     Objects.requireNonNull(relays.remove(host)).kill();
   }
 
-  /** Returns the latest service on a host. */
-  Service on(Host host) {
-    return Objects.requireNonNull(latest.get(host));
-  }
-
-  Service publisher() {
+  WorkerHandle publisher() {
     return on(layout.publisher());
   }
 
   /** Returns the subscribers that are ready and have not been killed. */
-  List<Service> subscribers() {
-    return layout.subscribers().stream()
-        .map(this::on)
-        .filter(service -> service.isReady() && !service.isKilled())
-        .toList();
-  }
-
-  /** Returns all services so far, including the killed ones, in the order of their start. */
-  List<Service> started() {
-    return List.copyOf(started);
-  }
-
-  /**
-   * Follows the states of the services until a condition holds, and returns false after the
-   * timeout. The states of eu-1, which is never frozen or killed, set the pace.
-   */
-  boolean await(Duration timeout, BooleanSupplier condition) {
-    long startNanos = System.nanoTime();
-    do {
-      on(layout.subscribers().getFirst()).update(Duration.ofMillis(200));
-      latest.values().forEach(service -> service.update(Duration.ZERO));
-      if (condition.getAsBoolean()) {
-        return true;
-      }
-    } while (System.nanoTime() - startNanos < timeout.toNanos());
-    return false;
+  List<WorkerHandle> subscribers() {
+    return layout.subscribers().stream().filter(this::isReady).map(this::on).toList();
   }
 
   @Override
   public void close() {
-    started.forEach(Service::kill);
+    super.close();
     relays.values().forEach(PeerProcess::kill);
   }
 
   /** Describes each connection, subscription or relay reservation that is still missing. */
   private List<String> unconnected() {
     List<String> missing = new ArrayList<>();
-    for (Service service : latest.values()) {
-      if (service.get("relays") < relays.size()) {
-        missing.add(service.name + " has " + service.get("relays") + " relays");
+    for (Host host : layout.services()) {
+      if (on(host).get("relays") < relays.size()) {
+        missing.add(host + " has " + on(host).get("relays") + " relays");
       }
-      for (Service other : latest.values()) {
-        if (other != service && !service.knows(other)) {
-          missing.add(service.name + " lacks " + other.name);
+      for (Host other : layout.services()) {
+        if (!other.equals(host) && !knows(host, other)) {
+          missing.add(host + " lacks " + other);
         }
       }
     }
     return missing;
+  }
+
+  /** Returns whether a service is connected to another, and knows that service's subscription. */
+  private boolean knows(Host host, Host other) {
+    String id = on(other).text("peerId");
+    return isReady(other)
+        && on(host).text("connected").contains(id)
+        && (other.equals(layout.publisher()) || on(host).text("subscribers").contains(id));
   }
 }

@@ -79,9 +79,9 @@ enum DeliveryFault {
   }
 
   private static void freeze(DeliveryTrial trial, Host victim) {
-    trial.cluster.on(victim).signal("STOP");
+    trial.cluster.signal("STOP", List.of(victim));
     holdStalled(trial, List.of(victim), 30);
-    trial.cluster.on(victim).signal("CONT");
+    trial.cluster.signal("CONT", List.of(victim));
   }
 
   /** Waits, and checks that the victims handle no event from after the first two seconds. */
@@ -122,7 +122,7 @@ enum DeliveryFault {
     cluster.on(victim).kill();
     cluster.start(victim);
     Lab.require(
-        cluster.await(Duration.ofMinutes(1), cluster.on(victim)::isReady),
+        cluster.follow(Duration.ofMinutes(1), () -> cluster.isReady(victim)),
         victim.name() + " did not become ready again");
     trial.hold(5);
   }
@@ -137,7 +137,7 @@ enum DeliveryFault {
         hosts.subscribers().stream().filter(host -> !host.dataCentre().equals("eu")).toList();
     trial.hold(5);
     try (var filter = PacketFilter.partition(remote, List.of(hosts.publisher()))) {
-      var unused = trial.cluster.await(Duration.ofMillis(200), () -> false);
+      trial.cluster.hold(Duration.ofMillis(200));
       trial.cluster.publisher().kill();
       trial.hold(1);
       Lab.require(

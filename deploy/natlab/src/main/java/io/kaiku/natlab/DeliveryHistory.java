@@ -1,22 +1,28 @@
 package io.kaiku.natlab;
 
-import io.kaiku.simkit.HistoryChecker;
+import io.kaiku.harness.HistoryFile;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.TopicHistory;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.simkit.HistoryChecker.Verdict;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 
 /**
- * Feeds the history files of one cluster to a {@link HistoryChecker}. The histories continue from
- * one trial to the next, so an event that is repeated much later is detected too.
+ * Judges the history of a {@link DeliveryCluster}. It continues from one trial to the next, so an
+ * event that is repeated much later is detected too.
  */
 final class DeliveryHistory {
-  private final HistoryChecker checker = new HistoryChecker();
-  private final Set<String> publishers = new HashSet<>();
-  private final Map<Service, Account> accounts = new LinkedHashMap<>();
+  private final HistoryFile.Reader file;
+  private final TopicHistory topic = new TopicHistory();
+
+  /** The subscribers that are ready, until they have been judged after their end. */
+  private final Map<String, Totals> judged = new HashMap<>();
+
+  private long published;
 
   /**
    * What happened to a subscriber since the previous judgement.
@@ -25,7 +31,7 @@ final class DeliveryHistory {
    * @param verdict the verdict on its whole history
    */
   record Result(
-      Service subscriber,
+      WorkerHandle subscriber,
       long published,
       long delivered,
       long missed,
@@ -34,111 +40,72 @@ final class DeliveryHistory {
 
     /** Returns the lost events. The events after its death are not due to a killed subscriber. */
     long lost() {
-      return subscriber.isKilled() ? 0 : verdict.lost();
+      return subscriber.hasEnded() ? 0 : verdict.lost();
     }
 
     /** Returns whether the history is correct. It may have gaps that were reported exactly. */
     boolean isCorrect() {
-      return subscriber.isKilled()
+      return subscriber.hasEnded()
           ? verdict.duplicated() + verdict.reordered() + verdict.invented() + verdict.unannounced()
               == 0
           : verdict.isCorrect();
     }
   }
 
-  private static final class Account {
-    final HistoryChecker.Subscriber history;
+  /** The counts at a subscriber's previous judgement, or when it became ready. */
+  private record Totals(long published, long delivered, long missed, long repaired) {}
 
-    /** For each publisher, the number of its events from before the subscriber was ready. */
-    final Map<String, Integer> earlier = new HashMap<>();
-
-    long published;
-    long delivered;
-    long missed;
-    long repaired;
-    boolean closed;
-
-    Account(HistoryChecker.Subscriber history) {
-      this.history = history;
-    }
+  DeliveryHistory(Path file) {
+    this.file = new HistoryFile.Reader(file);
   }
 
   /** Reads what the services have recorded since the previous call. No publisher may be active. */
-  List<Result> judge(List<Service> services) {
-    for (Service service : services) {
-      if (service.publisher == 0) {
-        accounts.computeIfAbsent(service, this::open).published = 0;
+  List<Result> judge(List<WorkerHandle> services) {
+    file.readNew(line -> record(HistoryEntry.parse(line)));
+    services.stream()
+        .filter(WorkerHandle::hasEnded)
+        .forEach(service -> topic.cutOff(DeliveryProcess.senderOf(service.number)));
+    List<Result> results = new ArrayList<>();
+    for (WorkerHandle service : services) {
+      Totals before = judged.remove(service.name);
+      if (before != null) {
+        results.add(settle(service, before));
       }
     }
-    services.stream().filter(service -> service.publisher > 0).forEach(this::readPublisher);
-    // The end of a killed publisher's stream depends on all subscribers, so all are read first.
-    accounts.forEach(DeliveryHistory::readDeliveries);
-    return accounts.entrySet().stream()
-        .filter(each -> !each.getValue().closed)
-        .map(each -> settle(each.getKey(), each.getValue()))
-        .toList();
+    return results;
   }
 
-  private Account open(Service subscriber) {
-    var account = new Account(checker.subscriber(subscriber.name));
-    // All events of earlier trials were published before this subscriber was started.
-    publishers.forEach(name -> account.earlier.put(name, checker.publisher(name).count()));
-    return account;
-  }
-
-  private void readPublisher(Service service) {
-    String name = nameOf(service.publisher);
-    publishers.add(name);
-    HistoryChecker.Publisher publisher = checker.publisher(name);
-    service.history.readNew(
-        line -> {
-          var entry = DeliveryEntry.parse(line);
-          int number = publisher.published(entry.digest());
-          accounts.forEach(
-              (subscriber, account) -> {
-                if (entry.value() - subscriber.readyNanos() < 0) {
-                  account.earlier.put(name, number);
-                } else {
-                  account.published++;
-                }
-              });
-        });
-    if (service.isKilled()) {
-      publisher.killed();
+  private Result settle(WorkerHandle subscriber, Totals before) {
+    Verdict verdict = topic.verdictOf(subscriber.name);
+    var now =
+        new Totals(published, verdict.delivered(), verdict.missed(), subscriber.get("repaired"));
+    if (!subscriber.hasEnded()) {
+      judged.put(subscriber.name, now);
     }
+    return new Result(
+        subscriber,
+        now.published - before.published,
+        now.delivered - before.delivered,
+        now.missed - before.missed,
+        now.repaired - before.repaired,
+        verdict);
   }
 
-  private static Result settle(Service subscriber, Account account) {
-    Verdict verdict = account.history.verdict();
-    var result =
-        new Result(
-            subscriber,
-            account.published,
-            verdict.delivered() - account.delivered,
-            verdict.missed() - account.missed,
-            subscriber.get("repaired") - account.repaired,
-            verdict);
-    account.delivered = verdict.delivered();
-    account.missed = verdict.missed();
-    account.repaired = subscriber.get("repaired");
-    account.closed = subscriber.isKilled();
-    return result;
-  }
-
-  private static void readDeliveries(Service subscriber, Account account) {
-    account.earlier.forEach(account.history::joinedAfter);
-    subscriber.history.readNew(
-        line -> {
-          var entry = DeliveryEntry.parse(line);
-          if (entry.publisher() == DeliveryEntry.MISSED) {
-            account.history.missed(entry.value());
-          } else {
-            account.history.delivered(nameOf(entry.publisher()), entry.value(), entry.digest());
-          }
-        });
-  }
-
-  private static String nameOf(int publisher) {
-    return "publisher " + publisher;
+  private void record(HistoryEntry entry) {
+    String service = entry.participant();
+    switch (entry.kind()) {
+      case JOINING -> topic.joining(service);
+      case JOINED -> {
+        topic.joined(service);
+        judged.put(service, new Totals(published, 0, 0, 0));
+      }
+      case SENT -> {
+        topic.sent(entry.event());
+        published++;
+      }
+      case HANDLED -> topic.delivered(service, entry.event());
+      case MISSED -> topic.missed(service, entry.value());
+      default -> throw new IllegalStateException("the history has the unexpected entry " + entry);
+    }
   }
 }

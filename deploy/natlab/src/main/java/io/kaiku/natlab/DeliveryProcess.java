@@ -2,6 +2,13 @@ package io.kaiku.natlab;
 
 import io.kaiku.harness.HistoryFile;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
+import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.Traffic;
+import io.kaiku.lab.faults.Worker;
+import io.kaiku.lab.faults.Workload;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.RemotePeer;
@@ -11,181 +18,142 @@ import io.kaiku.streams.bus.EventHandler;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SplittableRandom;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.zip.CRC32C;
 import kamon.Kamon;
 import kamon.metric.Instrument;
 import kamon.tag.TagSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A publisher or subscriber of {@link DeliveryCase}. It writes a {@link HistoryFile}, and prints
- * its state ten times a second.
- *
- * <p>The arguments are its publisher number (0 for a subscriber), its history file, its data
- * centre, its settings and any seeds. An input line sets the events per second; 0 pauses.
+ * The workload of a publisher or subscriber of {@link DeliveryCase}. Its only command, {@code rate
+ * N}, sets the events per second; 0 pauses.
  */
-public final class DeliveryProcess {
+public final class DeliveryProcess implements Workload {
   static final int EVENT_BYTES = 128;
 
   private static final String TOPIC = "delivery";
-  private static final long SECOND_NANOS = 1_000_000_000;
+  private static final int MAX_BURST = 1_000;
 
+  private final Worker worker;
   private final EventBus bus;
   private final EventTopic<Bytes> topic;
   private final HistoryFile.Writer history;
-  private final SplittableRandom random = new SplittableRandom();
-  private final AtomicLong failures = new AtomicLong();
-  private volatile String lastFailure = "";
-  private volatile Position position = new Position(0, 0);
-  private volatile int requestedRate;
-  private volatile int rate;
-  private volatile List<String> connected = List.of();
+  private final AtomicLong failures;
+  private final EventPacer pacer = new EventPacer(MAX_BURST, this::publish);
 
-  /** When the next event is due. */
-  private long dueNanos;
+  /** The highest event of each publisher that this process has published or handled. */
+  private final Map<Integer, Integer> positions = new ConcurrentHashMap<>();
 
-  /** The highest event that this process has published or handled. */
-  private record Position(int publisher, long number) {
-    Position max(Position other) {
-      return other.publisher > publisher || (other.publisher == publisher && other.number > number)
-          ? other
-          : this;
-    }
-  }
+  record Setup(BusSetup bus, boolean publishes) {}
 
-  private DeliveryProcess(Path file, String dataCentre, String settings, String[] seeds)
-      throws IOException {
-    history = new HistoryFile.Writer(file);
-    bus =
-        EventBus.builder()
-            .dataCentre(dataCentre)
-            .listen("0.0.0.0:4001")
-            .config(settings)
-            .seeds(seeds)
-            .startBlocking();
+  private DeliveryProcess(Worker worker, Setup setup) throws IOException {
+    this.worker = worker;
+    failures = worker.counter("failures");
+    history = new HistoryFile.Writer(worker.historyFile());
+    bus = setup.bus.start();
     topic = bus.topic(TOPIC, Codec.bytes());
+    worker.put("peerId", bus.id());
+    worker.every(500, this::updateConnected);
+    if (setup.publishes) {
+      worker.every(1, pacer::publishDueEvents);
+    }
+    CompletionStage<?> ready = setup.publishes ? topic.ready() : subscribe();
+    var unused = ready.thenRun(() -> worker.put("ready", true));
   }
 
   /** Runs until its input ends. */
-  public static void main(String[] arguments) throws IOException {
-    int publisher = Integer.parseInt(arguments[0]);
-    var process =
-        new DeliveryProcess(
-            Path.of(arguments[1]),
-            arguments[2],
-            arguments[3],
-            Arrays.copyOfRange(arguments, 4, arguments.length));
-    if (publisher == 0) {
-      process.subscribe();
-    } else {
-      Lab.every(1, () -> process.publishDueEvents(publisher));
-    }
-    process.reportReady();
-    Lab.every(100, process::reportState);
-    Lab.every(500, process::updateConnected);
-    Lab.handleCommands(words -> process.requestedRate = Integer.parseInt(words[0]));
+  public static void main(String[] arguments) {
+    Worker.run(arguments, Setup.class, DeliveryProcess::new);
   }
 
-  private void subscribe() {
+  /** Returns the name of a publishing process in the events of the history. */
+  static String senderOf(int publisher) {
+    return "p" + publisher;
+  }
+
+  /** Returns the field of the state that has the position in the events of a publishing process. */
+  static String positionField(int publisher) {
+    return "position-" + publisher;
+  }
+
+  @Override
+  public void execute(String command, List<String> arguments) {
+    Lab.require(command.equals("rate"), "unknown command " + command);
+    pacer.setRate(Integer.parseInt(arguments.getFirst()));
+  }
+
+  @Override
+  public void updateState() {
+    // In this order, the file includes the reported positions.
+    positions.forEach((publisher, number) -> worker.put(positionField(publisher), number));
+    worker.put("nanos", System.nanoTime());
+    history.flush();
+    worker.put("repaired", repaired());
+    worker.put("subscribers", topic.raw().peers().peers().toString());
+    worker.put("relays", bus.peer().reach().relays().size());
+  }
+
+  private CompletionStage<?> subscribe() {
+    history.append(HistoryEntry.of(worker.name, Kind.JOINING).toString());
     var unused =
         topic.subscribe(
             new EventHandler<>() {
               @Override
               public void on(Event<Bytes> event) {
-                Bytes payload = event.value();
-                var handled = new Position(payload.beInt(0), payload.beLong(Integer.BYTES));
-                history.buffer(
-                    new DeliveryEntry(handled.publisher, handled.number, digest(payload))
-                        .toString());
-                position = position.max(handled);
+                var payload = NumberedPayload.decode(event.value(), EVENT_BYTES);
+                record(
+                    Kind.HANDLED,
+                    new LabEvent(senderOf(payload.publisher()), 1, payload.number()),
+                    0);
+                positions.merge(payload.publisher(), payload.number(), Math::max);
               }
 
               @Override
               public void missed(long count) {
-                history.buffer(new DeliveryEntry(DeliveryEntry.MISSED, count, 0).toString());
+                record(Kind.MISSED, LabEvent.NONE, count);
               }
             });
+    return topic
+        .ready()
+        .thenRun(() -> history.append(HistoryEntry.of(worker.name, Kind.JOINED).toString()));
   }
 
-  /**
-   * Publishes the events that are due. After a stall it makes up for at most one second, so a
-   * publisher that was blocked cannot hide that with a burst.
-   */
-  private void publishDueEvents(int publisher) {
-    long nowNanos = System.nanoTime();
-    dueNanos = rate == 0 ? nowNanos : Math.max(dueNanos, nowNanos - SECOND_NANOS);
-    rate = requestedRate;
-    List<Bytes> due = new ArrayList<>();
-    long number = position.number;
-    for (; rate > 0 && dueNanos <= nowNanos; dueNanos += SECOND_NANOS / rate) {
-      byte[] payload = new byte[EVENT_BYTES];
-      random.nextBytes(payload);
-      ByteBuffer.wrap(payload).putInt(publisher).putLong(number + due.size() + 1);
-      due.add(Bytes.wrap(payload));
-      history.buffer(new DeliveryEntry(publisher, nowNanos, digest(due.getLast())).toString());
+  private void publish(int count) {
+    int first = positions.getOrDefault(worker.number, 0) + 1;
+    for (int number = first; number < first + count; number++) {
+      record(Kind.SENT, new LabEvent(senderOf(worker.number), 1, number), 0);
     }
     // The history is written first, so that it has every event that a killed publisher has sent.
     history.flush();
-    for (Bytes payload : due) {
+    for (int number = first; number < first + count; number++) {
+      Bytes payload = new NumberedPayload(worker.number, number).encode(EVENT_BYTES);
       var unused = topic.publish(payload).whenComplete((result, failure) -> onResult(failure));
-      position = new Position(publisher, ++number);
+      positions.put(worker.number, number);
     }
   }
 
   private void onResult(@Nullable Throwable failure) {
     if (failure != null) {
-      lastFailure = failure.toString();
+      worker.put("lastFailure", failure.toString());
       failures.incrementAndGet();
     }
   }
 
-  private void reportReady() {
-    var unused =
-        topic
-            .ready()
-            .thenRun(
-                () ->
-                    Lab.emit(
-                        "ready",
-                        Map.of(
-                            "nanos", System.nanoTime(),
-                            "peerId", bus.id(),
-                            "pid", ProcessHandle.current().pid())));
+  private void record(Kind kind, LabEvent event, long value) {
+    history.buffer(new HistoryEntry(worker.name, kind, Traffic.ORDERED, event, value).toString());
   }
 
   private void updateConnected() {
-    connected =
-        bus.peer().peers().toCompletableFuture().join().stream()
-            .filter(RemotePeer::connected)
-            .map(peer -> peer.id().toString())
-            .toList();
-  }
-
-  private void reportState() {
-    Map<String, Object> state = new HashMap<>();
-    // In this order, a rate of 0 comes with the final position, and the file includes the position.
-    state.put("rate", rate);
-    Position current = position;
-    history.flush();
-    state.put("nanos", System.nanoTime());
-    state.put("publisher", current.publisher);
-    state.put("position", current.number);
-    state.put("repaired", repaired());
-    state.put("failures", failures.get());
-    state.put("lastFailure", lastFailure);
-    state.put("connected", connected);
-    state.put("subscribers", topic.raw().peers().peers().stream().map(Object::toString).toList());
-    state.put("relays", bus.peer().reach().relays().size());
-    Lab.emit("state", state);
+    // The request times out if the process is frozen meanwhile.
+    List<RemotePeer> peers =
+        bus.peer().peers().exceptionally(failure -> List.of()).toCompletableFuture().join();
+    worker.put(
+        "connected",
+        peers.stream().filter(RemotePeer::connected).map(RemotePeer::id).toList().toString());
   }
 
   /** Reads the metric of repaired events. No reporter runs, so it is never reset. */
@@ -196,11 +164,5 @@ public final class DeliveryProcess {
             .withTag("event", "repaired");
     var counter = Kamon.counter(MetricNames.ORDERING_EVENTS).withTags(tags);
     return (Long) ((Instrument.Snapshotting<?>) counter).snapshot(false);
-  }
-
-  private static int digest(Bytes payload) {
-    var crc = new CRC32C();
-    crc.update(payload.array(), payload.offset(), payload.size());
-    return (int) crc.getValue();
   }
 }

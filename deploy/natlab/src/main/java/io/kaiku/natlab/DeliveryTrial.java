@@ -1,5 +1,7 @@
 package io.kaiku.natlab;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.natlab.HostLayout.Host;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,9 +34,9 @@ final class DeliveryTrial {
   final DeliveryCluster cluster;
 
   private final int rate;
-  private final Service publisher;
-  private final Set<Service> expectedToMiss = new HashSet<>();
-  private final Map<Service, Double> catchUpSeconds = new HashMap<>();
+  private final WorkerHandle publisher;
+  private final Set<WorkerHandle> expectedToMiss = new HashSet<>();
+  private final Map<WorkerHandle, Double> catchUpSeconds = new HashMap<>();
   private final List<String> problems = new ArrayList<>();
   private double achievedRate;
 
@@ -56,7 +58,7 @@ final class DeliveryTrial {
    * Runs the trial. Throws if events do not flow before the fault, or if the fault has no effect.
    */
   void run(DeliveryFault fault) {
-    publisher.setRate(rate);
+    publisher.send("rate " + rate);
     warmUp();
     Sample before = sample();
     fault.inject(this);
@@ -70,36 +72,36 @@ final class DeliveryTrial {
       problems.add(
           publisher.get("failures")
               + " publishes failed, the last with "
-              + publisher.lastFailure());
+              + publisher.text("lastFailure"));
     }
   }
 
   /** Lets the events flow for a time. */
   void hold(int seconds) {
-    var unused = cluster.await(Duration.ofSeconds(seconds), () -> false);
+    cluster.hold(Duration.ofSeconds(seconds));
   }
 
   /** Returns the number of the publisher's latest event. */
   long published() {
-    return publisher.position(publisher);
+    return positionOf(publisher);
   }
 
   /** Returns the highest event that the subscriber on a host has handled. */
   long position(Host host) {
-    return cluster.on(host).position(publisher);
+    return positionOf(cluster.on(host));
   }
 
   /** Declares that the fault must make a subscriber miss events. */
-  void expectMissed(Service subscriber) {
+  void expectMissed(WorkerHandle subscriber) {
     expectedToMiss.add(subscriber);
   }
 
-  boolean isExpectedToMiss(Service subscriber) {
+  boolean isExpectedToMiss(WorkerHandle subscriber) {
     return expectedToMiss.contains(subscriber);
   }
 
   /** Returns the time from the end of the fault until a subscriber had caught up, if it did. */
-  OptionalDouble catchUpSeconds(Service subscriber) {
+  OptionalDouble catchUpSeconds(WorkerHandle subscriber) {
     Double seconds = catchUpSeconds.get(subscriber);
     return seconds == null ? OptionalDouble.empty() : OptionalDouble.of(seconds);
   }
@@ -119,7 +121,7 @@ final class DeliveryTrial {
     while (System.nanoTime() - startNanos < WARM_UP_TIMEOUT.toNanos()) {
       Sample before = sample();
       boolean wasBehind =
-          cluster.await(STEADY, () -> !cluster.subscribers().stream().allMatch(this::isCurrent));
+          cluster.follow(STEADY, () -> !cluster.subscribers().stream().allMatch(this::isCurrent));
       if (!wasBehind && sample().rateSince(before) >= MIN_RATE_SHARE * rate) {
         return;
       }
@@ -133,16 +135,16 @@ final class DeliveryTrial {
     long publishedAtEnd = published();
     BooleanSupplier allCaughtUp =
         () -> {
-          for (Service subscriber : cluster.subscribers()) {
-            if (publisher.isKilled()
-                ? subscriber.position(publisher) == lastEvent()
-                : subscriber.position(publisher) >= publishedAtEnd && isCurrent(subscriber)) {
+          for (WorkerHandle subscriber : cluster.subscribers()) {
+            if (publisher.hasEnded()
+                ? positionOf(subscriber) == lastEvent()
+                : positionOf(subscriber) >= publishedAtEnd && isCurrent(subscriber)) {
               catchUpSeconds.putIfAbsent(subscriber, (System.nanoTime() - startNanos) / 1e9);
             }
           }
           return catchUpSeconds.keySet().containsAll(cluster.subscribers());
         };
-    if (!cluster.await(CATCH_UP_TIMEOUT, allCaughtUp)) {
+    if (!cluster.follow(CATCH_UP_TIMEOUT, allCaughtUp)) {
       problems.add("a subscriber did not catch up within " + CATCH_UP_TIMEOUT.toSeconds() + " s");
     }
   }
@@ -151,35 +153,40 @@ final class DeliveryTrial {
    * Pauses the publisher and waits for its last events. The checker reports any that are absent.
    */
   private void drain() {
-    if (!publisher.isKilled()) {
-      publisher.setRate(0);
-      Lab.require(
-          cluster.await(DRAIN_TIMEOUT, () -> publisher.get("rate") == 0),
-          "the publisher is blocked");
+    if (!publisher.hasEnded()) {
+      publisher.send("rate 0");
+      Lab.require(cluster.follow(DRAIN_TIMEOUT, publisher::isIdle), "the publisher is blocked");
     }
     BooleanSupplier drained =
-        () ->
-            cluster.subscribers().stream().allMatch(one -> one.position(publisher) == lastEvent());
-    if (cluster.await(DRAIN_TIMEOUT, drained)
-        && cluster.await(QUIET, () -> !drained.getAsBoolean())) {
+        () -> cluster.subscribers().stream().allMatch(one -> positionOf(one) == lastEvent());
+    if (cluster.follow(DRAIN_TIMEOUT, drained)
+        && cluster.follow(QUIET, () -> !drained.getAsBoolean())) {
       // A subscriber has received a further event of a killed publisher.
-      var unused = cluster.await(DRAIN_TIMEOUT, drained);
+      var unused = cluster.follow(DRAIN_TIMEOUT, drained);
     }
   }
 
   /** Returns the event at which all subscribers must end. */
   private long lastEvent() {
-    return publisher.isKilled()
-        ? cluster.subscribers().stream().mapToLong(one -> one.position(publisher)).max().orElse(0)
+    return publisher.hasEnded()
+        ? cluster.subscribers().stream().mapToLong(this::positionOf).max().orElse(0)
         : published();
   }
 
   /** Returns whether a subscriber is less than a second behind the publisher. */
-  private boolean isCurrent(Service subscriber) {
-    return published() - subscriber.position(publisher) < rate;
+  private boolean isCurrent(WorkerHandle subscriber) {
+    return published() - positionOf(subscriber) < rate;
+  }
+
+  /** Returns the highest event of the publisher that a process has published or handled. */
+  private long positionOf(WorkerHandle service) {
+    return service.get(DeliveryProcess.positionField(publisher.number));
   }
 
   private Sample sample() {
-    return new Sample(published(), publisher.get("nanos"));
+    JsonNode state = publisher.state();
+    return new Sample(
+        state.path(DeliveryProcess.positionField(publisher.number)).asLong(),
+        state.path("nanos").asLong());
   }
 }

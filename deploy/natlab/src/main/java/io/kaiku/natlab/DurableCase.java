@@ -2,21 +2,14 @@ package io.kaiku.natlab;
 
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Spec;
 
 /**
  * Checks the guarantees of durable topics under faults. The faults run one after another on the
@@ -26,13 +19,11 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "durable",
     description = "No acknowledged event is lost while processes, disks, links and clocks fail.")
-final class DurableCase implements Callable<Integer> {
+final class DurableCase extends FaultCase {
   private static final int MAX_EVENTS = 2_000_000;
   private static final int MAX_RATE = 200_000;
   private static final int MAX_EVENT_BYTES = 65_536;
   private static final int UNSUPPORTED = 77;
-
-  @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
       names = "--layout",
@@ -95,120 +86,95 @@ final class DurableCase implements Callable<Integer> {
           "Test the lab itself: skip the keepers' syncs, and require that power-loss loses events.")
   private boolean withoutSync;
 
-  @Option(
-      names = "--directory",
-      paramLabel = "DIR",
-      description = "Keep the logs and disk images here. Default: keep only those of a failure.")
-  private @Nullable Path directory;
-
   @Override
   public Integer call() throws IOException {
-    if (events < 1_000
-        || events > MAX_EVENTS
-        || rate < 100
-        || rate > MAX_RATE
-        || timeoutSeconds < 1) {
-      throw new ParameterException(
-          spec.commandLine(),
-          "--events must be 1000 to "
-              + MAX_EVENTS
-              + ", --rate 100 to "
-              + MAX_RATE
-              + ", and --timeout positive");
-    }
-    if (eventBytes < Long.BYTES || eventBytes > MAX_EVENT_BYTES) {
-      throw new ParameterException(
-          spec.commandLine(), "--event-bytes must be 8 to " + MAX_EVENT_BYTES);
-    }
+    requireOption(
+        events >= 1_000 && events <= MAX_EVENTS, "--events must be 1000 to " + MAX_EVENTS);
+    requireOption(rate >= 100 && rate <= MAX_RATE, "--rate must be 100 to " + MAX_RATE);
+    requireOption(timeoutSeconds > 0, "--timeout must be positive");
+    requireOption(
+        eventBytes >= Long.BYTES && eventBytes <= MAX_EVENT_BYTES,
+        "--event-bytes must be 8 to " + MAX_EVENT_BYTES);
     List<DurableFault> possible =
         Stream.of(DurableFault.values()).filter(fault -> fault.appliesTo(layout)).toList();
-    if (!possible.containsAll(faults)) {
-      throw new ParameterException(
-          spec.commandLine(), "the layout " + layout + " has only the faults " + possible);
-    }
+    requireOption(
+        possible.containsAll(faults), "the layout " + layout + " has only the faults " + possible);
     faults = faults.isEmpty() ? possible : faults;
-    if (withoutSync && layout != DurableLayout.PUBLISHER) {
-      throw new ParameterException(spec.commandLine(), "--without-sync needs --layout publisher");
-    }
+    requireOption(
+        !withoutSync || layout == DurableLayout.PUBLISHER,
+        "--without-sync needs --layout publisher");
     if (!LoopDisk.isSupported()) {
       System.err.println("This case needs loop devices: run it as root.");
       return UNSUPPORTED;
     }
-    Path parent =
-        Objects.requireNonNullElse(directory, Path.of(System.getProperty("java.io.tmpdir")));
-    Path files =
-        Files.createTempDirectory(Files.createDirectories(parent), "kaiku-durable-")
-            .toAbsolutePath();
-    try (var cluster =
-        new DurableCluster(
-            layout, eventBytes, files, Duration.ofSeconds(timeoutSeconds), settings)) {
-      cluster.install();
-      printRow(
-          "",
-          "acknowledged",
-          "failed",
-          "pause",
-          "lost",
-          "reordered",
-          "invented",
-          "twice",
-          "repeated",
-          "fenced",
-          "time");
-      if (withoutSync) {
-        runWithoutSync(cluster);
-      } else {
-        runFaults(cluster);
-      }
-    } catch (RuntimeException e) {
-      System.out.println("FAILED: " + Objects.requireNonNullElse(e.getMessage(), e.toString()));
-      System.out.println("The logs and disk images are in " + files);
-      return 1;
-    }
-    if (directory == null) {
-      Lab.delete(files);
-    }
-    return 0;
+    System.out.println("A pause in brackets includes a time without a healthy majority.");
+    printRow(
+        "",
+        "acknowledged",
+        "failed",
+        "pause",
+        "lost",
+        "reordered",
+        "invented",
+        "twice",
+        "repeated",
+        "fenced",
+        "time");
+    Duration timeout = Duration.ofSeconds(timeoutSeconds);
+    runUntilFailure(
+        files -> new DurableCluster(layout, eventBytes, files, timeout, settings), steps());
+    return summarise();
   }
 
-  private void runFaults(DurableCluster cluster) throws IOException {
-    for (DurableFault fault : faults) {
-      if (!fault.destroysEvents(layout)) {
-        run(fault, cluster);
-      }
+  private List<Step<DurableCluster>> steps() {
+    List<Step<DurableCluster>> steps = new ArrayList<>();
+    steps.add(new Step<>("start", DurableCluster::install));
+    if (withoutSync) {
+      steps.add(new Step<>("power-loss without syncs", this::runWithoutSync));
+      return steps;
     }
+    faults.stream()
+        .filter(fault -> !fault.destroysEvents(layout))
+        .map(this::stepOf)
+        .forEach(steps::add);
+    steps.add(new Step<>("replays", DurableCase::checkReplays));
+    faults.stream()
+        .filter(fault -> fault.destroysEvents(layout))
+        .map(this::stepOf)
+        .forEach(steps::add);
+    if (layout.isOrdered()) {
+      steps.add(new Step<>("repeated IDs", DurableCase::checkIdsWereRepeated));
+    }
+    return steps;
+  }
+
+  private Step<DurableCluster> stepOf(DurableFault fault) {
+    return new Step<>(fault.toString(), cluster -> run(fault, cluster));
+  }
+
+  private static void checkReplays(DurableCluster cluster) {
     long ended = cluster.total("replays") + cluster.keepers.size();
     Lab.require(
         replayAtEachKeeperAlone(cluster).stream().allMatch(Verdict::isExactlyOnce),
         "a keeper does not have each event once and in order");
     Lab.require(cluster.total("replays") == ended, "a replay has not completed");
-    for (DurableFault fault : faults) {
-      if (fault.destroysEvents(layout)) {
-        run(fault, cluster);
-      }
-    }
-    if (layout.isOrdered()) {
-      System.out.println(cluster.total("duplicates") + " events repeated an ID and were dropped.");
-      Lab.require(cluster.total("duplicates") > 0, "no event has repeated an ID; raise --rate");
-    }
-    System.out.println("A pause in brackets includes a time without a healthy majority.");
+  }
+
+  private static void checkIdsWereRepeated(DurableCluster cluster) {
+    System.out.println(cluster.total("duplicates") + " events repeated an ID and were dropped.");
+    Lab.require(cluster.total("duplicates") > 0, "no event has repeated an ID; raise --rate");
   }
 
   private void run(DurableFault fault, DurableCluster cluster) throws IOException {
     long startNanos = System.nanoTime();
     var trial = new DurableTrial(cluster, events);
-    try {
-      trial.run(fault, rate, follower ? DurableNode.KEEPER_US : DurableNode.KEEPER_EU);
-      Verdict verdict = cluster.histories.judgeSubscription();
-      double seconds = (double) trial.longestPause().toMillis() / 1e3;
-      String pause = String.format(Locale.ROOT, trial.isOutage() ? "(%.1f s)" : "%.1f s", seconds);
-      print(fault.toString(), verdict, trial.failed(), pause, startNanos);
-      trial.check(verdict);
-      Lab.require(trial.isOutage() || seconds <= maxPauseSeconds, "publishing paused for " + pause);
-    } catch (RuntimeException e) {
-      throw new IllegalStateException(
-          fault + ": " + Objects.requireNonNullElse(e.getMessage(), e.toString()), e);
-    }
+    trial.run(fault, rate, follower ? DurableNode.KEEPER_US : DurableNode.KEEPER_EU);
+    Verdict verdict = cluster.history.judgeSubscription();
+    double seconds = (double) trial.longestPause().toMillis() / 1e3;
+    String pause = String.format(Locale.ROOT, trial.isOutage() ? "(%.1f s)" : "%.1f s", seconds);
+    print(fault.toString(), verdict, trial.failed(), pause, startNanos);
+    trial.check(verdict);
+    Lab.require(trial.isOutage() || seconds <= maxPauseSeconds, "publishing paused for " + pause);
   }
 
   private void runWithoutSync(DurableCluster cluster) throws IOException {

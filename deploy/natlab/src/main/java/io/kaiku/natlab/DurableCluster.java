@@ -1,6 +1,9 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.harness.Jvm;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.natlab.HostLayout.Addresses;
 import io.kaiku.natlab.HostLayout.Host;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
@@ -14,17 +17,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The hosts, disks and processes of {@link DurableCase}. */
-final class DurableCluster implements AutoCloseable {
+final class DurableCluster extends WorkerCluster<DurableNode> {
   static final String TOPIC = "orders";
 
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   private static final int SLOW_RATE = 2_000;
-  private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
+  private static final List<String> JVM_OPTIONS =
+      Jvm.shortLived("-Xmx512m", "-XX:+ExitOnOutOfMemoryError");
 
   /** How long a replay may be without progress. */
   private static final Duration STALL = Duration.ofSeconds(15);
@@ -39,17 +42,14 @@ final class DurableCluster implements AutoCloseable {
   final DurableLayout layout;
   final List<DurableNode> keepers;
   final List<DurableNode> nodes;
-  final Path directory;
-  final DurableHistory histories;
+  final DurableHistory history;
 
-  private final Duration timeout;
   private final String settings;
   private final int eventBytes;
   private final Map<String, Integer> hostCounts = new HashMap<>();
   private final Map<DurableNode, Host> hosts = new EnumMap<>(DurableNode.class);
   private final Map<DurableNode, LoopDisk> disks = new EnumMap<>(DurableNode.class);
-  private final Map<DurableNode, ReportingProcess> latest = new EnumMap<>(DurableNode.class);
-  private final List<ReportingProcess> started = new ArrayList<>();
+
   private int rate;
   private boolean usesIds;
   private long slowDownAt = Long.MAX_VALUE;
@@ -64,15 +64,13 @@ final class DurableCluster implements AutoCloseable {
   DurableCluster(
       DurableLayout layout, int eventBytes, Path directory, Duration timeout, String overrides)
       throws IOException {
+    super(directory, timeout);
     this.layout = layout;
     this.keepers = layout.keepers();
     this.nodes = Stream.concat(keepers.stream(), DurableNode.CLIENTS.stream()).toList();
     this.eventBytes = eventBytes;
     this.usesIds = layout.isOrdered();
-    this.directory = directory;
-    this.timeout = timeout;
-    this.histories =
-        new DurableHistory(new SharedHistory(directory.resolve("history")), layout.isOrdered());
+    this.history = new DurableHistory(new SharedHistory(historyFile()), layout.isOrdered());
     nodes.forEach(this::giveNewHost);
     keepers.forEach(keeper -> disks.put(keeper, new LoopDisk(directory, keeper.toString())));
     this.settings =
@@ -124,16 +122,11 @@ final class DurableCluster implements AutoCloseable {
         : List.of(storeOf(keeper));
   }
 
-  /** Returns all processes of a node so far. */
-  List<ReportingProcess> processesOf(DurableNode node) {
-    return started.stream().filter(process -> process.name.startsWith(node + ".")).toList();
-  }
-
   /** Starts all nodes for the first time. */
   void install() {
     start(keepers);
     if (layout == DurableLayout.GROUP) {
-      reachPlan(keepers.stream().map(this::idOf).collect(Collectors.joining(" ", "found ", "")));
+      reachPlan("found");
     }
     start(DurableNode.CLIENTS);
   }
@@ -154,20 +147,15 @@ final class DurableCluster implements AutoCloseable {
   }
 
   private void reachPlan(String command) {
-    long before = total("plans");
-    on(DurableNode.KEEPER_AP).command(command);
-    await("the group has completed '" + command + "'", () -> total("plans") > before);
+
+    on(DurableNode.KEEPER_AP).send(command);
+    await("the group has completed '" + command + "'", on(DurableNode.KEEPER_AP)::isIdle);
   }
 
   /** Begins a new history. Its events have no IDs, which could repeat those of forgotten events. */
   void forgetHistory() {
     usesIds = false;
-    histories.forget();
-  }
-
-  /** Returns the latest process of a node. */
-  ReportingProcess on(DurableNode node) {
-    return Objects.requireNonNull(latest.get(node));
+    history.forget();
   }
 
   /**
@@ -177,65 +165,31 @@ final class DurableCluster implements AutoCloseable {
    */
   void start(List<DurableNode> nodes, String... wrapper) {
     for (DurableNode node : nodes) {
-      String number = Integer.toString(started.size() + 1);
-      List<String> command = new ArrayList<>(List.of(wrapper));
-      command.addAll(
-          Lab.javaCommand(
-              hostsOf(List.of(node)).getFirst().namespace(),
-              List.of(
-                  "-Xmx512m",
-                  "-XX:+UseSerialGC",
-                  "-XX:TieredStopAtLevel=1",
-                  "-XX:+ExitOnOutOfMemoryError"),
-              DurableProcess.class));
-      String history = directory.resolve("history").toString();
-      command.addAll(
-          List.of(
-              node.name(),
-              number,
-              history,
-              dataOf(node).toString(),
-              settingsOf(node),
-              Integer.toString(eventBytes)));
-      started.add(new ReportingProcess(node + "." + number, directory, command));
-      latest.put(node, started.getLast());
+      String namespace = hostsOf(List.of(node)).getFirst().namespace();
+      List<String> java = new ArrayList<>(List.of(wrapper));
+      java.addAll(Lab.javaCommand(namespace, JVM_OPTIONS, DurableProcess.class));
+      var bus =
+          new BusSetup(
+              node.dataCentre(), "0.0.0.0:4001", List.of(), dataOf(node), settingsOf(node));
+      launch(node, java, new DurableProcess.Setup(bus, node, eventBytes));
     }
-    Lab.require(
-        follow(START_TIMEOUT, () -> nodes.stream().allMatch(node -> on(node).get("clockMs") != 0)),
-        nodes + " did not start");
+    awaitStarted(nodes);
     setRate(rate);
   }
 
   /** Stops nodes gracefully, and starts them again. */
   void restart(List<DurableNode> nodes, String... wrapper) {
-    nodes.forEach(node -> on(node).stop());
+    nodes.forEach(this::stop);
     start(nodes, wrapper);
-  }
-
-  /** Sends SIGKILL to all nodes at once. */
-  void kill(List<DurableNode> nodes) {
-    signal("KILL", nodes);
-    nodes.forEach(node -> on(node).kill());
-  }
-
-  void signal(String signal, List<DurableNode> nodes) {
-    Lab.sh(
-        nodes.stream()
-            .map(node -> Long.toString(on(node).pid()))
-            .collect(Collectors.joining(" ", "kill -" + signal + " ", "")));
   }
 
   /** Sets the events per second of all publishers together. */
   void setRate(int eventsPerSecond) {
     rate = eventsPerSecond;
+    String command = "rate " + (rate / DurableNode.PUBLISHERS.size()) + " " + usesIds;
     DurableNode.PUBLISHERS.stream()
-        .filter(latest::containsKey)
-        .map(this::on)
-        .filter(publisher -> !publisher.isKilled())
-        .forEach(
-            publisher ->
-                publisher.command(
-                    "rate " + (rate / DurableNode.PUBLISHERS.size()) + " " + usesIds));
+        .filter(this::isRunning)
+        .forEach(publisher -> on(publisher).send(command));
   }
 
   /**
@@ -243,11 +197,6 @@ final class DurableCluster implements AutoCloseable {
    */
   void slowDownAt(long acknowledged) {
     slowDownAt = acknowledged;
-  }
-
-  /** Returns the sum of a counter over all processes so far. */
-  long total(String counter) {
-    return started.stream().mapToLong(process -> process.get(counter)).sum();
   }
 
   /** Returns the status of the topic, as a publisher has last read it. */
@@ -261,53 +210,20 @@ final class DurableCluster implements AutoCloseable {
    */
   List<Verdict> replay(List<DurableNode> keepers) {
     long ended = total("replays") + keepers.size();
-    keepers.forEach(keeper -> on(keeper).command("replay"));
+    keepers.forEach(keeper -> on(keeper).send("replay"));
     for (boolean progresses = true; progresses && total("replays") < ended; ) {
       long before = total("replayed");
       progresses = follow(STALL, () -> total("replayed") > before || total("replays") == ended);
     }
-    return keepers.stream()
-        .map(keeper -> histories.judgeReplay(1 + started.indexOf(on(keeper))))
-        .toList();
-  }
-
-  /** Waits for a condition, and fails with the state of all nodes after the timeout. */
-  void await(String description, BooleanSupplier condition) {
-    if (!follow(timeout, condition)) {
-      throw new IllegalStateException(
-          latest.values().stream()
-              .map(process -> "\n    " + process.name + ": " + process.state())
-              .collect(Collectors.joining("", "timed out until " + description, "")));
-    }
-  }
-
-  /**
-   * Follows the states of the processes until a condition holds, and returns false after a time.
-   * The states of the newest running process set the pace.
-   */
-  private boolean follow(Duration limit, BooleanSupplier condition) {
-    long startNanos = System.nanoTime();
-    do {
-      started.reversed().stream()
-          .filter(process -> !process.isKilled())
-          .findFirst()
-          .orElseThrow()
-          .update(Duration.ofMillis(200));
-      started.forEach(process -> process.update(Duration.ZERO));
-      if (total("acknowledged") >= slowDownAt) {
-        slowDownAt = Long.MAX_VALUE;
-        setRate(Math.min(rate, SLOW_RATE));
-      }
-      if (condition.getAsBoolean()) {
-        return true;
-      }
-    } while (System.nanoTime() - startNanos < limit.toNanos());
-    return false;
+    return keepers.stream().map(keeper -> history.judgeReplay(on(keeper).number)).toList();
   }
 
   @Override
-  public void close() {
-    started.forEach(ReportingProcess::kill);
+  protected void onPoll() {
+    if (total("acknowledged") >= slowDownAt) {
+      slowDownAt = Long.MAX_VALUE;
+      setRate(Math.min(rate, SLOW_RATE));
+    }
   }
 
   private Path dataOf(DurableNode node) {

@@ -8,6 +8,7 @@ import static io.kaiku.natlab.DurableNode.PUBLISHERS;
 import static io.kaiku.natlab.DurableNode.PUBLISHER_EU;
 
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.natlab.HostLayout.Host;
 import java.io.IOException;
 import java.net.Socket;
@@ -141,7 +142,7 @@ enum DurableFault {
       case DISK_READ_ONLY -> {
         cluster.diskOf(KEEPER_EU).makeReadOnly();
         holdWithFailedStore(trial);
-        cluster.on(KEEPER_EU).stop();
+        cluster.stop(KEEPER_EU);
         cluster.diskOf(KEEPER_EU).remount();
         cluster.start(VICTIM);
       }
@@ -263,7 +264,7 @@ enum DurableFault {
 
   private static void restore(DurableTrial trial, List<Path> directories) throws IOException {
     DurableCluster cluster = trial.cluster;
-    StoreDamage.backUp(cluster.on(KEEPER_EU), directories);
+    StoreDamage.backUp(cluster, KEEPER_EU, directories);
     trial.publishUntil(0.2);
     trial.awaitCommitted();
     cluster.kill(VICTIM);
@@ -338,10 +339,7 @@ enum DurableFault {
     }
     cluster.await(
         "the publishers' errors say '" + FULL + "'",
-        () ->
-            PUBLISHERS.stream()
-                .allMatch(
-                    one -> cluster.on(one).state().path("lastFailure").asText().contains(FULL)));
+        () -> cluster.all(PUBLISHERS, one -> one.text("lastFailure").contains(FULL)));
     trial.awaitGrowth("live", trial.cluster.keepers);
     trial.awaitCommitted();
     majorityOf(cluster).forEach(keeper -> cluster.diskOf(keeper).free());
@@ -412,7 +410,7 @@ enum DurableFault {
         "env",
         "_JAVA_OPTIONS=-Xmx" + SMALL_HEAP_MIB + "m");
     for (DurableNode node : EU) {
-      ReportingProcess process = cluster.on(node);
+      WorkerHandle process = cluster.on(node);
       Lab.require(
           process.get("maxHeap") <= (long) SMALL_HEAP_MIB << 20
               && Lab.contains(

@@ -24,13 +24,13 @@ final class DurableLoss {
     List<Path> volume = cluster.volumeOf(KEEPER_EU);
     trial.allowOutage();
     if (fault == DurableFault.STORE_RESTORED) {
-      StoreDamage.backUp(cluster.on(KEEPER_EU), volume);
+      StoreDamage.backUp(cluster, KEEPER_EU, volume);
     }
     trial.publishUntil(0.2);
     trial.awaitCommitted();
     trial.pause();
     trial.awaitSettled();
-    trial.check(cluster.histories.judgeSubscription());
+    trial.check(cluster.history.judgeSubscription());
     cluster.kill(cluster.keepers);
     cluster.forgetHistory();
     switch (fault) {
@@ -44,7 +44,7 @@ final class DurableLoss {
     trial.resume();
     if (fault == DurableFault.BITS_FLIPPED) {
       // The scrubber takes a day for a pass, so a replay must find the damage.
-      cluster.on(KEEPER_EU).command("replay");
+      cluster.on(KEEPER_EU).send("replay");
       trial.awaitLogged(cluster.keepers, "are damaged");
       trial.awaitUnavailable(KEEPER_EU);
     } else if (fault == DurableFault.STORE_WIPED) {
@@ -54,7 +54,7 @@ final class DurableLoss {
     } else {
       trial.awaitLogged(cluster.keepers, "acknowledged events");
     }
-    cluster.on(KEEPER_EU).command("give-up");
+    cluster.on(KEEPER_EU).send("give-up");
   }
 
   /**
@@ -67,7 +67,7 @@ final class DurableLoss {
     List<DurableNode> witness = List.of(KEEPER_US);
     trial.allowOutage();
     cluster.kill(List.of(KEEPER_AP));
-    StoreDamage.backUp(cluster.on(KEEPER_EU), cluster.volumeOf(KEEPER_EU));
+    StoreDamage.backUp(cluster, KEEPER_EU, cluster.volumeOf(KEEPER_EU));
     trial.publishUntil(0.2);
     trial.awaitCommitted();
     cluster.kill(List.of(KEEPER_EU, KEEPER_US));
@@ -83,7 +83,7 @@ final class DurableLoss {
     trial.awaitLogged(majority, "acknowledged events may be missing");
     trial.awaitAllWorking();
 
-    cluster.on(KEEPER_US).stop();
+    cluster.stop(KEEPER_US);
     StoreDamage.wipe(cluster.volumeOf(KEEPER_US));
     cluster.start(witness);
   }

@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,10 +28,10 @@ final class DurableTrial {
   private final long events;
 
   /** The failed publishes of each process before the trial. */
-  private final Map<ReportingProcess, Long> failedBefore = new HashMap<>();
+  private final Map<WorkerHandle, Long> failedBefore = new HashMap<>();
 
   /** The processes of the publishers that have ended before the trial. */
-  private final List<ReportingProcess> ended;
+  private final List<WorkerHandle> ended;
 
   /** The publishers that can reach a healthy majority of the keepers throughout. */
   private final Set<DurableNode> spared = EnumSet.copyOf(DurableNode.PUBLISHERS);
@@ -47,14 +48,14 @@ final class DurableTrial {
     this.cluster = cluster;
     this.events = events;
     processesOf(spared).forEach(process -> failedBefore.put(process, process.get("failed")));
-    this.ended = processesOf(spared).filter(ReportingProcess::isKilled).toList();
+    this.ended = processesOf(spared).filter(WorkerHandle::hasEnded).toList();
   }
 
   /** Runs the trial. Throws if the fault has no effect, or if the nodes do not recover. */
   void run(DurableFault fault, int rate, DurableNode leader) throws IOException {
     warmUp(rate);
     cluster.moveLeaderTo(leader);
-    spared.forEach(publisher -> cluster.on(publisher).command("reset-pause"));
+    spared.forEach(publisher -> cluster.on(publisher).send("reset-pause"));
     acknowledgedBefore = cluster.total("acknowledged");
     cluster.slowDownAt(acknowledgedBefore + events);
     fault.inject(this);
@@ -100,7 +101,7 @@ final class DurableTrial {
         .sum();
   }
 
-  private Stream<ReportingProcess> processesOf(Collection<DurableNode> nodes) {
+  private Stream<WorkerHandle> processesOf(Collection<DurableNode> nodes) {
     return nodes.stream().flatMap(node -> cluster.processesOf(node).stream());
   }
 
@@ -116,7 +117,7 @@ final class DurableTrial {
         failedAt(spared) == 0,
         "publishes have failed: "
             + DurableNode.PUBLISHERS.stream()
-                .map(publisher -> cluster.on(publisher).state().path("lastFailure").asText())
+                .map(publisher -> cluster.on(publisher).text("lastFailure"))
                 .toList());
   }
 
@@ -167,11 +168,10 @@ final class DurableTrial {
     cluster.await(
         "publishing has stalled",
         () ->
-            DurableNode.PUBLISHERS.stream()
-                .allMatch(
-                    publisher ->
-                        System.nanoTime() - cluster.on(publisher).get("acknowledgedNanos")
-                            > time.toNanos()));
+            cluster.all(
+                DurableNode.PUBLISHERS,
+                publisher ->
+                    System.nanoTime() - publisher.get("acknowledgedNanos") > time.toNanos()));
   }
 
   /** Waits until the latest process of any of these nodes has logged a text. */
@@ -245,9 +245,9 @@ final class DurableTrial {
     cluster.await(
         "all events have a result",
         () ->
-            DurableNode.PUBLISHERS.stream()
-                .map(cluster::on)
-                .allMatch(publisher -> publisher.get("rate") + publisher.get("open") == 0));
+            cluster.all(
+                DurableNode.PUBLISHERS,
+                publisher -> publisher.isIdle() && publisher.get("open") == 0));
   }
 
   /** Starts the publishers again after a {@link #pause}. */

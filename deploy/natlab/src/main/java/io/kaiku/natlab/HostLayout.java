@@ -38,7 +38,12 @@ record HostLayout(Host publisher, List<Host> subscribers, List<Host> relays) {
     }
   }
 
-  record Host(String name, String dataCentre, String namespace, String address) {}
+  record Host(String name, String dataCentre, String namespace, String address) {
+    @Override
+    public String toString() {
+      return name;
+    }
+  }
 
   /** Creates the namespaces. Call it at most once for each kind of addresses. */
   static HostLayout create(Addresses kind) {

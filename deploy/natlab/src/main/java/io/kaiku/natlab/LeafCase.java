@@ -3,6 +3,7 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.harness.Jvm;
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.bench.bus.FileTrees;
 import io.kaiku.leaf.Leaf;
 import java.io.File;
 import java.io.IOException;
@@ -135,7 +136,7 @@ final class LeafCase implements Callable<Integer> {
       }
     } finally {
       devices.forEach(device -> device.process.kill());
-      Lab.delete(directory);
+      FileTrees.delete(directory);
     }
     return 0;
   }

@@ -6,6 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.lab.bench.bus.FileTrees;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,7 +57,7 @@ final class PersonaDemo implements Callable<Integer> {
     try {
       run();
     } finally {
-      Lab.delete(directory);
+      FileTrees.delete(directory);
     }
     return 0;
   }

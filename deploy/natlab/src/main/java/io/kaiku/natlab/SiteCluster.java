@@ -6,6 +6,9 @@ import io.kaiku.interop.PeerProcess;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.Worker;
+import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.natlab.HostLayout.Host;
 import io.kaiku.node.trust.CertificateAuthority;
 import io.kaiku.node.trust.ServiceCertificate;
@@ -18,14 +21,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The processes on a {@link SiteNetwork}: {@code kaiku node} on the host of each node, and a {@link
@@ -34,10 +35,14 @@ import java.util.stream.Stream;
  * <p>The keeper group has three members, none of which is a node. It is led from eu, which has only
  * one of them, so every acknowledgement needs another site.
  */
-final class SiteCluster implements AutoCloseable {
+final class SiteCluster extends WorkerCluster<String> {
   static final String DURABLE_TOPIC = "orders";
 
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final String KEEPER =
+      "kaiku.durable { topic.order = topic, catalogue.enabled = on, keep = ["
+          + DURABLE_TOPIC
+          + "] }";
   private static final String POLICY =
       """
       node     may serve kaiku.border
@@ -48,12 +53,10 @@ final class SiteCluster implements AutoCloseable {
       """;
 
   final SiteNetwork network;
-  final Path directory;
 
   private final Setup setup;
   private final List<String> keeperSites;
   private final Map<Host, PeerProcess> nodes = new HashMap<>();
-  private final Map<String, ReportingProcess> services = new LinkedHashMap<>();
   private int starts;
 
   /** What the nodes are. */
@@ -78,8 +81,8 @@ final class SiteCluster implements AutoCloseable {
   /** Creates the network and the certificates. All files and logs go to a directory. */
   SiteCluster(Setup setup, int firstSiteNumber, Path directory)
       throws IOException, MalformedException {
+    super(directory, TIMEOUT);
     this.setup = setup;
-    this.directory = directory;
     this.network = new SiteNetwork(setup.layout, setup.sites, firstSiteNumber);
     this.keeperSites = List.of("eu", "us", setup.sites.contains("ap") ? "ap" : "us");
     issueCertificates();
@@ -125,11 +128,12 @@ final class SiteCluster implements AutoCloseable {
       command.addAll(List.of("--seed", seedAt(network.servicesIn(site))));
     }
     Path log = directory.resolve(node.name() + "." + ++starts + ".log");
-    nodes.put(node, PeerProcess.start(node.name(), ReportingProcess.logging(log, command)));
+    command.addAll(0, List.of("sh", "-c", "exec \"$@\" 2> \"$0\"", log.toString()));
+    nodes.put(node, PeerProcess.start(node.name(), command));
   }
 
   /** Returns the latest process of a node. */
-  PeerProcess on(Host node) {
+  PeerProcess processOf(Host node) {
     return Objects.requireNonNull(nodes.get(node));
   }
 
@@ -144,41 +148,19 @@ final class SiteCluster implements AutoCloseable {
           isReleased(site)
               ? Lab.javaCommand(namespace, options(), releasedClassPath(), SiteProcess.class)
               : Lab.javaCommand(namespace, options(), SiteProcess.class);
-      List<Host> seeds =
-          setup.nodes == Nodes.LATER_BORDERS
-              ? List.of(network.servicesIn("eu"))
-              : network.nodesIn(site);
-      command.addAll(List.of(site, history().toString()));
-      command.add(seeds.stream().map(SiteCluster::seedAt).collect(Collectors.joining(",")));
-      command.add(settingsOf("service", 0) + dataDirectory(site + "-service"));
-      command.add(settingsOf("service", 1));
+      List<BusSetup> buses = new ArrayList<>();
+      buses.add(busOf(site, 0, directory.resolve(site + "-service"), settingsOf("service")));
+      buses.add(busOf(site, 1, null, settingsOf("service")));
       for (int keeper = 0; keeper < keeperSites.size(); keeper++) {
         if (keeperSites.get(keeper).equals(site)) {
-          command.add(
-              settingsOf("keeper", SiteProcess.SERVICES + keeper)
-                  + dataDirectory("keeper-" + keeper)
-                  + "kaiku.durable { topic.order = topic, catalogue.enabled = on, keep = ["
-                  + DURABLE_TOPIC
-                  + "] }");
+          Path data = directory.resolve("keeper-" + keeper);
+          buses.add(
+              busOf(site, SiteProcess.SERVICES + keeper, data, settingsOf("keeper") + KEEPER));
         }
       }
-      services.put(site, new ReportingProcess(site + "-services." + ++starts, directory, command));
+      launch(site, command, new SiteProcess.Setup(site, buses));
     }
-    await(
-        "the services have started",
-        () -> services.values().stream().allMatch(process -> process.state().has("commands")));
-  }
-
-  /** Returns the latest process with the services of a site. */
-  ReportingProcess in(String site) {
-    return Objects.requireNonNull(services.get(site));
-  }
-
-  /** Has the services of a site execute a command, and waits until they have completed it. */
-  void execute(String site, String command) {
-    long before = in(site).get("commands");
-    in(site).command(command);
-    await(site + " has completed '" + command + "'", () -> in(site).get("commands") > before);
+    awaitStarted(sites);
   }
 
   /** Waits until each bus is connected to all border nodes of its site, and has all paths. */
@@ -189,8 +171,8 @@ final class SiteCluster implements AutoCloseable {
             "the services of " + site + " reach their border nodes and all sites",
             () -> {
               execute(site, "borders");
-              return in(site).get("borders") == network.nodesIn(site).size()
-                  && in(site).get("paths") == network.sites.size() - 1;
+              return on(site).get("borders") == network.nodesIn(site).size()
+                  && on(site).get("paths") == network.sites.size() - 1;
             });
       }
     }
@@ -199,53 +181,13 @@ final class SiteCluster implements AutoCloseable {
   /** Returns the term of the keeper group, which rises with each election. */
   long term() {
     execute("eu", "term");
-    return in("eu").get("term");
-  }
-
-  Path history() {
-    return directory.resolve("history");
-  }
-
-  /** Waits for a condition, and fails with the states of the services after the timeout. */
-  void await(String description, BooleanSupplier condition) {
-    awaitNone(description, () -> condition.getAsBoolean() ? List.of() : states());
-  }
-
-  /** Waits until a list of problems is empty, and fails with that list after the timeout. */
-  void awaitNone(String description, Supplier<List<String>> problems) {
-    if (!follow(TIMEOUT, () -> problems.get().isEmpty())) {
-      throw new IllegalStateException("timed out until " + description + ": " + problems.get());
-    }
-  }
-
-  /**
-   * Follows the states of the services until a condition holds, and returns false after a time. The
-   * states of eu, whose services are never killed, set the pace.
-   */
-  boolean follow(Duration limit, BooleanSupplier condition) {
-    long startNanos = System.nanoTime();
-    do {
-      in("eu").update(Duration.ofMillis(200));
-      for (ReportingProcess process : services.values()) {
-        process.update(Duration.ZERO);
-        String failure = process.state().path("failure").asText();
-        Lab.require(failure.isEmpty(), process.name + " has failed: " + failure);
-      }
-      if (condition.getAsBoolean()) {
-        return true;
-      }
-    } while (System.nanoTime() - startNanos < limit.toNanos());
-    return false;
+    return on("eu").get("term");
   }
 
   @Override
   public void close() {
-    services.values().forEach(ReportingProcess::kill);
+    super.close();
     nodes.values().forEach(PeerProcess::kill);
-  }
-
-  private List<String> states() {
-    return services.values().stream().map(each -> each.name + " " + each.state()).toList();
   }
 
   private boolean isReleased(String site) {
@@ -261,11 +203,19 @@ final class SiteCluster implements AutoCloseable {
     return options;
   }
 
-  /** Returns the settings of a bus, which listens at an offset from the port of the nodes. */
-  private String settingsOf(String service, int portOffset) {
+  /** Returns a bus that listens at an offset from the port of the nodes. */
+  private BusSetup busOf(String site, int portOffset, @Nullable Path data, String settings) {
+    List<Host> seeds =
+        setup.nodes == Nodes.LATER_BORDERS
+            ? List.of(network.servicesIn("eu"))
+            : network.nodesIn(site);
+    String listen = "/ip4/0.0.0.0/tcp/" + (SiteNetwork.PORT + portOffset);
+    return new BusSetup(
+        site, listen, seeds.stream().map(SiteCluster::seedAt).toList(), data, settings);
+  }
+
+  private String settingsOf(String service) {
     var settings = new StringBuilder();
-    settings.append("kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/");
-    settings.append(SiteNetwork.PORT + portOffset).append("\"]\n");
     for (int keeper = 0; keeper < keeperSites.size(); keeper++) {
       Path key = directory.resolve("keeper-" + keeper).resolve("key");
       settings.append("kaiku.durable.topic.keepers." + keeperSites.get(keeper));
@@ -274,10 +224,6 @@ final class SiteCluster implements AutoCloseable {
     return settings
         + pathSetting("kaiku.trust.directory", service)
         + pathSetting("kaiku.trust.policy-file", "policy.pem");
-  }
-
-  private String dataDirectory(String name) {
-    return pathSetting("kaiku.node.data-folder", name);
   }
 
   private String pathSetting(String setting, String name) {
@@ -310,7 +256,7 @@ final class SiteCluster implements AutoCloseable {
     Lab.require(!release.isEmpty(), "release 1.1.0 is not built; start with deploy/natlab/run");
     return Stream.concat(
             Stream.of(release + "/classes", release + "/lib/*"),
-            Stream.of(SiteProcess.class, HistoryFile.class, PeerProcess.class)
+            Stream.of(SiteProcess.class, HistoryFile.class, Worker.class)
                 .map(type -> type.getProtectionDomain().getCodeSource().getLocation().getPath()))
         .collect(Collectors.joining(File.pathSeparator));
   }

@@ -86,7 +86,7 @@ enum SiteFault {
     if (isSilent) {
       network.setSilent(busiest, true);
     }
-    trial.cluster.on(busiest).kill();
+    trial.cluster.processOf(busiest).kill();
     Lab.step("all modes work without " + busiest.name(), trial::awaitTraffic);
     trial.continueFor(2);
     if (isSilent) {
@@ -101,7 +101,7 @@ enum SiteFault {
       Lab.step(
           node.name() + " is restarted",
           () -> {
-            trial.cluster.on(node).close();
+            trial.cluster.processOf(node).close();
             start(trial, node);
           });
     }
@@ -110,7 +110,7 @@ enum SiteFault {
 
   private static void start(SiteTrial trial, Host node) {
     trial.cluster.startNode(node);
-    trial.cluster.on(node).peerId();
+    trial.cluster.processOf(node).peerId();
     trial.cluster.awaitBorders();
   }
 
@@ -183,8 +183,8 @@ enum SiteFault {
     cluster.await(
         "the flood has arrived",
         () ->
-            cluster.in("eu").get("floodTotal") > 0
-                && cluster.in("us").get("flooded") == cluster.in("eu").get("floodTotal"));
+            cluster.on("eu").get("floodTotal") > 0
+                && cluster.on("us").get("flooded") == cluster.on("eu").get("floodTotal"));
     SiteHistory history = trial.end();
     trial.network.shapeLink("eu", LINK_MEGABITS, ROUND_TRIP_MS);
     for (Flood flood : floods) {
@@ -217,7 +217,7 @@ enum SiteFault {
     for (String site : trial.network.sites) {
       List<Host> nodes = trial.network.nodesIn(site);
       nodes.forEach(trial.cluster::startNode);
-      nodes.forEach(node -> trial.cluster.on(node).peerId());
+      nodes.forEach(node -> trial.cluster.processOf(node).peerId());
       Lab.step("all modes work with border nodes in " + site, trial::awaitTraffic);
     }
     Lab.step("the current services use the border nodes", trial.cluster::awaitBorders);

@@ -7,13 +7,15 @@ import io.kaiku.harness.HistoryFile;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.Worker;
+import io.kaiku.lab.faults.Workload;
 import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -24,7 +26,6 @@ import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -34,12 +35,8 @@ import org.jspecify.annotations.Nullable;
  * The services and keepers of one site of {@link SitesCase}, each with a bus of its own. It also
  * runs on release 1.1.0, where it must not get the commands {@code found}, {@code term} and {@code
  * borders}, which use internal types.
- *
- * <p>The arguments are the site, the history, the seeds, and the settings of each bus: first those
- * of two services, and then those of any keepers. It executes its commands one at a time, and
- * counts the completed ones in the field {@code commands} of its state.
  */
-public final class SiteProcess {
+public final class SiteProcess implements Workload {
   static final int SERVICES = 2;
   static final int BULK_EVENTS = 150;
   static final int BULK_BYTES = 32 << 10;
@@ -50,76 +47,70 @@ public final class SiteProcess {
   /** A higher rate overloads two cores if there are four sites. */
   private static final long BULK_INTERVAL_MS = 40;
 
+  private final Worker worker;
   private final String site;
   private final HistoryFile.Writer history;
   private final List<EventBus> buses = new ArrayList<>();
   private final List<AtomicLong> bulkCounts = new ArrayList<>();
-  private final Map<String, Object> state = new ConcurrentHashMap<>();
-  private final AtomicLong commands = new AtomicLong();
-  private final AtomicLong flooded = new AtomicLong();
+
   private @Nullable SiteTraffic traffic;
   private SiteTraffic.@Nullable Round round;
   private volatile boolean isFlooding;
 
-  private SiteProcess(String site, Path history, String[] seeds, List<String> settings)
-      throws IOException {
-    this.site = site;
-    this.history = new HistoryFile.Writer(history);
-    for (String each : settings) {
-      EventBus bus = EventBus.builder().dataCentre(site).seeds(seeds).config(each).startBlocking();
+  /** The buses of a site: first those of two services, and then those of any keepers. */
+  record Setup(String site, List<BusSetup> buses) {}
+
+  private SiteProcess(Worker worker, Setup setup) throws IOException {
+    this.worker = worker;
+    site = setup.site;
+    history = new HistoryFile.Writer(worker.historyFile());
+    for (BusSetup each : setup.buses) {
+      EventBus bus = each.start();
       var count = new AtomicLong();
       var unused = bus.topic("bulk", Codec.bytes()).subscribe(event -> count.incrementAndGet());
       buses.add(bus);
       bulkCounts.add(count);
     }
+    worker.put("peerId", buses.getFirst().id());
   }
 
   /** Runs until its input ends. */
-  public static void main(String[] arguments) throws IOException {
-    var process =
-        new SiteProcess(
-            arguments[0],
-            Path.of(arguments[1]),
-            arguments[2].split(","),
-            List.of(arguments).subList(3, arguments.length));
-    Lab.emit(
-        "ready",
-        Map.of("pid", ProcessHandle.current().pid(), "peerId", process.buses.getFirst().id()));
-    Lab.emitStates(process::state);
-    Lab.handleCommands(process::onCommand);
+  public static void main(String[] arguments) {
+    Worker.run(arguments, Setup.class, SiteProcess::new);
   }
 
-  private void onCommand(String[] words) {
-    try {
-      switch (words[0]) {
-        case "found" -> found();
-        case "term" -> readTerm();
-        case "borders" -> readBorders();
-        case "receive" -> traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
-        case "start" -> start(words);
-        case "end" -> Objects.requireNonNull(round).end();
-        case "bulk" -> publishBulk();
-        case "transfer" -> transfer(words[1]);
-        case "receive-flood" -> receiveFlood();
-        case "flood" -> startFlood();
-        case "end-flood" -> isFlooding = false;
-        default -> throw new IllegalArgumentException("unknown command");
-      }
-    } catch (RuntimeException | MalformedException e) {
-      state.putIfAbsent("failure", words[0] + ": " + e);
+  @Override
+  public void execute(String command, List<String> arguments) throws MalformedException {
+    switch (command) {
+      case "found" -> found();
+      case "term" -> readTerm();
+      case "borders" -> readBorders();
+      case "receive" -> traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
+      case "start" -> start(arguments);
+      case "end" -> Objects.requireNonNull(round).end();
+      case "bulk" -> publishBulk();
+      case "transfer" -> transfer(arguments.get(0));
+      case "receive-flood" -> receiveFlood();
+      case "flood" -> startFlood();
+      case "end-flood" -> isFlooding = false;
+      default -> throw new IllegalArgumentException("unknown command " + command);
     }
-    commands.incrementAndGet();
+  }
+
+  @Override
+  public void updateState() {
+    worker.put("bulk", bulkCounts.stream().mapToLong(AtomicLong::get).min().orElseThrow());
   }
 
   /** Founds the keeper group, and has it led from this site. */
   private void found() {
     var plan = new GroupPlan(catalogue().listedKeepers(), site);
-    catalogue().found(buses.getLast().peer().id(), plan, text -> state.put("group", text)).join();
+    catalogue().found(buses.getLast().peer().id(), plan, text -> worker.put("group", text)).join();
   }
 
   private void readTerm() {
     Leadership leader = catalogue().status(buses.getLast().peer().id()).join().leader();
-    state.put("term", leader == null ? 0 : leader.term());
+    worker.put("term", leader == null ? 0 : leader.term());
   }
 
   private CatalogueClient catalogue() {
@@ -135,19 +126,19 @@ public final class SiteProcess {
       links = Math.min(links, status.links().stream().filter(BorderStatus.Link::isUp).count());
       paths = Math.min(paths, status.paths().size());
     }
-    state.put("borders", links);
-    state.put("paths", paths);
+    worker.put("borders", links);
+    worker.put("paths", paths);
   }
 
   /** Executes {@code start ROUND RATE [SITE PEER]…}. */
-  private void start(String[] words) throws MalformedException {
+  private void start(List<String> arguments) throws MalformedException {
     Map<String, PeerId> others = new HashMap<>();
-    for (int i = 3; i < words.length; i += 2) {
-      others.put(words[i], PeerId.parse(words[i + 1]));
+    for (int i = 2; i < arguments.size(); i += 2) {
+      others.put(arguments.get(i), PeerId.parse(arguments.get(i + 1)));
     }
     round =
         Objects.requireNonNull(traffic)
-        .new Round(Integer.parseInt(words[1]), Integer.parseInt(words[2]), others);
+        .new Round(Integer.parseInt(arguments.get(0)), Integer.parseInt(arguments.get(1)), others);
   }
 
   /** Publishes incompressible events. */
@@ -178,6 +169,7 @@ public final class SiteProcess {
   }
 
   private void receiveFlood() {
+    AtomicLong flooded = worker.counter("flooded");
     var unused =
         buses
             .getFirst()
@@ -187,8 +179,9 @@ public final class SiteProcess {
                   long number = event.value().beLong(0);
                   long expected = flooded.getAndIncrement();
                   if (number != expected) {
-                    state.putIfAbsent(
-                        "failure", "the flood has event " + number + " instead of " + expected);
+                    worker.fail(
+                        new IllegalStateException(
+                            "the flood has event " + number + " instead of " + expected));
                   }
                 });
   }
@@ -210,7 +203,7 @@ public final class SiteProcess {
                 ByteBuffer.wrap(payload).putLong(number);
                 watch(topic.publish(Bytes.wrap(payload)));
               }
-              state.put("floodTotal", number);
+              worker.put("floodTotal", number);
             });
   }
 
@@ -219,7 +212,7 @@ public final class SiteProcess {
         publish.whenComplete(
             (result, failure) -> {
               if (failure != null) {
-                state.putIfAbsent("failure", "publish: " + failure);
+                worker.fail(failure);
               }
             });
   }
@@ -228,15 +221,5 @@ public final class SiteProcess {
     byte[] bytes = new byte[size];
     random.nextBytes(bytes);
     return bytes;
-  }
-
-  private Map<String, ?> state() {
-    // In this order, the state has the results of the commands that it counts.
-    long completed = commands.get();
-    Map<String, Object> fields = new HashMap<>(state);
-    fields.put("commands", completed);
-    fields.put("flooded", flooded.get());
-    fields.put("bulk", bulkCounts.stream().mapToLong(AtomicLong::get).min().orElseThrow());
-    return fields;
   }
 }

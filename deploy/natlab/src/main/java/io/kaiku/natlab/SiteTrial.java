@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import io.kaiku.harness.HistoryFile;
+import java.io.Closeable;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -11,7 +12,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
-final class SiteTrial {
+final class SiteTrial implements Closeable {
   private static final int WARM_UP_RATE = 5;
   private static final double MAX_COPIES = 1.2;
   private static final int GROUP_TIMEOUT_S = 3;
@@ -38,7 +39,7 @@ final class SiteTrial {
     this.network = cluster.network;
     this.otherSites = network.sites.size() - 1;
     this.rate = rate;
-    this.file = new HistoryFile.Reader(cluster.history());
+    this.file = new HistoryFile.Reader(cluster.historyFile());
     this.history = new SiteHistory(0, network.sites);
   }
 
@@ -108,7 +109,7 @@ final class SiteTrial {
   }
 
   private boolean reportsSplit(String site) {
-    Path log = cluster.in(site).log;
+    Path log = cluster.on(site).log;
     return Lab.contains(log, "kaiku node --border")
         && network.othersThan(site).stream()
             .allMatch(other -> Lab.contains(log, SPLIT_WARNING + other));
@@ -128,7 +129,7 @@ final class SiteTrial {
     cluster.execute(from, "bulk");
     cluster.await(
         "all subscribers have the events of " + from,
-        () -> network.sites.stream().allMatch(site -> cluster.in(site).get("bulk") == bulkEvents));
+        () -> network.sites.stream().allMatch(site -> cluster.on(site).get("bulk") == bulkEvents));
     // Further copies could arrive after the first.
     continueFor(1);
     for (Map.Entry<String, Long> site : before.entrySet()) {
@@ -172,9 +173,9 @@ final class SiteTrial {
   /** Kills and restarts the services of a site, which the other sites meanwhile try to dial. */
   void checkRestart(String site) {
     begin();
-    cluster.in(site).kill();
+    cluster.on(site).kill();
     // A circuit ends after 10 s at the latest, and only then is the peer dialed again.
-    cluster.follow(Duration.ofSeconds(12), () -> false);
+    cluster.hold(Duration.ofSeconds(12));
     network.othersThan(site).forEach(other -> cluster.execute(other, "end"));
     Lab.step("the killed services of " + site + " run", () -> cluster.startServices(List.of(site)));
     cluster.execute(site, "receive");
@@ -187,6 +188,11 @@ final class SiteTrial {
     List<String> stray = network.strayPackets();
     Lab.require(stray.isEmpty(), "packets went to private addresses of other sites: " + stray);
     System.out.println("  no packet went to a private address of another site");
+  }
+
+  @Override
+  public void close() {
+    cluster.close();
   }
 
   /** Runs rounds until one has no failure and has used all routes. Its losses do not count. */
@@ -215,7 +221,7 @@ final class SiteTrial {
           new StringBuilder(
               "start " + history.round + " " + Math.ceilDiv(messagesPerSecond, otherSites));
       for (String other : network.othersThan(site)) {
-        command.append(" " + other + " " + cluster.in(other).ready().required("peerId").asText());
+        command.append(" " + other + " " + cluster.on(other).text("peerId"));
       }
       cluster.execute(site, command.toString());
     }

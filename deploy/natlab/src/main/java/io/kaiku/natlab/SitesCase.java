@@ -1,27 +1,18 @@
 package io.kaiku.natlab;
 
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.natlab.SiteCluster.Nodes;
 import io.kaiku.natlab.SiteCluster.Setup;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
+import java.util.Map;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Spec;
 
 /**
  * Checks that services in sites behind firewalls reach each other through border nodes. Each layout
- * has a cluster of its own, and consecutive faults share one if they can. Times are only reported.
+ * has a cluster of its own, and faults share one if they can. Times are only reported.
  */
 @Command(
     name = "sites",
@@ -29,8 +20,7 @@ import picocli.CommandLine.Spec;
       "All modes work between sites behind firewalls, also while border nodes and links fail.",
       "Without --layout and --faults, it runs all of both."
     })
-final class SitesCase implements Callable<Integer> {
-  @Spec private CommandSpec spec = CommandSpec.create();
+final class SitesCase extends FaultCase {
 
   @Option(
       names = "--layout",
@@ -61,44 +51,30 @@ final class SitesCase implements Callable<Integer> {
               + " ${DEFAULT-VALUE}).")
   private int rate = 10;
 
-  @Option(
-      names = "--directory",
-      paramLabel = "DIR",
-      description = "Keep all histories and logs here. Default: keep only those of failures.")
-  private @Nullable Path directory;
-
-  private final List<String> failed = new ArrayList<>();
-  private int passed;
   private int nextSiteNumber = 1;
 
-  private record Check(String name, Setup setup, Consumer<SiteTrial> action) {}
-
   @Override
-  public Integer call() throws IOException, MalformedException {
-    if (rate < 1 || rate > 10_000) {
-      throw new ParameterException(spec.commandLine(), "--rate must be 1 to 10000");
-    }
-    if (withoutBorders && (layouts.isEmpty() || !faults.isEmpty())) {
-      throw new ParameterException(
-          spec.commandLine(), "--without-borders needs --layout, and allows no --faults");
-    }
+  public Integer call() throws IOException {
+    requireOption(rate >= 1 && rate <= 10_000, "--rate must be 1 to 10000");
+    requireOption(
+        !withoutBorders || (!layouts.isEmpty() && faults.isEmpty()),
+        "--without-borders needs --layout, and allows no --faults");
     boolean runsAll = layouts.isEmpty() && faults.isEmpty();
     for (SiteLayout layout : runsAll ? List.of(SiteLayout.values()) : layouts) {
       var setup =
           new Setup(layout, layout.sites(), withoutBorders ? Nodes.SEEDS : Nodes.BORDERS, false);
-      runUntilFailure(
-          new ArrayList<>(List.of(new Check("layout " + layout, setup, this::checkLayout))));
+      runAll(layoutOf(setup), List.of(Step.withHeading("layout " + layout, this::checkLayout)));
     }
-    List<Check> remaining = new ArrayList<>();
+    Map<Setup, List<Step<SiteTrial>>> steps = new LinkedHashMap<>();
     for (SiteFault fault : runsAll ? List.of(SiteFault.values()) : faults) {
-      remaining.add(new Check(fault.toString(), fault.setup(), fault::run));
+      steps
+          .computeIfAbsent(fault.setup(), setup -> new ArrayList<>())
+          .add(Step.withHeading(fault.toString(), fault::run));
     }
-    while (!remaining.isEmpty()) {
-      runUntilFailure(remaining);
+    for (var each : steps.entrySet()) {
+      runAll(layoutOf(each.getKey()), each.getValue());
     }
-    System.out.printf(Locale.ROOT, "%n%d passed, %d failed%n", passed, failed.size());
-    failed.forEach(name -> System.out.println("FAILED: " + name));
-    return failed.isEmpty() ? 0 : 1;
+    return summarise();
   }
 
   private void checkLayout(SiteTrial trial) {
@@ -116,37 +92,12 @@ final class SitesCase implements Callable<Integer> {
     }
   }
 
-  /** Starts a cluster, and takes checks from the list while they pass and have its setup. */
-  private void runUntilFailure(List<Check> remaining) throws IOException, MalformedException {
-    Check check = remaining.removeFirst();
-    Setup setup = check.setup;
-    String prefix = "kaiku-sites-" + check.name.replace(' ', '-') + "-";
-    Path files =
-        directory == null
-            ? Files.createTempDirectory(prefix)
-            : Files.createTempDirectory(Files.createDirectories(directory), prefix);
-    System.out.println("\n" + check.name);
-    int firstSiteNumber = nextSiteNumber;
-    nextSiteNumber += setup.sites().size();
-    try (var cluster = new SiteCluster(setup, firstSiteNumber, files.toAbsolutePath())) {
-      var trial = new SiteTrial(cluster, rate);
-      while (true) {
-        check.action.accept(trial);
-        passed++;
-        if (remaining.isEmpty() || !remaining.getFirst().setup.equals(setup)) {
-          break;
-        }
-        check = remaining.removeFirst();
-        System.out.println("\n" + check.name);
-      }
-    } catch (RuntimeException e) {
-      System.out.println("  FAILED: " + Objects.requireNonNullElse(e.getMessage(), e.toString()));
-      System.out.println("  The history and the logs are in " + files);
-      failed.add(check.name);
-      return;
-    }
-    if (directory == null) {
-      Lab.delete(files);
-    }
+  /** Returns a layout that creates new sites for each cluster. */
+  private Layout<SiteTrial> layoutOf(Setup setup) {
+    return files -> {
+      int firstSiteNumber = nextSiteNumber;
+      nextSiteNumber += setup.sites().size();
+      return new SiteTrial(new SiteCluster(setup, firstSiteNumber, files), rate);
+    };
   }
 }

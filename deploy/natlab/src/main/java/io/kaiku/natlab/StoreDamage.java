@@ -1,5 +1,6 @@
 package io.kaiku.natlab;
 
+import io.kaiku.lab.bench.bus.FileTrees;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -56,15 +57,15 @@ final class StoreDamage {
   static void wipe(List<Path> directories) throws IOException {
     Lab.require(segmentBytes(directories.getFirst()) > 0, "the store had no events");
     for (Path directory : directories) {
-      Lab.delete(directory);
+      FileTrees.delete(directory);
     }
   }
 
   /** Copies the directories of a running keeper at one moment, like a snapshot of its volume. */
-  static void backUp(ReportingProcess keeper, List<Path> directories) {
-    keeper.signal("STOP");
+  static void backUp(DurableCluster cluster, DurableNode keeper, List<Path> directories) {
+    cluster.signal("STOP", List.of(keeper));
     directories.forEach(directory -> Lab.sh("cp -a " + directory + " " + backupOf(directory)));
-    keeper.signal("CONT");
+    cluster.signal("CONT", List.of(keeper));
   }
 
   /** Replaces directories, of which the first is a store, with their backups. */
@@ -72,7 +73,7 @@ final class StoreDamage {
     Path store = directories.getFirst();
     Lab.require(segmentBytes(backupOf(store)) < segmentBytes(store), "the backup lacks no event");
     for (Path directory : directories) {
-      Lab.delete(directory);
+      FileTrees.delete(directory);
       Files.move(backupOf(directory), directory);
     }
     // A later power cut must not take what the keeper had synced before the backup.

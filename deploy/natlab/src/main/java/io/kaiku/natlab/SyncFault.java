@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.faults.WorkerHandle;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -12,7 +13,7 @@ final class SyncFault implements AutoCloseable {
   private final Path trace;
   private final PeerProcess strace;
 
-  private SyncFault(ReportingProcess keeper, String injection) {
+  private SyncFault(WorkerHandle keeper, String injection) {
     trace = keeper.log.resolveSibling(keeper.name + "." + injection + ".trace");
     String calls = "fsync,fdatasync";
     strace =
@@ -24,16 +25,16 @@ final class SyncFault implements AutoCloseable {
             "--attach=" + keeper.pid());
   }
 
-  static SyncFault delay(ReportingProcess keeper, int delayMs) {
+  static SyncFault delay(WorkerHandle keeper, int delayMs) {
     return new SyncFault(keeper, "delay_exit=" + delayMs + "ms");
   }
 
-  static SyncFault fail(ReportingProcess keeper) {
+  static SyncFault fail(WorkerHandle keeper) {
     return new SyncFault(keeper, "error=EIO");
   }
 
   /** Lets each call succeed without syncing. */
-  static SyncFault skip(ReportingProcess keeper) {
+  static SyncFault skip(WorkerHandle keeper) {
     return new SyncFault(keeper, "retval=0");
   }
 

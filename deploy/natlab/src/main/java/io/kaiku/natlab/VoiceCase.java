@@ -3,6 +3,7 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.examples.Voice;
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.bench.bus.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +37,7 @@ final class VoiceCase implements Callable<Integer> {
     try {
       run(directory);
     } finally {
-      Lab.delete(directory);
+      FileTrees.delete(directory);
     }
     return 0;
   }

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench;
 
-import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
@@ -52,7 +51,7 @@ final class SoakBenchmark implements Callable<Integer> {
       var run = new SoakRun(options, cluster, checker, output);
       try {
         run.run();
-      } catch (CommandException e) {
+      } catch (IllegalStateException e) {
         run.violations.add("the run has ended early: " + e.getMessage());
       }
       run.violations.addAll(loggedErrors(directory));

@@ -1,30 +1,32 @@
 package io.kaiku.lab.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.typesafe.config.ConfigUtil;
-import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.FileTrees;
 import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.lab.bench.soak.SoakWorker;
 import io.kaiku.lab.bench.soak.WorkerRole;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.WorkerCluster;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.internal.store.StoppedKeepers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /** The processes of {@code kaiku bench soak}. */
-final class SoakCluster implements AutoCloseable {
+final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
+  /** The machine may be so busy that a start takes minutes. */
+  private static final Duration TIMEOUT = Duration.ofMinutes(15);
+
   /**
    * A small JVM that needs little CPU time. Its collections leave neither dead objects nor soft
    * references, so that the heap afterwards is the live heap.
@@ -82,27 +84,22 @@ final class SoakCluster implements AutoCloseable {
     }
 
     WorkerRole role() {
-      return WorkerRole.of(label());
+      return WorkerRole.of(toString());
     }
 
-    String label() {
+    @Override
+    public String toString() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
 
-  private record Running(String name, WorkerProcess process) {}
-
   private final SoakOptions options;
-  private final Path directory;
   private final Map<Node, Integer> ports = new EnumMap<>(Node.class);
   private final Map<Node, String> keepers = new EnumMap<>(Node.class);
-  private final Map<Node, Running> running = new ConcurrentHashMap<>();
-  private int starts;
-  private double endedCpuSeconds;
 
   SoakCluster(SoakOptions options, Path directory) throws IOException {
+    super(directory, TIMEOUT);
     this.options = options;
-    this.directory = directory;
     for (Node keeper : Node.withRole(WorkerRole.KEEPER)) {
       ports.put(keeper, FreePorts.next());
       Path key = Files.createDirectories(dataOf(keeper)).resolve("key");
@@ -119,38 +116,18 @@ final class SoakCluster implements AutoCloseable {
   }
 
   /** Starts nodes, and waits until each does its work. Publishers are paused. */
-  void start(List<Node> nodes) throws IOException {
+  void start(List<Node> nodes) {
     for (Node node : nodes) {
-      launch(node);
-      if (options.plantsDefects && node == Node.SUBSCRIBER_A) {
-        execute(node, "plant");
-      }
-      send(node, "start " + node.dataCentre + " " + addressOf(node));
+      List<String> java = WorkerProcess.plainJava();
+      java.addAll(JVM_OPTIONS);
+      java.addAll(options.jvmOptions);
+      java.addAll(
+          List.of("-cp", BusClassPath.of(BusSystem.KAIKU, true), SoakWorker.class.getName()));
+      launch(node, java, setupOf(node));
     }
-    nodes.forEach(this::receive);
-    for (Node node : nodes) {
-      commandsOf(node).forEach(command -> send(node, command));
-    }
-    for (Node node : nodes) {
-      commandsOf(node).forEach(command -> receive(node));
-    }
-  }
-
-  /** Returns the name of a node's present process in the history. */
-  String nameOf(Node node) {
-    return on(node).name;
-  }
-
-  /** Ends a node's process, with SIGKILL or after it has closed its bus. */
-  void stop(Node node, boolean kills) {
-    if (!kills) {
-      execute(node, "close");
-    }
-    try (WorkerProcess process = on(node).process) {
-      endedCpuSeconds += process.cpuSeconds();
-      process.kill();
-    }
-    running.remove(node);
+    awaitStarted(nodes);
+    nodes.forEach(node -> on(node).send("work"));
+    awaitStarted(nodes);
   }
 
   /** Deletes the key and the known peers of a node that is not running. */
@@ -158,78 +135,21 @@ final class SoakCluster implements AutoCloseable {
     FileTrees.delete(dataOf(node));
   }
 
-  JsonNode execute(Node node, String command) {
-    send(node, command);
-    return receive(node);
-  }
-
   /** Returns the CPU time of all processes so far. */
   double cpuSeconds() {
-    return endedCpuSeconds
-        + running.values().stream().mapToDouble(each -> each.process.cpuSeconds()).sum();
+    return processes().stream().mapToDouble(WorkerHandle::cpuSeconds).sum();
   }
 
-  @Override
-  public void close() {
-    List.copyOf(running.keySet()).forEach(node -> stop(node, true));
-  }
-
-  private void send(Node node, String command) {
-    try {
-      on(node).process.send(command);
-    } catch (CommandException e) {
-      throw failureOf(node, e);
-    }
-  }
-
-  private JsonNode receive(Node node) {
-    try {
-      return on(node).process.receive();
-    } catch (CommandException e) {
-      throw failureOf(node, e);
-    }
-  }
-
-  private CommandException failureOf(Node node, CommandException cause) {
-    return new CommandException(ExitCode.FAILED, nameOf(node) + ": " + cause.getMessage(), cause);
-  }
-
-  private Running on(Node node) {
-    return Objects.requireNonNull(running.get(node));
-  }
-
-  private List<String> commandsOf(Node node) {
-    return switch (node.role()) {
-      case SUBSCRIBER ->
-          node.isResident
-              ? List.of("subscribe", "consume BILLING")
-              : List.of("subscribe", "consume BILLING", "consume AUDIT");
-      case SERVICE -> List.of("serve");
-      case PUBLISHER -> List.of("load " + options.rate / 2.0);
-      case KEEPER, VISITOR -> List.of();
-    };
-  }
-
-  private void launch(Node node) throws IOException {
-    starts++;
-    String name = node.isResident ? node.label() : node.label() + "." + starts;
-    List<String> command = WorkerProcess.plainJava();
-    command.addAll(JVM_OPTIONS);
-    command.addAll(options.jvmOptions);
+  private SoakWorker.Setup setupOf(Node node) {
     List<String> seeds = new ArrayList<>(keepers.values());
     seeds.remove(keepers.get(node));
-    List<String> program =
-        List.of(
-            "-cp",
-            BusClassPath.of(BusSystem.KAIKU, true),
-            SoakWorker.class.getName(),
-            name,
-            directory.toString(),
-            dataOf(node).toString(),
-            settings(),
-            String.join(",", seeds),
-            Long.toString(31 * options.seed + starts));
-    running.put(node, new Running(name, WorkerProcess.startSlowly(command, program)));
+    Path data = node == Node.VISITOR_HOST ? null : dataOf(node);
+    return new SoakWorker.Setup(
+        new BusSetup(node.dataCentre, addressOf(node), seeds, data, settings()),
+        node.isResident,
+        options.plantsDefects && node == Node.SUBSCRIBER_A,
+        options.rate / 2.0,
+        31 * options.seed + processes().size() + 1);
   }
 
   private String settings() {
@@ -258,6 +178,6 @@ final class SoakCluster implements AutoCloseable {
   }
 
   private Path dataOf(Node node) {
-    return directory.resolve(node.label());
+    return directory.resolve(node.toString());
   }
 }

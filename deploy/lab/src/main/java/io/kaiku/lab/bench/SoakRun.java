@@ -146,10 +146,12 @@ final class SoakRun {
 
     Pause.of(partOfRound(random.nextDouble(0.1, 0.3)));
     if (restart.kills) {
-      checker.killed(cluster.nameOf(node));
+      checker.killed(cluster.on(node).name);
       kills++;
+      cluster.on(node).kill();
+    } else {
+      cluster.stop(node);
     }
-    cluster.stop(node, restart.kills);
     if (changesKey) {
       cluster.forget(node);
     }
@@ -158,7 +160,7 @@ final class SoakRun {
     if (restart.role == WorkerRole.PUBLISHER) {
       cluster.execute(node, "resume " + round);
     }
-    return (restart.kills ? "killed " : "closed ") + node.label() + (changesKey ? ", new key" : "");
+    return (restart.kills ? "killed " : "closed ") + node + (changesKey ? ", new key" : "");
   }
 
   /** Each eight rounds close and kill each role once, in a random order. */
@@ -186,7 +188,7 @@ final class SoakRun {
       for (Node publisher : Node.withRole(WorkerRole.PUBLISHER)) {
         long open = cluster.execute(publisher, "pause").path("open").asLong();
         if (open > 0) {
-          problems.add(publisher.label() + ": " + open + " events or calls without a result");
+          problems.add(publisher + ": " + open + " events or calls without a result");
         }
       }
       if (problems.isEmpty() && checker.isSettled()) {
@@ -208,7 +210,7 @@ final class SoakRun {
       for (Resource resource : Resource.values()) {
         sample.put(resource, response.required(resource.label()).asLong());
       }
-      byProcess.put(node.label(), sample);
+      byProcess.put(node.toString(), sample);
     }
     return byProcess;
   }

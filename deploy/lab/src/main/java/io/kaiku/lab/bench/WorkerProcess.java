@@ -32,10 +32,10 @@ final class WorkerProcess implements AutoCloseable {
   private final BufferedReader output;
   private final JsonNode ready;
 
-  private WorkerProcess(ChildProcess child, long readyTimeoutS) {
+  private WorkerProcess(ChildProcess child) {
     this.child = child;
     this.output = child.process().inputReader(StandardCharsets.UTF_8);
-    this.ready = next(readyTimeoutS);
+    this.ready = next(READY_TIMEOUT_S);
   }
 
   /**
@@ -43,21 +43,12 @@ final class WorkerProcess implements AutoCloseable {
    * is ready.
    */
   static WorkerProcess start(List<String> prefix, List<String> program) throws IOException {
-    return start(prefix, program, READY_TIMEOUT_S);
-  }
 
-  /** Starts a process on a machine that may be so busy that this takes minutes. */
-  static WorkerProcess startSlowly(List<String> prefix, List<String> program) throws IOException {
-    return start(prefix, program, RESPONSE_TIMEOUT_S);
-  }
-
-  private static WorkerProcess start(List<String> prefix, List<String> program, long readyTimeoutS)
-      throws IOException {
     var command = new ArrayList<>(prefix);
     command.addAll(program);
     var child = new ChildProcess(new ProcessBuilder(command).redirectError(Redirect.INHERIT));
     try {
-      return new WorkerProcess(child.killOnShutdown(), readyTimeoutS);
+      return new WorkerProcess(child.killOnShutdown());
     } catch (CommandException e) {
       child.kill();
       throw e;

@@ -6,9 +6,12 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
-/** Feeds one round of a live topic, whose subscribers come and go, to a {@link HistoryChecker}. */
+/**
+ * Feeds the history of a live topic, whose subscribers come and go, to a {@link HistoryChecker}.
+ */
 public final class TopicHistory {
   private final HistoryChecker checker = new HistoryChecker();
   private final Set<String> publishers = new LinkedHashSet<>();
@@ -63,6 +66,10 @@ public final class TopicHistory {
     if (history != null) {
       history.missed(count);
     }
+  }
+
+  public HistoryChecker.Verdict verdictOf(String subscriber) {
+    return Objects.requireNonNull(subscribers.get(subscriber)).verdict();
   }
 
   public List<HistoryChecker.Verdict> verdicts() {

@@ -1,9 +1,9 @@
 /**
  * The fault harness, on which the soak and the NAT lab's cases with faults run.
  *
- * <p>A test controls a {@code Cluster} of processes, each through a {@code WorkerHandle}. Each
- * process is a {@code Worker} that runs the test's {@code Workload}. Workloads record what they
- * send and receive in a history, which the test passes to the simulator's history checkers.
+ * <p>A test controls a {@code WorkerCluster} of processes, each through a {@code WorkerHandle}.
+ * Each process is a {@code Worker} that runs the test's {@code Workload}. Workloads record what
+ * they send and receive in a history, which the test passes to the simulator's history checkers.
  */
 @NullMarked
 package io.kaiku.lab.faults;

@@ -1,11 +1,10 @@
 package io.kaiku.lab.bench.soak;
 
 import io.kaiku.lab.faults.Traffic;
+import io.kaiku.lab.faults.Worker;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 
 /** Sends a seeded mix of events and calls at a fixed rate, in four bursts a second. */
 final class MixedLoad {
@@ -40,13 +39,11 @@ final class MixedLoad {
   private double due;
 
   /** Starts a load that is paused. After a stall it does not make up for the lost time. */
-  MixedLoad(Participant sender, double perSecond, long seed) {
+  MixedLoad(Worker worker, Participant sender, double perSecond, long seed) {
     this.sender = sender;
     this.random = new SplittableRandom(seed);
     this.perBurst = perSecond * (double) PERIOD.toMillis() / 1_000;
-    var unused =
-        Executors.newSingleThreadScheduledExecutor()
-            .scheduleWithFixedDelay(this::sendBurst, 0, PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+    worker.every(PERIOD.toMillis(), this::sendBurst);
   }
 
   synchronized void resume(int inRound) {
@@ -61,13 +58,9 @@ final class MixedLoad {
 
   private synchronized void sendBurst() {
     if (round > 0 && bursts++ < MAX_BURSTS_PER_ROUND) {
-      try {
-        for (due += perBurst; due >= 1; due--) {
-          var unused = sender.send(MIX.get(random.nextInt(MIX.size())), round);
-        }
-      } catch (RuntimeException e) {
-        // The executor would hide it, and end the load.
-        SoakWorker.abort(e);
+
+      for (due += perBurst; due >= 1; due--) {
+        var unused = sender.send(MIX.get(random.nextInt(MIX.size())), round);
       }
     }
   }

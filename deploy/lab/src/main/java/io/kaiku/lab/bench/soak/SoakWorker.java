@@ -1,20 +1,14 @@
 package io.kaiku.lab.bench.soak;
 
-import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.harness.HistoryFile;
+import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.Traffic;
-import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.EventBusBuilder;
-import java.io.BufferedReader;
-import java.io.FileOutputStream;
+import io.kaiku.lab.faults.Worker;
+import io.kaiku.lab.faults.Workload;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.PrintStream;
 import java.lang.management.ManagementFactory;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,130 +19,113 @@ import javax.management.JMException;
 import javax.management.ObjectName;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A process of {@code kaiku bench soak}, which executes one command per line of stdin and responds
- * with one line of JSON. It exits when stdin closes.
- */
-public final class SoakWorker {
+/** The workload of a process of {@code kaiku bench soak}. Its name gives its {@link WorkerRole}. */
+public final class SoakWorker implements Workload {
   /** The name of the durable topic. */
   public static final String DURABLE_TOPIC = Participant.DURABLE_TOPIC;
 
   /** The name of the topic that must be configured without order. */
   public static final String PLAIN_TOPIC = Participant.PLAIN_TOPIC;
 
-  private final String name;
-  private final Path directory;
-  private final Path data;
-  private final String settings;
-  private final List<String> seeds;
-  private final long seed;
+  private final Worker worker;
+  private final Setup setup;
   private final StallDetector stalls;
-  private Consumer<HistoryEntry> history;
-  private @Nullable Participant participant;
+  private final PlantedDefects defects = new PlantedDefects();
+  private final Visits visits;
+  private final @Nullable Participant participant;
   private @Nullable MixedLoad load;
-  private @Nullable Visits visits;
-  private @Nullable PlantedDefects defects;
-
-  private SoakWorker(List<String> arguments) throws IOException {
-    name = arguments.get(0);
-    directory = Path.of(arguments.get(1));
-    data = Path.of(arguments.get(2));
-    settings = arguments.get(3);
-    seeds = List.of(arguments.get(4).split(","));
-    seed = Long.parseLong(arguments.get(5));
-    var file = new FileOutputStream(directory.resolve(name + ".log").toFile());
-    System.setErr(new PrintStream(file, true, StandardCharsets.UTF_8));
-    Logging.initialize();
-    var log = new HistoryFile.Writer(directory.resolve(HistoryEntry.FILE));
-    history = entry -> log.append(entry.toString());
-    stalls =
-        new StallDetector(
-            () -> log.append(HistoryEntry.of(name, HistoryEntry.Kind.STALLED).toString()));
-  }
 
   /**
-   * Runs a worker. The arguments are its name, the directory of the run, its data directory, its
-   * settings, the seeds of the network separated by commas, and the seed of its random choices.
+   * The parameters of a process.
+   *
+   * @param resident whether it is never restarted
+   * @param defective whether it has the {@link PlantedDefects}
+   * @param rate the events and calls per second of a publisher
    */
+  public record Setup(
+      BusSetup bus, boolean resident, boolean defective, double rate, long randomSeed) {}
+
+  private SoakWorker(Worker worker, Setup setup) throws IOException {
+    this.worker = worker;
+    this.setup = setup;
+    Logging.initialize();
+    var log = new HistoryFile.Writer(worker.historyFile());
+    Consumer<HistoryEntry> exact = entry -> log.append(entry.toString());
+    Consumer<HistoryEntry> history = setup.defective ? defects.repeatingOnce(exact) : exact;
+    stalls =
+        new StallDetector(
+            worker, () -> history.accept(HistoryEntry.of(worker.name, HistoryEntry.Kind.STALLED)));
+    visits = new Visits(setup.bus::builder, history, setup.randomSeed);
+    participant =
+        WorkerRole.of(worker.name) == WorkerRole.VISITOR
+            ? null
+            : new Participant(worker.name, setup.bus.start(), history);
+  }
+
+  /** Runs until its input ends. */
   public static void main(String[] arguments) {
-    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      // Before any further class is loaded, so that the workers start in parallel.
-      System.out.println("{\"event\":\"ready\"}");
-      var worker = new SoakWorker(List.of(arguments));
-      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-        JsonFields response = worker.execute(line.split(" "));
-        worker.stalls.check();
-        System.out.println(response.json());
-      }
-    } catch (Exception e) {
-      abort(e);
-    }
-    System.exit(ExitCode.OK);
+    Worker.run(arguments, Setup.class, SoakWorker::new);
   }
 
-  /** Reports a failure, and exits. */
-  static void abort(Exception failure) {
-    failure.printStackTrace();
-    System.out.println(JsonFields.event("error").put("message", failure.toString()).json());
-    System.exit(ExitCode.FAILED);
-  }
-
-  private JsonFields execute(String[] words) throws IOException, InterruptedException, JMException {
-    var response = JsonFields.event("done");
-    switch (words[0]) {
-      case "plant" -> {
-        defects = new PlantedDefects();
-        history = defects.repeatingOnce(history);
-      }
-      case "start" -> start(words[1], words[2]);
-      case "subscribe" -> await(participant().subscribe());
-      case "consume" -> await(participant().consume(Traffic.valueOf(words[1])));
-      case "serve" -> await(participant().serve());
-      case "load" -> {
-        await(participant().readyToSend());
-        load = new MixedLoad(participant(), Double.parseDouble(words[1]), seed);
-      }
-      case "resume" -> Objects.requireNonNull(load).resume(Integer.parseInt(words[1]));
+  @Override
+  public void execute(String command, List<String> arguments)
+      throws IOException, InterruptedException, JMException {
+    switch (command) {
+      case "work" -> work();
+      case "resume" -> Objects.requireNonNull(load).resume(Integer.parseInt(arguments.getFirst()));
       case "pause" -> {
         Objects.requireNonNull(load).pause();
-        response.put("open", participant().open());
+        worker.put("open", participant().open());
       }
-      case "visit" -> Objects.requireNonNull(visits).visit(Integer.parseInt(words[1]));
-      case "keepers" -> response.put("inSync", await(participant().areKeepersInSync()));
-      case "sample" -> sample(response);
-      case "histogram" -> writeHistogram(directory.resolve(name + "." + words[1] + ".histogram"));
-      case "check" -> {} // Every response follows a check for stalls.
-      case "close" -> {
-        if (load != null) {
-          load.pause();
+      case "visit" -> visits.visit(Integer.parseInt(arguments.getFirst()));
+      case "keepers" -> worker.put("inSync", await(participant().areKeepersInSync()));
+      case "sample" -> sample();
+      case "histogram" -> writeHistogram(ownFile(arguments.getFirst() + ".histogram"));
+      case "check" -> stalls.check();
+      default -> throw new IllegalArgumentException("unknown command " + command);
+    }
+  }
+
+  @Override
+  public void stop() {
+    if (load != null) {
+      load.pause();
+    }
+    participant().close();
+    stalls.check();
+  }
+
+  /** Takes up its role, and waits for the peers that the role needs. A publisher begins paused. */
+  private void work() {
+    switch (WorkerRole.of(worker.name)) {
+      case SUBSCRIBER -> {
+        await(participant().subscribe());
+        await(participant().consume(Traffic.BILLING));
+        if (!setup.resident) {
+          await(participant().consume(Traffic.AUDIT));
         }
-        participant().close();
       }
-      default -> throw new IllegalArgumentException("unknown worker command '" + words[0] + "'");
-    }
-    return response;
-  }
-
-  private void start(String dataCentre, String address) {
-    if (WorkerRole.of(name) == WorkerRole.VISITOR) {
-      visits = new Visits(() -> builder(address), history, seed);
-    } else {
-      EventBus bus = builder(address).dataCentre(dataCentre).dataFolder(data).startBlocking();
-      participant = new Participant(name, bus, history);
+      case SERVICE -> await(participant().serve());
+      case PUBLISHER -> {
+        await(participant().readyToSend());
+        load = new MixedLoad(worker, participant(), setup.rate, setup.randomSeed);
+      }
+      case KEEPER, VISITOR -> {}
     }
   }
 
-  private EventBusBuilder builder(String address) {
-    return EventBus.builder().listen(address).seeds(seeds.toArray(String[]::new)).config(settings);
-  }
-
-  private void sample(JsonFields response) throws IOException {
-    if (defects != null) {
-      defects.leak(directory.resolve(name + ".log"));
+  private void sample() throws IOException {
+    if (setup.defective) {
+      defects.leak(ownFile("log"));
     }
+    Path store = Objects.requireNonNullElse(setup.bus.data(), worker.directory).resolve("events");
     for (Resource resource : Resource.values()) {
-      response.put(resource.label(), resource.measure(data.resolve("events")));
+      worker.put(resource.label(), resource.measure(store));
     }
+  }
+
+  private Path ownFile(String suffix) {
+    return worker.directory.resolve(worker.name + "." + suffix);
   }
 
   /** Writes the live objects by class. Two such files show what a growing heap consists of. */
@@ -164,7 +141,7 @@ public final class SoakWorker {
   }
 
   private Participant participant() {
-    return Objects.requireNonNull(participant, "the command needs a preceding start");
+    return Objects.requireNonNull(participant, "the host of the visitors has no bus of its own");
   }
 
   private static <T> T await(CompletionStage<T> stage) {

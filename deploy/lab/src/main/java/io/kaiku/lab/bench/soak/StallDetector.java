@@ -1,8 +1,7 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.lab.faults.Worker;
 import java.time.Duration;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Notices that a timer of this process is late, because the machine is busy or the JVM has paused.
@@ -17,11 +16,9 @@ final class StallDetector {
   private final Runnable onStall;
   private long lastNanos = System.nanoTime();
 
-  StallDetector(Runnable onStall) {
+  StallDetector(Worker worker, Runnable onStall) {
     this.onStall = onStall;
-    var unused =
-        Executors.newSingleThreadScheduledExecutor()
-            .scheduleWithFixedDelay(this::check, 0, PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+    worker.every(PERIOD.toMillis(), this::check);
   }
 
   /** Reports any stall that has happened before this call. */
