@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.faults;
+
+import org.jspecify.annotations.NullMarked;
