@@ -28,7 +28,9 @@ final class DurableCase extends FaultCase {
   @Option(
       names = "--layout",
       paramLabel = "LAYOUT",
-      description = "group or lone, which have the order topic, or publisher. Default: group.")
+      description =
+          "group, lone, growing or small-disks, which have the order topic, or publisher. Default:"
+              + " group.")
   private DurableLayout layout = DurableLayout.GROUP;
 
   @Option(
@@ -198,7 +200,7 @@ final class DurableCase extends FaultCase {
   private static List<Verdict> replayAtEachKeeperAlone(DurableCluster cluster) {
     long startNanos = System.nanoTime();
     try (var filter =
-        PacketFilter.oneWay(cluster.hostsOf(cluster.nodes), cluster.hostsOf(cluster.keepers))) {
+        PacketFilter.oneWay(cluster.hostsOf(cluster.nodes()), cluster.hostsOf(cluster.keepers))) {
       List<Verdict> verdicts = cluster.replay(cluster.keepers);
       Lab.require(filter.matchedShare() > 0, "the keepers were not cut off");
       for (int i = 0; i < verdicts.size(); i++) {
@@ -225,6 +227,6 @@ final class DurableCase extends FaultCase {
   }
 
   private static void printRow(Object... cells) {
-    System.out.printf(Locale.ROOT, "%-20s %12s %8s %9s %8s %9s %8s %6s %8s %6s %6s%n", cells);
+    System.out.printf(Locale.ROOT, "%-23s %12s %8s %9s %8s %9s %8s %6s %8s %6s %6s%n", cells);
   }
 }

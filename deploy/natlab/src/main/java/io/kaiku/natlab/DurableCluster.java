@@ -40,16 +40,19 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
       "kaiku.durable { catalogue.enabled = on, keep = [" + TOPIC + "] }\n";
 
   final DurableLayout layout;
-  final List<DurableNode> keepers;
-  final List<DurableNode> nodes;
+
+  /** The keepers that the topic has, or is about to have. */
+  final List<DurableNode> keepers = new ArrayList<>();
+
   final DurableHistory history;
 
-  private final String settings;
+  private final String overrides;
   private final int eventBytes;
   private final Map<String, Integer> hostCounts = new HashMap<>();
   private final Map<DurableNode, Host> hosts = new EnumMap<>(DurableNode.class);
   private final Map<DurableNode, LoopDisk> disks = new EnumMap<>(DurableNode.class);
 
+  private final Map<DurableNode, String> listedAddresses = new EnumMap<>(DurableNode.class);
   private int rate;
   private boolean usesIds;
   private long slowDownAt = Long.MAX_VALUE;
@@ -66,23 +69,27 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
       throws IOException {
     super(directory, timeout);
     this.layout = layout;
-    this.keepers = layout.keepers();
-    this.nodes = Stream.concat(keepers.stream(), DurableNode.CLIENTS.stream()).toList();
+
     this.eventBytes = eventBytes;
     this.usesIds = layout.isOrdered();
     this.history = new DurableHistory(new SharedHistory(historyFile()), layout.isOrdered());
-    nodes.forEach(this::giveNewHost);
-    keepers.forEach(keeper -> disks.put(keeper, new LoopDisk(directory, keeper.toString())));
-    this.settings =
-        keepers.stream()
-            .map(keeper -> keeper.dataCentre() + " = [\"" + addressOf(keeper) + "\"]")
-            .collect(
-                Collectors.joining(
-                    ", ",
-                    "kaiku.durable."
-                        + (layout.isOrdered() ? "topic" : "topics." + TOPIC)
-                        + ".keepers { ",
-                    " }\n" + overrides));
+    this.overrides = overrides;
+    layout.keepers().forEach(this::addKeeper);
+    DurableNode.CLIENTS.forEach(this::giveNewHost);
+  }
+
+  /**
+   * Creates a keeper's host and disk, and lists it in the settings of the nodes that start later.
+   */
+  void addKeeper(DurableNode keeper) {
+    giveNewHost(keeper);
+    disks.put(keeper, new LoopDisk(directory, keeper.toString(), layout.diskMib()));
+    listedAddresses.put(keeper, addressOf(keeper));
+    keepers.add(keeper);
+  }
+
+  List<DurableNode> nodes() {
+    return Stream.concat(keepers.stream(), DurableNode.CLIENTS.stream()).toList();
   }
 
   /**
@@ -117,7 +124,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
 
   /** Returns the directories that hold a keeper's events. */
   List<Path> volumeOf(DurableNode keeper) {
-    return layout == DurableLayout.GROUP
+    return layout.startsAsGroup()
         ? List.of(storeOf(keeper), groupLogOf(keeper))
         : List.of(storeOf(keeper));
   }
@@ -125,15 +132,22 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   /** Starts all nodes for the first time. */
   void install() {
     start(keepers);
-    if (layout == DurableLayout.GROUP) {
-      reachPlan("found");
+    if (layout.startsAsGroup()) {
+      reachPlan(membersCommand());
     }
     start(DurableNode.CLIENTS);
   }
 
+  /** Returns the command that makes the {@link #keepers} the members of a group. */
+  String membersCommand() {
+    return keepers.stream()
+        .map(keeper -> keeper.dataCentre() + " " + idOf(keeper))
+        .collect(Collectors.joining(" ", "members ", ""));
+  }
+
   /** Makes a keeper the leader of the group, if there is one, until the next election. */
   void moveLeaderTo(DurableNode keeper) {
-    if (layout == DurableLayout.GROUP) {
+    if (layout.startsAsGroup()) {
       reachPlan("prefer " + keeper.dataCentre());
       awaitWholeGroup();
     }
@@ -141,7 +155,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
 
   /** Waits until each member of the group, if there is one, has a vote and all events. */
   void awaitWholeGroup() {
-    if (layout == DurableLayout.GROUP) {
+    if (layout.startsAsGroup()) {
       reachPlan("prefer");
     }
   }
@@ -244,6 +258,13 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   }
 
   private String settingsOf(DurableNode node) {
-    return layout.isOrdered() && keepers.contains(node) ? ORDERED + CATALOGUE + settings : settings;
+    String scope = layout.isOrdered() ? "topic" : "topics." + TOPIC;
+    String settings =
+        keepers.stream()
+            .map(keeper -> keeper.dataCentre() + " = [\"" + listedAddresses.get(keeper) + "\"]")
+            .collect(
+                Collectors.joining(
+                    ", ", "kaiku.durable." + scope + ".keepers { ", " }\n" + overrides));
+    return layout.isOrdered() && node.isKeeper() ? ORDERED + CATALOGUE + settings : settings;
   }
 }

@@ -55,7 +55,10 @@ enum DurableFault {
   ROLLING_RESTART,
   HASTY_RESTART,
   NEW_ADDRESS,
-  DOUBLE_FAULT;
+  DOUBLE_FAULT,
+  GROWTH_INTERRUPTED,
+  REPLACEMENT_INTERRUPTED,
+  TOPIC_FILLS_DISKS;
 
   /** The keeper of most faults. A publisher and a consumer have it as their nearest one. */
   private static final List<DurableNode> VICTIM = List.of(KEEPER_EU);
@@ -68,6 +71,12 @@ enum DurableFault {
   private static final int SMALL_HEAP_MIB = 128;
   private static final int FEW_DESCRIPTORS = 256;
 
+  /**
+   * On a small disk, a group stops at 64 MiB of free space, and resumes at 96. Half of what a topic
+   * takes is Raft log, so this leaves it 64 MiB that a deletion frees.
+   */
+  private static final long ROOM_FOR_TOPIC_BYTES = 192 << 20;
+
   boolean appliesTo(DurableLayout layout) {
     return switch (this) {
       case VOLUME_WIPED,
@@ -77,8 +86,11 @@ enum DurableFault {
           HASTY_RESTART,
           DOUBLE_FAULT ->
           layout == DurableLayout.GROUP;
-      case DATA_CENTRE_KILLED, PARTITION -> layout != DurableLayout.LONE;
-      default -> true;
+      case DATA_CENTRE_KILLED, PARTITION ->
+          layout == DurableLayout.GROUP || layout == DurableLayout.PUBLISHER;
+      case GROWTH_INTERRUPTED, REPLACEMENT_INTERRUPTED -> layout == DurableLayout.GROWING;
+      case TOPIC_FILLS_DISKS -> layout == DurableLayout.SMALL_DISKS;
+      default -> layout != DurableLayout.GROWING && layout != DurableLayout.SMALL_DISKS;
     };
   }
 
@@ -192,7 +204,7 @@ enum DurableFault {
       case SMALL_LIMITS -> limitResources(trial);
       case ROLLING_RESTART -> {
         allowOutageIfLone(trial);
-        for (DurableNode node : cluster.nodes) {
+        for (DurableNode node : cluster.nodes()) {
           cluster.restart(List.of(node));
           trial.awaitAllKeepers();
           if (cluster.keepers.contains(node)) {
@@ -215,6 +227,9 @@ enum DurableFault {
         cluster.restart(VICTIM);
       }
       case DOUBLE_FAULT -> DurableLoss.rollBackWhileOtherCopyIsAway(trial);
+      case GROWTH_INTERRUPTED -> KeeperChanges.interruptGrowth(trial);
+      case REPLACEMENT_INTERRUPTED -> KeeperChanges.interruptReplacement(trial);
+      case TOPIC_FILLS_DISKS -> fillDisksWithTopic(trial);
     }
   }
 
@@ -345,6 +360,19 @@ enum DurableFault {
     majorityOf(cluster).forEach(keeper -> cluster.diskOf(keeper).free());
   }
 
+  /** A second topic fills all disks. Its deletion must end the outage, without a restart. */
+  private static void fillDisksWithTopic(DurableTrial trial) {
+    DurableCluster cluster = trial.cluster;
+    trial.publishUntil(1);
+    trial.allowFailedPublishes(PUBLISHERS);
+    cluster.keepers.forEach(keeper -> cluster.diskOf(keeper).leaveFree(ROOM_FOR_TOPIC_BYTES));
+    String refusal = cluster.execute(KEEPER_EU, "fill bulk").path("lastFailure").asText();
+    Lab.require(refusal.contains(FULL), "the filling has ended with " + refusal);
+    cluster.keepers.forEach(keeper -> trial.awaitProblem(keeper, FULL));
+    trial.awaitStall(OUTAGE);
+    cluster.execute(KEEPER_US, "delete bulk");
+  }
+
   private static void partition(DurableTrial trial) {
     DurableCluster cluster = trial.cluster;
     trial.allowFailedPublishes(EU);
@@ -436,6 +464,6 @@ enum DurableFault {
 
   private static List<Host> hostsBut(DurableTrial trial, List<DurableNode> excluded) {
     return trial.cluster.hostsOf(
-        trial.cluster.nodes.stream().filter(node -> !excluded.contains(node)).toList());
+        trial.cluster.nodes().stream().filter(node -> !excluded.contains(node)).toList());
   }
 }

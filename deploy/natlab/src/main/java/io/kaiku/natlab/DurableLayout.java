@@ -10,18 +10,31 @@ enum DurableLayout {
   /** One keeper with one order. */
   LONE,
   /** Three keepers with one order for each publisher. */
-  PUBLISHER;
+  PUBLISHER,
+  /** One keeper with one order, which becomes a group. */
+  GROWING,
+  /** A group whose disks are so small that a topic can fill them. */
+  SMALL_DISKS;
+
+  boolean startsAsGroup() {
+    return this == GROUP || this == SMALL_DISKS;
+  }
+
+  int diskMib() {
+    return this == SMALL_DISKS ? 512 : 16 << 10;
+  }
 
   boolean isOrdered() {
     return this != PUBLISHER;
   }
 
+  /** Returns the keepers at the start. */
   List<DurableNode> keepers() {
-    return this == LONE ? List.of(DurableNode.KEEPER_EU) : DurableNode.KEEPERS;
+    return this == LONE || this == GROWING ? List.of(DurableNode.KEEPER_EU) : DurableNode.KEEPERS;
   }
 
   @Override
   public String toString() {
-    return name().toLowerCase(Locale.ROOT);
+    return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 }

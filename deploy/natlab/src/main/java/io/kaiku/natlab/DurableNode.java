@@ -8,6 +8,8 @@ enum DurableNode {
   KEEPER_EU,
   KEEPER_US,
   KEEPER_AP,
+  /** The keeper that replaces keeper-ap. */
+  SPARE_AP,
   PUBLISHER_EU,
   PUBLISHER_US,
   CONSUMER_EU,
@@ -19,6 +21,10 @@ enum DurableNode {
   static final List<DurableNode> CLIENTS =
       List.of(PUBLISHER_EU, PUBLISHER_US, CONSUMER_EU, CONSUMER_AP);
   static final List<DurableNode> EU = List.of(KEEPER_EU, PUBLISHER_EU, CONSUMER_EU);
+
+  boolean isKeeper() {
+    return !CLIENTS.contains(this);
+  }
 
   String dataCentre() {
     return toString().substring(name().indexOf('_') + 1);

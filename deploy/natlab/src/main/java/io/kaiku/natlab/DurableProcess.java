@@ -3,6 +3,8 @@ package io.kaiku.natlab;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.Workload;
@@ -17,6 +19,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.io.IOException;
@@ -24,6 +27,9 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
@@ -41,6 +47,9 @@ public final class DurableProcess implements Workload {
 
   /** One in this many events has an ID. It is prime, so that these have all keys. */
   private static final int ID_INTERVAL = 61;
+
+  private static final int FILL_EVENT_BYTES = 256 << 10;
+  private static final int FILL_WINDOW = 8;
 
   private final Worker worker;
   private final int process;
@@ -94,7 +103,7 @@ public final class DurableProcess implements Workload {
   }
 
   @Override
-  public void execute(String command, List<String> arguments) {
+  public void execute(String command, List<String> arguments) throws MalformedException {
     switch (command) {
       case "rate" -> {
         usesIds = Boolean.parseBoolean(arguments.get(1));
@@ -102,9 +111,12 @@ public final class DurableProcess implements Workload {
       }
       case "reset-pause" -> pauseMs.set(0);
       case "give-up" -> topic.giveUpUnavailable().toCompletableFuture().join();
-      case "found" -> found();
+
       case "prefer" ->
           changePlan(plan -> new GroupPlan(plan.keepers(), String.join("", arguments)));
+      case "members" -> setMembers(arguments);
+      case "fill" -> fill(arguments.getFirst());
+      case "delete" -> bus.catalogue().delete(arguments.getFirst()).toCompletableFuture().join();
       case "replay" -> replay();
       default -> throw new IllegalArgumentException("unknown command " + command);
     }
@@ -129,7 +141,7 @@ public final class DurableProcess implements Workload {
   private void start(DurableNode node) {
     // An ordinary topic, which a fault of the store must not affect.
     EventTopic<Bytes> live = bus.topic("live", Codec.bytes());
-    if (DurableNode.KEEPERS.contains(node)) {
+    if (node.isKeeper()) {
       AtomicLong received = worker.counter("live");
       var unused = live.subscribe(event -> received.incrementAndGet());
     } else if (DurableNode.PUBLISHERS.contains(node)) {
@@ -242,9 +254,38 @@ public final class DurableProcess implements Workload {
     return new Entry(kind, process, publisher, payload.number(), value);
   }
 
-  private void found() {
-    var plan = new GroupPlan(catalogue().listedKeepers(), "");
-    catalogue().found(bus.peer().id(), plan, this::onProgress).join();
+  /** Creates a topic, and publishes large events to it until one fails. */
+  private void fill(String name) {
+    bus.catalogue().declare(TopicDefinition.of(name)).toCompletableFuture().join();
+    DurableTopic<Bytes> filled = bus.topic(name, Codec.bytes()).durable();
+    try {
+      for (int number = 0; ; ) {
+        var window = new CompletableFuture<?>[FILL_WINDOW];
+        for (int i = 0; i < window.length; i++) {
+          Bytes payload = new NumberedPayload(process, ++number).encode(FILL_EVENT_BYTES);
+          window[i] = filled.publish(payload).toCompletableFuture();
+        }
+        CompletableFuture.allOf(window).join();
+      }
+    } catch (CompletionException e) {
+      worker.put("lastFailure", e.toString());
+    }
+  }
+
+  /**
+   * Has the group reach the members {@code [DATA_CENTRE PEER]…}, and founds it if there is none.
+   */
+  private void setMembers(List<String> arguments) throws MalformedException {
+    var members = new TreeMap<PeerId, String>();
+    for (int i = 0; i < arguments.size(); i += 2) {
+      members.put(PeerId.parse(arguments.get(i + 1)), arguments.get(i));
+    }
+    var wanted = new GroupPlan(members, "");
+    if (catalogue().status(bus.peer().id()).join().id().isEmpty()) {
+      catalogue().found(bus.peer().id(), wanted, this::onProgress).join();
+    } else {
+      changePlan(plan -> wanted);
+    }
   }
 
   private void changePlan(UnaryOperator<GroupPlan> change) {

@@ -23,14 +23,16 @@ final class LoopDisk {
   private final Path image;
 
   /** Formats and mounts a sparse image in a directory. */
-  LoopDisk(Path directory, String name) {
+  LoopDisk(Path directory, String name, int mebibytes) {
     this.image = directory.resolve(name + ".ext4");
     this.root = Path.of("/run/disks", name);
     // Each process has a copy of the lab's mounts, which follows an unmount only if they are
     // shared.
     run(
-        "mount --make-shared /run; mkdir -p \"$root\"; mkfs.ext4 -q -m 0 -T largefile4 -E"
-            + " lazy_journal_init \"$image\" 16G >&2");
+        "mount --make-shared /run; mkdir -p \"$root\"; mkfs.ext4 -q -m 0 -T largefile4 -N 4096 -E"
+            + " lazy_journal_init \"$image\" "
+            + mebibytes
+            + "M >&2");
     run("mount -o loop \"$image\" \"$root\"");
   }
 
@@ -56,6 +58,14 @@ final class LoopDisk {
   /** Mounts the disk anew. No process may be using it. */
   void remount() {
     run("umount \"$root\"; mount -o loop \"$image\" \"$root\"");
+  }
+
+  /** Takes the free space beyond a number of bytes. */
+  void leaveFree(long bytes) {
+    long excess = root.toFile().getUsableSpace() - bytes;
+    Lab.require(
+        excess > 0, root + " has less than " + bytes + " bytes left; use fewer or smaller events");
+    run("fallocate -l " + excess + " \"$root/filler\"");
   }
 
   /** Blocks all writes until {@link #thaw}, as a volume that is detached does. */

@@ -54,6 +54,12 @@ final class PacketFilter implements AutoCloseable {
     return onAll(List.of(host), "numgen inc mod " + n + " == 0 counter name matched drop");
   }
 
+  /** Lets each receiver have a number of bytes from the senders, and drops their later packets. */
+  static PacketFilter quota(List<Host> senders, List<Host> receivers, long bytes) {
+    return onAll(
+        receivers, from(senders) + " quota over " + bytes + " bytes counter name matched drop");
+  }
+
   /** Counts the packets that these hosts receive from the senders; from any if there are none. */
   static PacketFilter meter(List<Host> hosts, List<Host> senders) {
     return onAll(hosts, (senders.isEmpty() ? "" : from(senders)) + " counter name matched");

@@ -103,7 +103,8 @@ final class StoreDamage {
     return size;
   }
 
-  private static long segmentBytes(Path store) throws IOException {
+  /** Returns the size of the topic's events in a store. */
+  static long segmentBytes(Path store) throws IOException {
     return files(store, ".segment").stream().mapToLong(file -> file.toFile().length()).sum();
   }
 
