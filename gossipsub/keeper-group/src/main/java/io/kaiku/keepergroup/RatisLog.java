@@ -256,7 +256,9 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
     isFull = lacksSpace();
     String remedy =
         isFull
-            ? "it reopens when " + (MIN_FREE_BYTES >> 20) + " MiB are free, so enlarge the disk"
+            ? "it reopens when "
+                + (MIN_FREE_BYTES >> 20)
+                + " MiB are free, so enlarge the disk, or delete a topic while a majority works"
             : "the keeper tries to reopen it, and if that keeps failing, correct the cause or let"
                 + " the keeper rejoin";
     failure =
