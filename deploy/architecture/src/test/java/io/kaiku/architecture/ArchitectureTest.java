@@ -1,10 +1,12 @@
 package io.kaiku.architecture;
 
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -25,6 +27,24 @@ class ArchitectureTest {
   Stream<DynamicTest> rules() {
     return ArchitectureRules.rules().entrySet().stream()
         .map(rule -> DynamicTest.dynamicTest(rule.getKey(), () -> rule.getValue().check(CLASSES)));
+  }
+
+  @Test
+  void theClientsOfDurableTopicsUseNeitherEachOtherNorTheKeepers() {
+    var parts = List.of("publish", "consume", "manage", "keeper", "order", "group", "log");
+    for (String client : List.of("client", "publish", "consume", "manage")) {
+      noClasses()
+          .that()
+          .resideInAPackage("io.kaiku.durable.core." + client)
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(
+              parts.stream()
+                  .filter(part -> !part.equals(client))
+                  .map(part -> "io.kaiku.durable.core." + part)
+                  .toArray(String[]::new))
+          .check(CLASSES);
+    }
   }
 
   /** A new place must use {@code kernel.x509}, and be added to {@code CertificatePlacesTest}. */

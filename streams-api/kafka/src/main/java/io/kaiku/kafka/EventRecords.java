@@ -1,6 +1,6 @@
 package io.kaiku.kafka;
 
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KafkaPartition;

@@ -1,7 +1,7 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.core.client.Intervention;
+import io.kaiku.durable.core.manage.Intervention;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;

@@ -2,9 +2,9 @@ package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
-import io.kaiku.durable.core.client.MemberEvent;
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.consume.MemberEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kafka.core.PartitionDispatcher;
 import io.kaiku.kernel.id.PeerId;

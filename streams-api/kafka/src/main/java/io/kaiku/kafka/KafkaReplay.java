@@ -2,8 +2,8 @@ package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TopicBackend;
-import io.kaiku.durable.core.client.Replay;
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.Replay;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.StartPoint;
 import java.time.Duration;

@@ -2,7 +2,7 @@ package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
-import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kafka.core.PartitionDispatcher;
 import io.kaiku.kafka.core.PartitionState;

@@ -1,6 +1,6 @@
 package io.kaiku.kafka;
 
-import io.kaiku.durable.core.client.KafkaReport;
+import io.kaiku.durable.core.manage.KafkaReport;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;

@@ -1,7 +1,7 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.core.client.KafkaReport;
+import io.kaiku.durable.core.manage.KafkaReport;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.kafka.common.Uuid;

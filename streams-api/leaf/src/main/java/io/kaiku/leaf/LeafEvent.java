@@ -1,6 +1,6 @@
 package io.kaiku.leaf;
 
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;

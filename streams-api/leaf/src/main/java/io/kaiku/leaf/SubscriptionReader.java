@@ -2,13 +2,13 @@ package io.kaiku.leaf;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MailboxCipher;
-import io.kaiku.durable.core.client.MemberEvent;
-import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.MemoryShare;
-import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
-import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.consume.MemberEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.StoredEvent;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Manifest;

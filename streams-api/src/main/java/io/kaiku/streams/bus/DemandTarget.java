@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.queue.Outcome;
 import io.kaiku.kernel.queue.Task;

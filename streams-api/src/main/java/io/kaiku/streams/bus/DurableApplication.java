@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.MemberHost;
-import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.queue.Task;

@@ -2,8 +2,8 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;

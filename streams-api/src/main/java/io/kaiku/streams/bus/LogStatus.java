@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.core.client.Inspection;
-import io.kaiku.durable.core.client.KafkaReport;
-import io.kaiku.durable.core.client.TopicReport;
+import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.core.manage.KafkaReport;
+import io.kaiku.durable.core.manage.TopicReport;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;

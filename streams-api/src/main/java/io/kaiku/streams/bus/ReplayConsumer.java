@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.QueuePolicy;

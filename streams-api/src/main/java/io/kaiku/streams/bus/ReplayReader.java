@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.TopicBackend;
-import io.kaiku.durable.core.client.Replay;
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.Replay;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.KeptBatch;

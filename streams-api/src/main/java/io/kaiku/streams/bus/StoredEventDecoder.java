@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.TopicLists;
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;

@@ -1,9 +1,9 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.CatalogueSession;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.kernel.id.PeerId;

@@ -1,8 +1,8 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.CatalogueOperations;
-import io.kaiku.durable.core.client.CatalogueSession;
-import io.kaiku.durable.core.client.GroupOperations;
+import io.kaiku.durable.core.manage.CatalogueOperations;
+import io.kaiku.durable.core.manage.CatalogueSession;
+import io.kaiku.durable.core.manage.GroupOperations;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;

@@ -1,7 +1,7 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;

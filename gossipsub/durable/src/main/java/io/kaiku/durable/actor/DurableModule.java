@@ -1,9 +1,9 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.Inspection;
-import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.SubscriptionChange;
-import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.core.manage.Intervention;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Envelope;

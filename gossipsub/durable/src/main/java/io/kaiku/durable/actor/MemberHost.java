@@ -1,8 +1,8 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.MemberEvent;
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.consume.MemberEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.text.Printable;

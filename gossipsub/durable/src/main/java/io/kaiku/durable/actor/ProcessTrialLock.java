@@ -1,6 +1,6 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.consume.TrialLock;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;

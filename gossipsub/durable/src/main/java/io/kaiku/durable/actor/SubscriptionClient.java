@@ -1,11 +1,11 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.BucketShares;
 import io.kaiku.durable.core.client.ClientConfig;
-import io.kaiku.durable.core.client.MemberEvent;
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.consume.BucketShares;
+import io.kaiku.durable.core.consume.MemberEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.consumer.HandlerRunner;

@@ -1,6 +1,6 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.OpenStream;
+import io.kaiku.durable.core.publish.OpenStream;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;

@@ -1,11 +1,11 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.client.Inspection;
-import io.kaiku.durable.core.client.Intervention;
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
-import io.kaiku.durable.core.client.SubscriptionMember;
-import io.kaiku.durable.core.client.TopicReport;
+import io.kaiku.durable.core.consume.Replay;
+import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.core.manage.Intervention;
+import io.kaiku.durable.core.manage.TopicReport;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.StartPoint;

@@ -2,8 +2,8 @@ package io.kaiku.durable.actor;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.client.ClientConfig;
-import io.kaiku.durable.core.client.DurablePublisher;
-import io.kaiku.durable.core.client.OpenStream;
+import io.kaiku.durable.core.publish.DurablePublisher;
+import io.kaiku.durable.core.publish.OpenStream;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Receipt;

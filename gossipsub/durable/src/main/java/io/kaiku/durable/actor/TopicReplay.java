@@ -1,8 +1,8 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.rpc.StartPoint;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;

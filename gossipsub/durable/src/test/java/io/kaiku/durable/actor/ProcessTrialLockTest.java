@@ -2,7 +2,7 @@ package io.kaiku.durable.actor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.consume.TrialLock;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;

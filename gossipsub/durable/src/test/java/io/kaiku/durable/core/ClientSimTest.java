@@ -3,15 +3,15 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.durable.core.client.Inspection;
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;

@@ -2,13 +2,13 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.Intervention;
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.manage.Intervention;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;

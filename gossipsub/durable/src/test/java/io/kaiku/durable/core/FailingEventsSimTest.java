@@ -2,7 +2,7 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.EventRef;

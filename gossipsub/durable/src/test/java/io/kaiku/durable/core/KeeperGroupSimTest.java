@@ -6,8 +6,8 @@ import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static io.kaiku.durable.core.SimOperator.planOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Refusal;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
-import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.store.StateMap;

@@ -2,9 +2,9 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.Inspection;
-import io.kaiku.durable.core.client.Intervention;
-import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.consume.Replay;
+import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.core.manage.Intervention;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;

@@ -6,10 +6,10 @@ import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static io.kaiku.durable.core.SimOperator.planOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.CatalogueOperations;
-import io.kaiku.durable.core.client.CatalogueSession;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.manage.CatalogueOperations;
+import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicEntry;

@@ -7,10 +7,10 @@ import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static io.kaiku.durable.core.DurableWorld.WEEK;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
-import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.consume.Replay;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;

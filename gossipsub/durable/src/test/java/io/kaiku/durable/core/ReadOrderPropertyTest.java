@@ -3,7 +3,7 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
-import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.StartPoint;

@@ -2,8 +2,8 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StartPoint;

@@ -2,10 +2,10 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.Inspection;
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.consume.Replay;
+import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;

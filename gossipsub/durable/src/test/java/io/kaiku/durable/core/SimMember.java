@@ -1,12 +1,12 @@
 package io.kaiku.durable.core;
 
-import io.kaiku.durable.core.client.BucketShares;
-import io.kaiku.durable.core.client.MemberEvent;
-import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionChange;
-import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.client.Tick;
-import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.consume.BucketShares;
+import io.kaiku.durable.core.consume.MemberEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.EventRef;

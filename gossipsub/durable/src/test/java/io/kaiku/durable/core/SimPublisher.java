@@ -2,8 +2,8 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.DurablePublisher;
-import io.kaiku.durable.core.client.OpenStream;
+import io.kaiku.durable.core.publish.DurablePublisher;
+import io.kaiku.durable.core.publish.OpenStream;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Receipt;

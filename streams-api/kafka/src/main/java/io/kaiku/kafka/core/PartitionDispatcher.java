@@ -1,11 +1,11 @@
 package io.kaiku.kafka.core;
 
-import io.kaiku.durable.core.client.AttemptLog;
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.Probation;
-import io.kaiku.durable.core.client.ReadWindow;
-import io.kaiku.durable.core.client.StoredEvent;
-import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.consume.AttemptLog;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.Probation;
+import io.kaiku.durable.core.consume.ReadWindow;
+import io.kaiku.durable.core.consume.StoredEvent;
+import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.BucketState;
 import io.kaiku.durable.core.rpc.EventRef;

@@ -2,9 +2,9 @@ package io.kaiku.kafka.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.StoredEvent;
-import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.StoredEvent;
+import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;

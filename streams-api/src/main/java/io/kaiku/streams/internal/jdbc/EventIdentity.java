@@ -1,7 +1,7 @@
 package io.kaiku.streams.internal.jdbc;
 
-import io.kaiku.durable.core.client.MemberJob;
-import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.consume.MemberJob;
+import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.TopicSpec;

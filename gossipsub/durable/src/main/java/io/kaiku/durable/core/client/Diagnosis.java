@@ -14,14 +14,15 @@ import org.jspecify.annotations.Nullable;
  * @param isRelevant whether a keeper's refusal of batches concerns the client
  * @param hasUsableClock whether the client can work with a keeper's clock
  */
-record Diagnosis(KeeperView view, Predicate<Refusal> isRelevant, Predicate<PeerId> hasUsableClock) {
+public record Diagnosis(
+    KeeperView view, Predicate<Refusal> isRelevant, Predicate<PeerId> hasUsableClock) {
   /** Returns the text for a client that does not publish. */
-  static String explain(KeeperView view, long nowMs) {
+  public static String explain(KeeperView view, long nowMs) {
     return new Diagnosis(view, Refusal::concernsAllClients, keeper -> true).text(null, nowMs);
   }
 
   /** Returns the text, followed by the client's own objection to the keepers if it has one. */
-  String text(@Nullable String objection, long nowMs) {
+  public String text(@Nullable String objection, long nowMs) {
     String cause = objection != null ? objection : view.config.trust().explainIgnored();
     if (cause == null) {
       return explainKeepers(nowMs);

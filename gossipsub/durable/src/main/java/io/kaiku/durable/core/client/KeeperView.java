@@ -30,17 +30,17 @@ import org.jspecify.annotations.Nullable;
  * A client's view of the keepers of a topic: the manifest, which keepers respond, how near they
  * are, and what time they have.
  */
-final class KeeperView {
+public final class KeeperView {
   /** How long a client waits for the first response of a keeper before it reports a problem. */
-  static final long PATIENCE_MS = 10_000;
+  public static final long PATIENCE_MS = 10_000;
 
   /**
    * How long a request waits for a topic that {@linkplain #isAbsent is absent}, which may be new.
    */
-  static final long ABSENCE_MS = 2_000;
+  public static final long ABSENCE_MS = 2_000;
 
   /** How long the response to a heartbeat counts. */
-  static final long RESPONSE_MS = 2_500;
+  public static final long RESPONSE_MS = 2_500;
 
   private static final long PROBE_MS = 1_000;
 
@@ -63,9 +63,9 @@ final class KeeperView {
       new Description(0, 0, null, 0, Bytes.EMPTY, null, null, null, null);
 
   /** Identifies this client among those of its peer. */
-  final long client;
+  public final long client;
 
-  final ClientConfig config;
+  public final ClientConfig config;
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
 
   /** The keepers that have not responded to their latest probe. */
@@ -109,24 +109,24 @@ final class KeeperView {
    * The keeper to which the batches of an ordered topic go: the leader, or one that forwards them
    * to it.
    */
-  record Route(PeerId keeper, Leadership leader) {}
+  public record Route(PeerId keeper, Leadership leader) {}
 
-  KeeperView(ClientConfig config) {
+  public KeeperView(ClientConfig config) {
     this.config = config;
     this.client = config.id();
   }
 
   /** Returns the latest manifest, or null until a keeper has responded. */
-  @Nullable Manifest manifest() {
+  public @Nullable Manifest manifest() {
     return manifest;
   }
 
-  boolean isOrdered() {
+  public boolean isOrdered() {
     return manifest != null && manifest.isOrdered();
   }
 
   /** Returns whether the topic is ordered by a keeper that has no group. */
-  boolean isLoneKeeper() {
+  public boolean isLoneKeeper() {
     return keepers().size() == 1
         && contacts.values().stream()
             .map(contact -> contact.description.leader())
@@ -134,7 +134,7 @@ final class KeeperView {
   }
 
   /** Returns the way to the latest leader that a reachable keeper knows, or null. */
-  @Nullable Route route(long nowMs) {
+  public @Nullable Route route(long nowMs) {
     Route best = null;
     for (PeerId keeper : keepers()) {
       Leadership leader = isReachable(keeper, nowMs) ? descriptionOf(keeper).leader() : null;
@@ -149,7 +149,7 @@ final class KeeperView {
   }
 
   /** Probes the keepers that have responded to their latest probe, without waiting for a tick. */
-  void refresh(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+  public void refresh(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     reachable(nowMs).stream()
         .filter(keeper -> !unanswered.containsKey(keeper))
         .forEach(keeper -> describe(keeper, nowMs, out));
@@ -159,21 +159,21 @@ final class KeeperView {
     return seeds;
   }
 
-  Collection<PeerId> keepers() {
+  public Collection<PeerId> keepers() {
     return manifest == null ? List.of() : manifest.keepers().keySet();
   }
 
   /** Returns whether a response may count towards a quorum. */
-  boolean counts(PeerId from, long version) {
+  public boolean counts(PeerId from, long version) {
     return manifest != null && manifest.isKeeper(from) && version <= manifest.version();
   }
 
-  boolean isMajority(Collection<PeerId> peers) {
+  public boolean isMajority(Collection<PeerId> peers) {
     return manifest != null && manifest.isMajority(peers);
   }
 
   /** Returns whether a majority needs one of these keepers. */
-  boolean blocksMajority(Collection<PeerId> refusing) {
+  public boolean blocksMajority(Collection<PeerId> refusing) {
     return manifest != null
         && !manifest.isMajority(
             keepers().stream().filter(keeper -> !refusing.contains(keeper)).toList());
@@ -189,7 +189,7 @@ final class KeeperView {
   }
 
   /** Records a response that a keeper sends only while it serves the topic with this manifest. */
-  void onServed(PeerId keeper, long version, long nowMs) {
+  public void onServed(PeerId keeper, long version, long nowMs) {
     Description latest = descriptionOf(keeper);
     if (manifest != null
         && manifest.version() == version
@@ -205,7 +205,7 @@ final class KeeperView {
    * Probes the keepers once a second, and also the seeds, which may have replaced them. A keeper
    * gets fewer probes while it is slow to respond, or sends other responses.
    */
-  void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+  public void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (nowMs >= probeDueMs) {
       seeds = config.seeds().get();
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
@@ -241,7 +241,7 @@ final class KeeperView {
    * Returns whether only catalogues could have the topic, and all their keepers report that they do
    * not.
    */
-  boolean isAbsent(long nowMs) {
+  public boolean isAbsent(long nowMs) {
     return !seeds.isEmpty()
         && Stream.concat(seeds.stream(), keepers().stream())
             .allMatch(
@@ -252,7 +252,7 @@ final class KeeperView {
   }
 
   /** Returns by how much a request should shorten its {@link #PATIENCE_MS}. */
-  long impatienceMs(long nowMs) {
+  public long impatienceMs(long nowMs) {
     return isAbsent(nowMs) ? PATIENCE_MS - ABSENCE_MS : 0;
   }
 
@@ -269,7 +269,7 @@ final class KeeperView {
   }
 
   /** Handles the inputs that concern the view. */
-  void observe(In<?, DurableMessage, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+  public void observe(In<?, DurableMessage, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     dropDenied();
     if (in instanceof In.PeerUp<?, ?, ?> up && isTrusted(up.peer())) {
       describe(up.peer(), nowMs, out);
@@ -380,22 +380,22 @@ final class KeeperView {
                         : latest.manifest().topicId() == offered.topicId());
   }
 
-  boolean isReachable(PeerId keeper, long nowMs) {
+  public boolean isReachable(PeerId keeper, long nowMs) {
     Contact contact = contacts.get(keeper);
     return contact != null && nowMs - Math.max(contact.heardMs, contact.servedMs) <= SILENCE_MS;
   }
 
-  List<PeerId> reachable(long nowMs) {
+  public List<PeerId> reachable(long nowMs) {
     return keepers().stream().filter(keeper -> isReachable(keeper, nowMs)).toList();
   }
 
   /** Returns why a reachable keeper refuses this peer's batches, or null. */
-  @Nullable Refusal refusalOf(PeerId keeper, long nowMs) {
+  public @Nullable Refusal refusalOf(PeerId keeper, long nowMs) {
     return isReachable(keeper, nowMs) ? descriptionOf(keeper).refusal() : null;
   }
 
   /** Returns whether a keeper responds, and has a working store with the topic. */
-  boolean isInService(PeerId keeper, long nowMs) {
+  public boolean isInService(PeerId keeper, long nowMs) {
     Refusal refusal = refusalOf(keeper, nowMs);
     return isReachable(keeper, nowMs)
         && refusal != Refusal.STORE_FAILED
@@ -407,7 +407,7 @@ final class KeeperView {
    * Returns whether a keeper has yet to learn that the topic has been converted, or deleted and
    * created again.
    */
-  boolean hasEarlierTopic(PeerId keeper) {
+  public boolean hasEarlierTopic(PeerId keeper) {
     Manifest other = descriptionOf(keeper).manifest();
     return manifest != null && other != null && other.topicId() != manifest.topicId();
   }
@@ -416,7 +416,7 @@ final class KeeperView {
    * Returns a seed that keeps a topic of the same name with entirely other keepers, or null.
    * Readers would see the events of only one of the two.
    */
-  @Nullable PeerId rival(long nowMs) {
+  public @Nullable PeerId rival(long nowMs) {
     for (PeerId seed : seeds) {
       Manifest other = isReachable(seed, nowMs) ? descriptionOf(seed).manifest() : null;
       if (manifest != null
@@ -429,24 +429,24 @@ final class KeeperView {
     return null;
   }
 
-  long roundTripMs(PeerId keeper) {
+  public long roundTripMs(PeerId keeper) {
     return contacts.containsKey(keeper) ? contactOf(keeper).roundTripMs() : 0;
   }
 
   /** Returns the round trip without queueing, which is the least since the keeper has connected. */
-  long leastRoundTripMs(PeerId keeper) {
+  public long leastRoundTripMs(PeerId keeper) {
     return contacts.containsKey(keeper) ? contactOf(keeper).leastRoundTripMs : 0;
   }
 
   /** Returns a keeper to read from: one in this data centre if possible, and then the fastest. */
-  @Nullable PeerId nearest(long nowMs) {
+  public @Nullable PeerId nearest(long nowMs) {
     return reachable(nowMs).stream()
         .filter(keeper -> isInService(keeper, nowMs))
         .min(Comparator.comparing(this::isRemote).thenComparingLong(this::roundTripMs))
         .orElse(null);
   }
 
-  boolean isRemote(PeerId keeper) {
+  public boolean isRemote(PeerId keeper) {
     return manifest == null || !config.dataCentre().equals(manifest.keepers().get(keeper));
   }
 
@@ -454,7 +454,7 @@ final class KeeperView {
    * Returns the time of day by the median of the keepers' clocks. This peer's own clock only breaks
    * a tie.
    */
-  long clockMs(long nowMs) {
+  public long clockMs(long nowMs) {
     List<Long> clocks = new ArrayList<>();
     keepers().stream()
         .filter(contacts::containsKey)
@@ -468,12 +468,12 @@ final class KeeperView {
   }
 
   /** Returns the time of day at a keeper that has responded. */
-  long clockOf(PeerId keeper, long nowMs) {
+  public long clockOf(PeerId keeper, long nowMs) {
     return descriptionOf(keeper).clockMs() + nowMs - contactOf(keeper).heardMs;
   }
 
   /** Returns the latest description from a keeper, or an empty one if there is none. */
-  Description descriptionOf(PeerId keeper) {
+  public Description descriptionOf(PeerId keeper) {
     Contact contact = contacts.get(keeper);
     return contact == null ? UNKNOWN : contact.description;
   }

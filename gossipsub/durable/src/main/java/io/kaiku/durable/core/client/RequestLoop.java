@@ -21,22 +21,22 @@ import org.jspecify.annotations.Nullable;
 public abstract class RequestLoop<C, R>
     implements Machine<C, DurableMessage, Tick, RequestEvent<R>> {
 
-  final KeeperView view;
+  protected final KeeperView view;
   private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
   private long deadlineMs = Long.MAX_VALUE;
 
   /** Null before the command and after the result. */
   private @Nullable C request;
 
-  RequestLoop(KeeperView view) {
+  protected RequestLoop(KeeperView view) {
     this.view = view;
   }
 
   /** Handles a response to this client. */
-  abstract void onResponse(C given, PeerId from, Response response, long nowMs);
+  protected abstract void onResponse(C given, PeerId from, Response response, long nowMs);
 
   /** Sends what is due. Returns the result, or null if there is none yet. */
-  abstract @Nullable RequestEvent<R> advance(
+  protected abstract @Nullable RequestEvent<R> advance(
       C given, In<?, ?, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out);
 
   @Override
@@ -68,7 +68,7 @@ public abstract class RequestLoop<C, R>
    * Handles an input, and returns the result or null. A client that updates the view itself calls
    * this method instead of {@link #handle}, and the request then has no deadline.
    */
-  final @Nullable RequestEvent<R> step(
+  public final @Nullable RequestEvent<R> step(
       C given, In<?, DurableMessage, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (in instanceof In.Received<?, ?, ?>(PeerId from, Response response)
         && response.client() == view.client) {
@@ -77,15 +77,15 @@ public abstract class RequestLoop<C, R>
     return advance(given, in, nowMs, out);
   }
 
-  void onProgress(long nowMs) {
+  protected void onProgress(long nowMs) {
     deadlineMs = nowMs + KeeperView.PATIENCE_MS;
   }
 
-  void endBy(long timeMs) {
+  protected void endBy(long timeMs) {
     deadlineMs = Math.min(deadlineMs, timeMs);
   }
 
-  boolean isOverdue(long nowMs) {
+  protected boolean isOverdue(long nowMs) {
     return nowMs >= deadlineMs - view.impatienceMs(nowMs);
   }
 
@@ -93,7 +93,7 @@ public abstract class RequestLoop<C, R>
    * Ignores a keeper that reopens its store, waits for its policy or is being replaced, so that the
    * request is repeated.
    */
-  void onRefused(PeerId from, Refusal refusal) {
+  protected void onRefused(PeerId from, Refusal refusal) {
     if (refusal != Refusal.STORE_FAILED
         && refusal != Refusal.POLICY_PENDING
         && refusal != Refusal.RETIRED
@@ -103,7 +103,7 @@ public abstract class RequestLoop<C, R>
   }
 
   /** Returns the first refusal if the refusals leave no majority, and otherwise null. */
-  @Nullable Refusal finalRefusal() {
+  protected @Nullable Refusal finalRefusal() {
     return view.blocksMajority(refusals.keySet()) ? refusals.values().iterator().next() : null;
   }
 }

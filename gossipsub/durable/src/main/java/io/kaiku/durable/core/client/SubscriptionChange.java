@@ -118,13 +118,13 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     this(new KeeperView(config), random);
   }
 
-  SubscriptionChange(KeeperView view, RandomGenerator random) {
+  public SubscriptionChange(KeeperView view, RandomGenerator random) {
     super(view);
     this.random = random;
   }
 
   @Override
-  void onResponse(Request given, PeerId from, Response message, long nowMs) {
+  protected void onResponse(Request given, PeerId from, Response message, long nowMs) {
     switch (message) {
       case Located response
           when response.request() == phase.request
@@ -157,7 +157,7 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
   }
 
   @Override
-  @Nullable RequestEvent<Definition> advance(
+  protected @Nullable RequestEvent<Definition> advance(
       Request given, In<?, ?, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     var result = view.manifest() == null ? null : advancePhase(given, nowMs, out);
     return result == null && isOverdue(nowMs)

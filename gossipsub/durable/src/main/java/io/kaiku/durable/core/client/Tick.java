@@ -5,5 +5,5 @@ public enum Tick {
   TICK;
 
   /** The interval of the ticks. */
-  static final long INTERVAL_MS = 250;
+  public static final long INTERVAL_MS = 250;
 }

@@ -1,5 +1,5 @@
 /**
- * The publishers, readers and managers of a durable topic, as pure state machines.
+ * What all clients of a durable topic share: their view of its keepers, and their requests.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

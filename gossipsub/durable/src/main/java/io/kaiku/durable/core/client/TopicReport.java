@@ -1,4 +1,0 @@
-package io.kaiku.durable.core.client;
-
-/** The status of a topic and its subscriptions, as the place that stores it reports it. */
-public sealed interface TopicReport permits Inspection.Reports, KafkaReport {}

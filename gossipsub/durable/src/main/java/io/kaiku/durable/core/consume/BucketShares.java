@@ -1,0 +1,64 @@
+package io.kaiku.durable.core.consume;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.random.RandomGenerator;
+
+/**
+ * Divides the buckets among the members of a subscription. Each member computes its own share from
+ * the IDs that the keepers report.
+ *
+ * <p>The method is rendezvous hashing with bounded loads: shares differ by at most one bucket, and
+ * few buckets move when a member joins or leaves. Members of release 1.0 do not bound the loads,
+ * and all members must agree. A member therefore signals support for bounded loads with a negative
+ * ID. A keeper of release 1.0 passes the ID on to the other members, whereas it would drop a new
+ * field.
+ */
+public final class BucketShares {
+  private record Choice(long member, int bucket) {}
+
+  private BucketShares() {}
+
+  /** Returns the ID of a new member that takes an equal share. Keepers use -1 for each other. */
+  public static long newMemberId(RandomGenerator random) {
+    return random.nextLong(Long.MIN_VALUE, -1);
+  }
+
+  /** Returns the bit mask of the buckets that {@code member} owns among {@code members}. */
+  static long of(long member, SortedSet<Long> members) {
+    if (members.last() >= 0) {
+      return BucketOffsets.filter(
+          -1,
+          bucket ->
+              members.stream().allMatch(other -> rank(other, bucket) >= rank(member, bucket)));
+    }
+    List<Choice> choices = new ArrayList<>();
+    members.forEach(
+        one -> BucketOffsets.forEach(-1, bucket -> choices.add(new Choice(one, bucket))));
+    choices.sort(Comparator.comparingLong(choice -> rank(choice.member, choice.bucket)));
+    int least = BucketOffsets.BUCKETS / members.size();
+    int spare = BucketOffsets.BUCKETS % members.size();
+    Map<Long, Long> shares = new HashMap<>();
+    long assigned = 0;
+    for (Choice choice : choices) {
+      long share = shares.getOrDefault(choice.member, 0L);
+      if (!BucketOffsets.contains(assigned, choice.bucket)
+          && Long.bitCount(share) < least + Math.min(1, spare)) {
+        spare -= Long.bitCount(share) == least ? 1 : 0;
+        assigned |= 1L << choice.bucket;
+        shares.put(choice.member, share | 1L << choice.bucket);
+      }
+    }
+    return shares.getOrDefault(member, 0L);
+  }
+
+  private static long rank(long member, int bucket) {
+    long mixed = (member + bucket * 0x9e3779b97f4a7c15L) * 0xbf58476d1ce4e5b9L;
+    return (mixed ^ (mixed >>> 29)) * 0x94d049bb133111ebL;
+  }
+}

@@ -1,0 +1,273 @@
+package io.kaiku.durable.core.consume;
+
+import io.kaiku.durable.core.client.KeeperView;
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.ProgressTracker;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * Connects a member to its {@link KeyedQueue}: it queues the events of the member's buckets, and
+ * follows what the handler does with them.
+ *
+ * <p>A bucket is <em>active</em> while its events are read. Its jobs start once the keepers know
+ * its new owner, so that they can tell a crash from a release. When it is deactivated, it
+ * <em>drains</em>: no job starts, and the results of the running ones still count.
+ */
+final class Dispatcher implements StreamReader.Destination, ProgressTracker<MemberJob> {
+  final KeyedQueue<MemberJob> queue;
+  final MemberPosition position;
+  final AttemptLog attempts;
+  final LetterRetries retries = new LetterRetries();
+  final ReadWindow window;
+
+  private final Predicate<String> filter;
+  private final Probation probation;
+
+  /** The active buckets whose new owner has not been committed. */
+  private long unconfirmed;
+
+  private long draining;
+  private boolean needsCommit;
+  private long stepMs;
+  private long leasedUntilMs;
+  private long expiredMs;
+  private boolean hadRoom;
+  private boolean isWoken;
+
+  Dispatcher(SubscriptionMember.Options options, KeeperView view, TrialLock lock) {
+    this.filter = options.filter();
+    this.queue = new KeyedQueue<>(options.policy(), this);
+    this.position = new MemberPosition(queue);
+    this.attempts = new AttemptLog(view.config.topic(), view::clockMs, options.policy());
+    this.window = new ReadWindow(queue, position, this::drop);
+    this.probation = new Probation(queue, attempts, lock);
+  }
+
+  /** Returns the deactivated buckets that still have a running job. */
+  long draining() {
+    return draining;
+  }
+
+  /** Returns whether all buckets are reading, and none has a job. */
+  boolean isIdleInAllBuckets() {
+    return window.reading() == -1 && queue.size() == 0;
+  }
+
+  /** Starts a generation, and discards all of the previous one. */
+  void reset(Map<StreamId, Long> start) {
+    deactivate(-1);
+    position.reset(start);
+    attempts.reset();
+  }
+
+  /**
+   * Takes buckets over.
+   *
+   * @param awaitsCommit whether their jobs wait for {@link #onCommitted}
+   */
+  void activate(long buckets, LeaseHolder leases, boolean awaitsCommit) {
+    // All are read again, the oldest first. Otherwise the new buckets would wait for this member's
+    // backlog, which would also use up a probation.
+    dropWaiting(window.active());
+    position.track(buckets);
+    window.activate(buckets);
+    BucketOffsets.forEach(
+        buckets,
+        bucket ->
+            probation.onTakeover(
+                attempts.acquire(
+                    bucket, leases.tokenOf(bucket), failure -> isUnfinished(bucket, failure)),
+                stepMs));
+    unconfirmed |= awaitsCommit ? buckets : 0;
+    needsCommit |= awaitsCommit;
+    updatePauses();
+  }
+
+  private boolean isUnfinished(int bucket, FailedEvent failure) {
+    EventRef event = failure.event();
+    return failure.timeMs() >= expiredMs
+        && (failure.isRetry()
+            || !position.finishedIn(event.stream()).isFinished(bucket, event.number()));
+  }
+
+  /** Lets buckets drain, and lets go of all that have drained. */
+  void deactivate(long buckets) {
+    long stopped = buckets & window.active();
+    draining |= stopped;
+    unconfirmed &= ~stopped;
+    window.deactivate(stopped);
+    updatePauses();
+    long drained = draining & ~queue.busy();
+    if ((stopped | drained) != 0) {
+      dropWaiting(stopped | drained);
+      position.untrack(drained);
+      attempts.release(drained);
+      draining &= ~drained;
+    }
+  }
+
+  /** Removes the jobs of some buckets that follow their last running one. */
+  private void dropWaiting(long buckets) {
+    position.settle();
+    BucketOffsets.forEach(
+        buckets,
+        bucket ->
+            queue.jobs(bucket).reversed().stream()
+                .takeWhile(job -> !job.isRunning())
+                .forEach(this::drop));
+  }
+
+  /**
+   * Forgets a stream that has long expired. A bucket that has not been reading reports what it has
+   * missed of it.
+   */
+  void forget(StreamId stream) {
+    BucketOffsets.forEach(
+        window.active() & ~window.reading(),
+        bucket -> {
+          long missed = position.unread(stream, bucket);
+          if (missed > 0) {
+            add(new MemberJob(stream, 1, missed, bucket));
+          }
+        });
+    position.forget(stream);
+  }
+
+  private void updatePauses() {
+    queue.pause(~window.active() | unconfirmed);
+  }
+
+  private void drop(MemberJob job) {
+    queue.remove(job);
+    position.onDropped(job);
+    retries.onDropped(job);
+    probation.onDropped(job);
+  }
+
+  private void add(MemberJob job) {
+    job.queuedMs = stepMs;
+    attempts.restore(job, stepMs);
+    queue.add(job);
+  }
+
+  /** Records that a running job may have ended the application's stream. */
+  void abandon(long nowMs) {
+    attempts.abandon(probation.onStreamEnded(nowMs));
+  }
+
+  void beginStep(long nowMs) {
+    stepMs = nowMs;
+  }
+
+  /**
+   * Returns whether jobs wait until the present state is committed, and {@link #onCommitted} has
+   * been called.
+   */
+  boolean takeNeedsCommit() {
+    boolean result = probation.step(stepMs) || needsCommit;
+    needsCommit = false;
+    return result;
+  }
+
+  void onCommitted() {
+    unconfirmed = 0;
+    updatePauses();
+    probation.onCommitted();
+  }
+
+  /**
+   * Sets what applies to the jobs that start before the next step.
+   *
+   * @param validUntilMs a time up to which no lease lapses
+   * @param expiredBeforeMs see {@link MemberJob#expiredMs}
+   */
+  void endStep(long validUntilMs, long expiredBeforeMs) {
+    leasedUntilMs = validUntilMs;
+    expiredMs = expiredBeforeMs;
+    hadRoom = hasRoom();
+    isWoken = false;
+  }
+
+  /**
+   * Returns the buckets that take retries of dead letters. These have room beyond the window, so a
+   * backlog does not keep them out.
+   */
+  long retrying() {
+    return window.bytes() < 2 * ReadWindow.MAX_BYTES ? window.active() : 0;
+  }
+
+  void onRetryBatch(KeptBatch batch) {
+    retries.onBatch(batch, retrying(), filter, this::add);
+  }
+
+  @Override
+  public long next(StreamId stream) {
+    return position.next(stream, window.reading());
+  }
+
+  @Override
+  public boolean hasRoom() {
+    return window.hasRoom() && (unconfirmed == 0 || queue.size() == 0);
+  }
+
+  @Override
+  public boolean isInactive() {
+    return window.reading() == 0;
+  }
+
+  @Override
+  public void onBatch(KeptBatch batch) {
+    window.onBatch();
+    position.onBatch(batch, window.reading(), filter, this::add);
+  }
+
+  @Override
+  public void onMissed(StreamId stream, long last) {
+    if (!isInactive()) {
+      add(position.onMissed(stream, last, window.reading()));
+    }
+  }
+
+  @Override
+  public boolean admit(MemberJob job, long nowMs) {
+    job.prepare(attempts.tokenOf(job.bucket()), expiredMs);
+    return nowMs < leasedUntilMs && probation.admit(job, nowMs);
+  }
+
+  @Override
+  public void onFinished(MemberJob job, long nowMs) {
+    position.onFinished(job);
+    probation.onFinished(job);
+    attempts.onFinished(job);
+    retries.onFinished(job);
+  }
+
+  @Override
+  public void onFailed(MemberJob job, long nowMs) {
+    if (!job.isNotice()) {
+      attempts.onFailed(job, nowMs);
+    }
+  }
+
+  @Override
+  public boolean storesDeadLetters() {
+    return true;
+  }
+
+  @Override
+  public boolean takeWakeUp() {
+    boolean wakes =
+        !isWoken
+            && ((!hadRoom && hasRoom())
+                || (draining & ~queue.busy()) != 0
+                || probation.needsStep());
+    isWoken |= wakes;
+    return wakes;
+  }
+}

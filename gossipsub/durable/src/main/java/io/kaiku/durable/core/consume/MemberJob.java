@@ -1,0 +1,108 @@
+package io.kaiku.durable.core.consume;
+
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.queue.Job;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a {@link SubscriptionMember} queues: an event, the retry of a dead letter, or a notice of
+ * events that will never arrive.
+ */
+public final class MemberJob extends Job<MemberJob> {
+  public final StreamId stream;
+  public final long first;
+  public final long last;
+
+  /** The cursor that has produced this job; null for a retry. */
+  MemberPosition.@Nullable Cursor cursor;
+
+  /** The last event number of the previously queued job of the same stream and bucket. */
+  long previous;
+
+  long queuedMs;
+  private long token;
+  private long expiredMs;
+
+  private final @Nullable StoredEvent event;
+  private final @Nullable EventRef letter;
+
+  public MemberJob(StoredEvent event, String key, int bucket, @Nullable EventRef letter) {
+    super(key, bucket, event.entry().size() + key.length());
+    this.stream = event.ref().stream();
+    this.first = event.ref().number();
+    this.last = first;
+    this.event = event;
+    this.letter = letter;
+  }
+
+  public MemberJob(StreamId stream, long first, long last, int bucket) {
+    super("", bucket, 0);
+    this.stream = stream;
+    this.first = first;
+    this.last = last;
+    this.event = null;
+    this.letter = null;
+  }
+
+  @Override
+  public boolean isNotice() {
+    return event == null;
+  }
+
+  /** Returns its event. A notice has none. */
+  public StoredEvent event() {
+    return Objects.requireNonNull(event);
+  }
+
+  /** Returns the dead letter that it retries, or null. */
+  public @Nullable EventRef letter() {
+    return letter;
+  }
+
+  /** Returns the number of events that a notice reports. It includes all subjects and buckets. */
+  public long missed() {
+    return last - first + 1;
+  }
+
+  /** Sets the {@link #token} and the {@link #expiredMs} of an attempt that is about to start. */
+  public void prepare(long token, long expiredMs) {
+    this.token = token;
+    this.expiredMs = expiredMs;
+  }
+
+  /** Returns the fencing token of the lease of its bucket. */
+  public long token() {
+    return token;
+  }
+
+  /** Returns the retention horizon when this job was started: all older events had expired. */
+  public long expiredMs() {
+    return expiredMs;
+  }
+
+  EventRef ref() {
+    return new EventRef(stream, first);
+  }
+
+  @Override
+  public String toString() {
+    if (stream.author().equals(KafkaPartition.AUTHOR)) {
+      return (isNotice() ? missed() + " records from" : "the record at")
+          + " offset "
+          + (first - 1)
+          + " of partition "
+          + KafkaPartition.indexOf(stream)
+          + (key().isEmpty() ? "" : " with the key " + key());
+    }
+    return isNotice()
+        ? missed()
+            + " events from "
+            + (ref().offset() == 0 ? stream.author() : "offset " + ref().offset())
+        : "the event "
+            + (ref().offset() == 0 ? ref() : "at offset " + ref().offset())
+            + (key().isEmpty() ? "" : " with the key " + key());
+  }
+}

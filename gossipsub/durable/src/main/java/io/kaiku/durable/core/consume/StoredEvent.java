@@ -1,0 +1,55 @@
+package io.kaiku.durable.core.consume;
+
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+
+/**
+ * An event of a stored batch. It has its own copy of a small entry, so that an event that waits
+ * does not retain its whole batch.
+ *
+ * @param origin what all events of the batch share
+ */
+public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
+
+  /**
+   * The publisher's stream, the first event's number and sequence number there, and the timestamp
+   * of a batch.
+   *
+   * @param place where the topic keeps the first event
+   * @param service see {@link Batch#service}
+   */
+  public record Origin(
+      StreamId stream, long first, long firstSeqno, long timeMs, EventRef place, String service) {
+    public static Origin of(KeptBatch kept) {
+      Batch batch = kept.signed();
+      return new Origin(
+          batch.stream(),
+          batch.first(),
+          batch.seqnoOf(0),
+          kept.timeMs(),
+          new EventRef(kept.stream(), kept.first()),
+          batch.service());
+    }
+  }
+
+  public static StoredEvent of(Origin origin, KeptBatch batch, int index) {
+    Batch.Entry entry = batch.entry(index);
+    boolean isSmall = 2L * entry.size() < entry.payload().array().length;
+    return new StoredEvent(
+        origin,
+        index,
+        isSmall ? new Batch.Entry(entry.attributes().compact(), entry.payload().compact()) : entry);
+  }
+
+  /** Returns its number in the stream of its publisher. */
+  public long number() {
+    return origin.first + index;
+  }
+
+  /** Returns where the topic keeps it. */
+  public EventRef ref() {
+    return new EventRef(origin.place.stream(), origin.place.number() + index);
+  }
+}

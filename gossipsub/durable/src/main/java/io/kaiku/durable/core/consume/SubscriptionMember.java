@@ -1,0 +1,650 @@
+package io.kaiku.durable.core.consume;
+
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.Diagnosis;
+import io.kaiku.durable.core.client.KeeperView;
+import io.kaiku.durable.core.client.RequestEvent;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Grant;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.ProgressTracker;
+import io.kaiku.kernel.queue.QueuePolicy;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member of a named subscription. It handles the events of the buckets whose lease it owns, and
+ * commits how far it has come.
+ *
+ * <p>Members learn of each other from the keepers, and divide the buckets as {@link BucketShares}
+ * describes. An owner finishes its handler before it gives a bucket up, and commits in the message
+ * that releases the lease. The next owner gets that progress with its lease, so only a crash or a
+ * lapsed lease repeats events. Only handled events are committed, so none is lost even if leases
+ * overlap.
+ *
+ * <p>The application takes its tasks from the {@link #queue} between the steps of this machine.
+ */
+public final class SubscriptionMember
+    implements Machine<SubscriptionMember.Command, DurableMessage, Tick, MemberEvent> {
+
+  private static final long MAX_RELEASE_DELAY_MS = 2_000;
+
+  /**
+   * How long a periodic heartbeat waits for something to report, or for the responses to the
+   * previous one. At a fixed rate, the members of overloaded keepers would fill the queues until
+   * every grant arrived expired.
+   */
+  private static final long HEARTBEAT_PAUSE_MS = 1_000;
+
+  /** The same while earlier heartbeats lack their responses too. The grants still stay recent. */
+  private static final long CONGESTED_PAUSE_MS = 2_000;
+
+  private final Options options;
+  private final KeeperView view;
+  private final SubscriptionChange opening;
+  private final Dispatcher dispatcher;
+  private final StreamReader reader;
+  private final LeaseHolder leases;
+  private final KeeperVotes votes;
+  private final MemberCommits commits;
+
+  /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
+  private final boolean isMinimal;
+
+  /** When each recent heartbeat was sent. */
+  private final NavigableMap<Long, Long> sentMs = new TreeMap<>();
+
+  /** The tokens of the open {@link Commit}s, by the first heartbeat that follows them. */
+  private final NavigableMap<Long, Long> requestedCommits = new TreeMap<>();
+
+  private @Nullable Definition definition;
+
+  /** The members from which {@link #share} was computed; empty while this one is unavailable. */
+  private SortedSet<Long> members = Collections.emptySortedSet();
+
+  private long share;
+
+  /** The owned buckets that are given up as soon as their handler has returned. */
+  private long leaving;
+
+  /** Heartbeats are numbered after the requests of the opening. */
+  private long lastRequest = 10;
+
+  /** When a keeper was last known to have this generation. */
+  private long confirmedMs;
+
+  private long usedMs;
+
+  /** The heartbeat whose response the dispatcher waits for. */
+  private long awaitedRequest = Long.MAX_VALUE;
+
+  /** When drained buckets are released even if the position does not fit into one heartbeat. */
+  private long releaseMs;
+
+  /** Counts the requests for the batches of retries, which go to the keepers in turn. */
+  private int fetches;
+
+  /** Whether the last heartbeat has only renewed the leases. */
+  private boolean wasIdle;
+
+  private boolean isStuck;
+  private boolean isPaused;
+  private long finalRequest = Long.MAX_VALUE;
+  private long waitingSinceMs = Long.MAX_VALUE;
+  private boolean stopsWhenCaughtUp;
+
+  /** Whether it has stopped for that reason. Its last heartbeats then count as reading. */
+  private boolean hasCaughtUp;
+
+  private boolean stopping;
+  private long holdsAllUntilMs = Long.MIN_VALUE;
+  private boolean ended;
+
+  /**
+   * The options of a member.
+   *
+   * @param subjects the patterns of the filter, in their natural order; all members must have the
+   *     same
+   * @param filter returns whether an event with a subject is handled
+   * @param start where the subscription starts if this member creates it; see {@link
+   *     SubscriptionChange.Request}
+   * @param role see {@link Heartbeat}; a long one is cut
+   */
+  public record Options(
+      String name,
+      List<String> subjects,
+      Predicate<String> filter,
+      StartPoint start,
+      QueuePolicy policy,
+      String role) {
+    public Options {
+      role = role.substring(0, Math.min(role.length(), Heartbeat.MAX_ROLE_CHARS));
+    }
+  }
+
+  /** An input from the application. */
+  public sealed interface Command {}
+
+  /** Joins the subscription. It must be the first input. */
+  public record Start() implements Command {}
+
+  /**
+   * Lets the member act on what has happened in its queue; see {@link ProgressTracker#takeWakeUp}.
+   */
+  public record WakeUp() implements Command {}
+
+  /**
+   * Leaves the buckets of the running jobs as a crash would, because one of those jobs may have
+   * broken the application. It follows {@link Stop}.
+   */
+  public record Abandon() implements Command {}
+
+  /**
+   * Commits what is finished, without waiting for a tick. {@link MemberEvent.Committed} follows.
+   */
+  public record Commit(long token) implements Command {}
+
+  /**
+   * Starts no more tasks, and gives up the buckets that have none, or reverts that. The application
+   * must not control the demand of the queue itself.
+   */
+  public record Pause(boolean isPaused) implements Command {}
+
+  /** Finishes the running tasks, commits, and releases the leases. */
+  public record Stop() implements Command {}
+
+  /**
+   * Stops like {@link Stop}, but gives up all buckets at once. The successor would otherwise finish
+   * the other events first, and have none left to tell an invalid one from an outage.
+   */
+  public record StopBroken() implements Command {}
+
+  /**
+   * Stops the member once it owns all buckets and has handled the events that a majority of the
+   * keepers has announced. That does not happen while the subscription has another member.
+   */
+  public record StopWhenCaughtUp() implements Command {}
+
+  /** Creates a member. */
+  public SubscriptionMember(
+      ClientConfig config, Options options, RandomGenerator random, TrialLock lock) {
+    this(config, options, random, lock, null);
+  }
+
+  /**
+   * Creates a member for a small device.
+   *
+   * @param pacer reduces the wants of each request for a page, and keeps those that come first
+   */
+  public SubscriptionMember(
+      ClientConfig config, Options options, RandomGenerator random, UnaryOperator<Read> pacer) {
+    this(config, options, random, TrialLock.UNSHARED, pacer);
+  }
+
+  private SubscriptionMember(
+      ClientConfig config,
+      Options options,
+      RandomGenerator random,
+      TrialLock lock,
+      @Nullable UnaryOperator<Read> pacer) {
+    this.isMinimal = pacer != null;
+    this.options = options;
+    this.view = new KeeperView(config);
+    this.opening = new SubscriptionChange(view, random);
+    this.dispatcher = new Dispatcher(options, view, lock);
+    this.commits = new MemberCommits(dispatcher);
+    this.votes = new KeeperVotes(view);
+    this.reader = new StreamReader(view, dispatcher, pacer);
+    this.leases = new LeaseHolder(view);
+  }
+
+  @Override
+  public void handle(
+      In<Command, DurableMessage, Tick> in,
+      long nowMs,
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
+    if (ended) {
+      return;
+    }
+    dispatcher.beginStep(nowMs);
+    dispatcher.deactivate(leases.expire(nowMs));
+    boolean isTick =
+        in instanceof In.Fired
+            || (in instanceof In.Do(Command command) && command instanceof Start);
+    view.observe(in, nowMs, out);
+    switch (in) {
+      case In.Do(Abandon abandon) -> {
+        dispatcher.abandon(nowMs);
+        // A call that blocks must not hold the other buckets for long.
+        holdsAllUntilMs = Math.min(holdsAllUntilMs, nowMs + MAX_RELEASE_DELAY_MS);
+      }
+      case In.Do(Commit(long token)) -> requestedCommits.put(lastRequest + 1, token);
+      case In.Do(Pause(boolean pauses)) -> pause(pauses, nowMs);
+      case In.Do(Stop stop) -> stopping = true;
+      case In.Do(StopBroken stop) -> {
+        stopping = true;
+        holdsAllUntilMs = Long.MAX_VALUE;
+      }
+      case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
+      case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
+      case In.PeerDown(PeerId peer) -> {
+        reader.onDisconnected(peer);
+        votes.onDisconnected(peer);
+        if (view.isOrdered() && view.keepers().contains(peer)) {
+          dispatcher.position.reportAll(); // The keeper may return with a restored store.
+        }
+      }
+      default -> {}
+    }
+    if (isTick) {
+      out.after(Tick.INTERVAL_MS, Tick.TICK);
+      view.tick(nowMs, out);
+      reader.tick(nowMs, dispatcher::forget);
+      if (dispatcher.window.tick(nowMs, reader::isCaughtUp)) {
+        reader.rewind();
+      }
+      updateStuck(nowMs, out);
+      updateShare(nowMs);
+      reportWaiting(nowMs, out);
+    }
+    String conflict = reader.conflict();
+    if (conflict != null) {
+      end(new MemberEvent.Failed(conflict), out);
+    }
+    if (definition == null) {
+      open(in, nowMs, out);
+    }
+    if (definition != null && !ended) {
+      work(definition, isTick, nowMs, out);
+    }
+    dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
+  }
+
+  /** Returns the queue of the member's events. It must not be used during a step. */
+  public KeyedQueue<MemberJob> queue() {
+    return dispatcher.queue;
+  }
+
+  /**
+   * Verifies the signatures of the next input in advance. Unlike a step, this may overlap with the
+   * use of the queue.
+   */
+  public void prepare(In<Command, DurableMessage, Tick> in) {
+    if (in instanceof In.Received(PeerId from, Page page)) {
+      reader.prepare(from, page.client(), page.request(), page.batches());
+    } else if (in instanceof In.Received(PeerId from, PagePart part)) {
+      reader.prepare(from, part.client(), part.request(), part.batches());
+    }
+  }
+
+  private void pause(boolean pauses, long nowMs) {
+    isPaused = pauses;
+    if (pauses) {
+      dispatcher.queue.requireDemand(nowMs);
+    } else {
+      dispatcher.queue.request(Long.MAX_VALUE);
+    }
+    updateShare(nowMs);
+  }
+
+  private void updateStuck(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    boolean wasStuck = isStuck;
+    isStuck = !stopping && dispatcher.queue.isStuck(nowMs);
+    if (isStuck && !wasStuck) {
+      out.emit(new MemberEvent.Stuck());
+    }
+  }
+
+  /**
+   * Returns a time before which the keepers hold no events. It is one retention before their
+   * horizon, because a store deletes a segment only when its newest event has expired.
+   */
+  private long expiredMs() {
+    Manifest manifest = view.manifest();
+    return manifest == null ? 0 : reader.horizonMs() - manifest.retention().maxAgeMs();
+  }
+
+  private void reportWaiting(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    String commitProblem = votes.commitProblem();
+    if (waitingSinceMs > nowMs || (votes.hasMajority(nowMs) && commitProblem == null)) {
+      waitingSinceMs = nowMs;
+    } else if (nowMs - waitingSinceMs >= KeeperView.PATIENCE_MS) {
+      waitingSinceMs = nowMs;
+      out.emit(
+          new MemberEvent.Waiting(
+              commitProblem == null ? Diagnosis.explain(view, nowMs) : commitProblem));
+    }
+  }
+
+  private void open(
+      In<Command, DurableMessage, Tick> in,
+      long nowMs,
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
+    var request =
+        new SubscriptionChange.Request(
+            SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start);
+    RequestEvent<Definition> result = stopping ? null : opening.step(request, in, nowMs, out);
+    if (stopping) {
+      end(new MemberEvent.Stopped(), out);
+    } else if (result instanceof RequestEvent.Failed(Outcome outcome, String cause)) {
+      end(new MemberEvent.Failed(cause, outcome == Outcome.DENIED), out);
+    } else if (result instanceof RequestEvent.Done(Definition opened)) {
+      confirmedMs = nowMs;
+      adopt(opened, out);
+      if (!ended) {
+        out.emit(new MemberEvent.Ready());
+        heartbeat(opened, nowMs, out);
+      }
+    }
+  }
+
+  private void adopt(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    definition = next;
+    dispatcher.reset(next.start());
+    commits.reset();
+    leaving = leases.owned();
+    leases.release(leases.claimed() & ~leaving);
+    if (next.deleted()) {
+      end(new MemberEvent.Failed("the subscription " + options.name + " has been deleted"), out);
+    } else if (!next.subjects().equals(options.subjects)) {
+      end(
+          new MemberEvent.Failed(
+              "the subscription "
+                  + options.name
+                  + " filters by the subjects "
+                  + next.subjects()
+                  + ", but this member by "
+                  + options.subjects
+                  + "; use the same ones, or another name"),
+          out);
+    }
+  }
+
+  private void onMessage(
+      PeerId from,
+      DurableMessage message,
+      long nowMs,
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
+    switch (message) {
+      case Page page -> reader.onPage(from, page, nowMs);
+      case PagePart part when part.request() == PagePart.FOR_RETRIES -> onRetryBatches(from, part);
+      case PagePart part -> reader.onPart(from, part, nowMs);
+      case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
+          onGrant(from, grant, nowMs, out);
+      case Refused refused
+          when definition != null
+              && refused.client() == view.client
+              && view.keepers().contains(from) ->
+          onRefused(from, refused.refusal(), nowMs, out);
+      default -> {}
+    }
+  }
+
+  private void onRetryBatches(PeerId from, PagePart part) {
+    List<KeptBatch> batches =
+        part.client() == view.client && view.keepers().contains(from)
+            ? reader.verify(part.batches())
+            : null;
+    if (batches != null) {
+      batches.forEach(dispatcher::onRetryBatch);
+    }
+  }
+
+  private void onRefused(
+      PeerId from, Refusal refusal, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    if (votes.onRefused(from, refusal, nowMs)
+        && (refusal.isDenial() || refusal.general() == Refusal.TOO_MANY)) {
+      end(
+          new MemberEvent.Failed(
+              "the keepers refuse, because " + refusal.text(), refusal.isDenial()),
+          out);
+    }
+  }
+
+  private void onGrant(
+      PeerId from, Grant grant, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    Long requestMs = sentMs.get(grant.request());
+    Manifest manifest = view.manifest();
+    if (definition == null || manifest == null || requestMs == null) {
+      return;
+    }
+    if (grant.otherRole() != null) {
+      out.emit(new MemberEvent.RolesDiffer(options.role, grant.otherRole()));
+    }
+    Definition newer = grant.definition();
+    if (newer != null && newer.generation().replaces(definition.generation())) {
+      adopt(newer, out);
+    }
+    Progress progress = grant.progress();
+    boolean isCurrent = progress.generation().equals(definition.generation());
+    FailureState failures =
+        isCurrent && progress.failures() != null ? progress.failures() : FailureState.EMPTY;
+    votes.onGrant(from, grant, isCurrent, lastRequest + 1, nowMs);
+    if (votes.answered() >= awaitedRequest) {
+      awaitedRequest = Long.MAX_VALUE;
+      dispatcher.onCommitted();
+    }
+    reader.onHorizon(from, grant.horizonMs());
+    if (isCurrent) {
+      confirmedMs = nowMs;
+      view.onServed(from, grant.version(), nowMs);
+      usedMs = Math.max(usedMs, progress.usedMs());
+      dispatcher.position.merge(progress.offsets());
+      failures.buckets().forEach(dispatcher.attempts::merge);
+    } else if (nowMs - confirmedMs > KeeperView.RESPONSE_MS) {
+      // No keeper reports this generation of the subscription, so their stores have lost its
+      // definition. They grant no lease until it is sent again.
+      out.send(from, new Define(view.client, lastRequest, definition));
+    }
+    long gained =
+        leases.onGrant(from, grant.leases(), grant.request(), requestMs, lastRequest + 1, nowMs);
+    if (leases.owned() != 0 && isCurrent && usedMs < expiredMs()) {
+      end(
+          new MemberEvent.Failed(
+              "the subscription "
+                  + options.name
+                  + " has not read for so long that the keepers no longer know what it has"
+                  + " missed; reset it"),
+          out);
+    } else if (gained != 0) {
+      dispatcher.activate(gained, leases, !votes.extended().isEmpty());
+      reader.rewind();
+    }
+    failures.skips().forEach(event -> dispatcher.attempts.skip(event, dispatcher.queue, nowMs));
+    long committed = votes.committed();
+    commits.onCommitted(committed);
+    Map<Long, Long> fulfilled = requestedCommits.headMap(committed, true);
+    fulfilled.values().forEach(token -> out.emit(new MemberEvent.Committed(token)));
+    fulfilled.clear();
+    dispatcher.retries.onOffered(votes.retries(nowMs), commits::isUncommitted);
+    if (commits.isPositionStored() && committed >= finalRequest) {
+      end(new MemberEvent.Stopped(), out);
+    }
+    String commitProblem = grant.request() >= finalRequest ? votes.commitProblem() : null;
+    if (commitProblem != null) {
+      end(new MemberEvent.Failed(commitProblem), out);
+    }
+    updateShare(nowMs);
+  }
+
+  /**
+   * A member that does not hear a majority could not use a lease, so it must not keep others from
+   * getting one.
+   */
+  private boolean isAvailable(long nowMs) {
+    return !stopping && !isStuck && !isPaused && votes.hasMajority(nowMs);
+  }
+
+  private void updateShare(long nowMs) {
+    SortedSet<Long> before = members;
+    members = isAvailable(nowMs) ? votes.members(nowMs) : Collections.emptySortedSet();
+    if (members.isEmpty()) {
+      // It keeps what it owns until that lapses, because the keepers may respond again before.
+      share = leases.owned();
+    } else if (!members.equals(before)) {
+      share = BucketShares.of(view.client, members);
+    }
+  }
+
+  private void work(
+      Definition current,
+      boolean isTick,
+      long nowMs,
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
+    dispatcher.deactivate(leases.expire(nowMs));
+    if (stopsWhenCaughtUp && dispatcher.isIdleInAllBuckets() && reader.isCaughtUp()) {
+      hasCaughtUp = true;
+      stopping = true;
+    }
+    // A stuck member keeps the buckets of its calls, and stores the dead letters that end them.
+    long needed =
+        isStuck || isPaused
+            ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
+            : share;
+    long wanted = stopping ? 0 : needed;
+    long claimedBefore = leases.claimed();
+    leaving = (leaving | ~wanted) & leases.owned();
+    dispatcher.deactivate(leaving);
+    long done = releasable(nowMs);
+    long unowned = leases.claimed() & ~leases.owned() & ~wanted;
+    leases.release((nowMs < holdsAllUntilMs && done != leaving ? 0 : done) | unowned);
+    leaving &= leases.owned();
+    boolean released = leases.claimed() != claimedBefore;
+    long missing = wanted & ~leases.claimed() & ~dispatcher.draining();
+    // A bucket is not claimed in the step that releases it, so that the keepers see the release.
+    leases.claim(released ? 0 : missing, lastRequest + 1, nowMs);
+    boolean isFinal =
+        stopping
+            && leases.claimed() == 0
+            && dispatcher.draining() == 0
+            && finalRequest == Long.MAX_VALUE;
+    boolean needsCommit = dispatcher.takeNeedsCommit();
+    boolean isRequested = requestedCommits.containsKey(lastRequest + 1);
+    if ((isTick && isHeartbeatDue(nowMs))
+        || isRequested
+        || released
+        || missing != 0
+        || isFinal
+        || needsCommit) {
+      heartbeat(current, nowMs, out);
+    }
+    awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
+    finalRequest = isFinal ? lastRequest : finalRequest;
+    reader.request(nowMs, out);
+  }
+
+  private boolean isHeartbeatDue(long nowMs) {
+    Long lastMs = sentMs.get(lastRequest);
+    boolean isCongested = votes.answered() < lastRequest - 1 && view.nearest(nowMs) != null;
+    return lastMs == null
+        || nowMs - lastMs >= (isCongested ? CONGESTED_PAUSE_MS : HEARTBEAT_PAUSE_MS)
+        || (votes.answered() >= lastRequest && !(wasIdle && isIdle(nowMs)));
+  }
+
+  /** Returns whether a heartbeat would only renew the leases. */
+  private boolean isIdle(long nowMs) {
+    return isAvailable(nowMs)
+        && leases.claimed() == share
+        && leases.owned() == share
+        && dispatcher.queue.size() == 0
+        && !dispatcher.retries.hasOffers()
+        && commits.isEmpty();
+  }
+
+  /**
+   * Returns the buckets whose leases end now. They wait a while if one heartbeat cannot carry the
+   * whole position.
+   */
+  private long releasable(long nowMs) {
+    long drained = leaving & ~dispatcher.draining();
+    if (drained == 0) {
+      releaseMs = nowMs + MAX_RELEASE_DELAY_MS;
+      return 0;
+    }
+    return commits.fitsOneHeartbeat() || nowMs >= releaseMs ? drained : 0;
+  }
+
+  private void heartbeat(
+      Definition current, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    wasIdle = isIdle(nowMs);
+    sentMs.put(++lastRequest, nowMs);
+    sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
+    Progress full = commits.send(current, lastRequest);
+    boolean isReading = hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead());
+
+    KeyedQueue<MemberJob> queue = dispatcher.queue;
+    var load =
+        new SubscriptionDetails.Load(
+            view.config.dataCentre(),
+            options.policy.concurrency(),
+            queue.running(),
+            queue.size() - queue.running(),
+            isStuck && !stopping);
+    List<PeerId> extended = votes.extended();
+    List<FailureState.Retry> wanted = dispatcher.retries.takeWanted(dispatcher.retrying(), nowMs);
+    // The keepers take turns at sending the batches of retries, because each may lack some.
+    PeerId supplier =
+        wanted.isEmpty() || extended.isEmpty()
+            ? null
+            : extended.get(Math.floorMod(fetches++, extended.size()));
+    for (PeerId keeper : view.keepers()) {
+      Progress progress = extended.contains(keeper) ? full : full.onlyOffsets();
+      FailureState failures = Objects.requireNonNullElse(progress.failures(), FailureState.EMPTY);
+      if (keeper.equals(supplier)) {
+        failures = new FailureState(failures.buckets(), List.of(), wanted, failures.resolved());
+      }
+      out.send(
+          keeper,
+          new Heartbeat(
+              view.client,
+              lastRequest,
+              options.name,
+              current.generation(),
+              isAvailable(nowMs),
+              isReading,
+              leases.claims(),
+              progress.offsets(),
+              options.role,
+              isMinimal ? null : failures,
+              load));
+    }
+  }
+
+  private void end(MemberEvent event, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    if (!ended) {
+      ended = true;
+      out.emit(event);
+    }
+  }
+}

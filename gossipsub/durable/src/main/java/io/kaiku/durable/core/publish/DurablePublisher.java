@@ -1,0 +1,377 @@
+package io.kaiku.durable.core.publish;
+
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.KeeperView;
+import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes the events of one process to the keepers of a topic, and reports when they meet the
+ * acknowledgement rule.
+ *
+ * <p>Events are numbered only while enough keepers are ready, so those that time out before that
+ * were certainly not sent. A numbered batch is sent again until it is stored, even after its
+ * timeout. The stream thus has no gap, and later events cannot overtake it.
+ */
+public final class DurablePublisher
+    implements Machine<
+        DurablePublisher.Command, DurableMessage, DurablePublisher.Timer, DurablePublisher.Event> {
+
+  /** How long an event may wait for its result. */
+  public static final long TIMEOUT_MS = 30_000;
+
+  /**
+   * The time without events after which it stops probing the keepers. The next event then waits for
+   * a round trip.
+   */
+  private static final long IDLE_MS = 60_000;
+
+  /** The interval of probes until then, in which the keepers just stay reachable. */
+  private static final long QUIET_PROBE_MS = 2_750;
+
+  /**
+   * The unacknowledged batches beyond which only full ones are sealed. The others are spread over
+   * the time that an acknowledgement takes, so that no event waits for a whole round trip.
+   */
+  private static final int MAX_PARTIAL_BATCHES = 8;
+
+  /**
+   * On a short path, a batch that is not full waits this long for the previous acknowledgement.
+   * Events that arrive during a sync thus share a signature and a message.
+   */
+  private static final long MIN_PAUSE_MS = 8;
+
+  /**
+   * The unacknowledged batches beyond which further ones may be {@link InTransit}. With small
+   * events, the caller's default window ends soon after these.
+   */
+  private static final int UNBORROWED_BATCHES = 4;
+
+  /** The limit on sealed batches, without those that are {@link InTransit}. */
+  private static final long MAX_UNACKNOWLEDGED_BYTES = 8 << 20;
+
+  private final ClientConfig config;
+  private final MessageAuthor author;
+  private final @Nullable Mailbox mailbox;
+  private final RandomGenerator random;
+  private final KeeperView view;
+  private final Deque<Queued> queue = new ArrayDeque<>();
+
+  /** Why keepers would refuse a new stream of this peer, although they continue the others. */
+  private final Map<PeerId, Refusal> streamRefusals = new LinkedHashMap<>();
+
+  private long queuedBytes;
+  private int maxBatchBytes;
+  private @Nullable OpenStream stream;
+  private @Nullable StreamSender sender;
+  private long busyMs;
+  private long probedMs;
+  private boolean ticking;
+  private long sealedMs;
+  private boolean isPausing;
+
+  /** An input from the application. */
+  public sealed interface Command {}
+
+  /** Starts to look for the keepers, which the first {@link Publish} also does. */
+  public record Start() implements Command {}
+
+  /**
+   * Publishes events. The caller limits their size, and the number of events without a result.
+   *
+   * @param firstToken identifies the first event in its result; the others follow
+   * @param maxBatchBytes the most bytes that the topic's live subscribers accept in a message
+   */
+  public record Publish(long firstToken, List<Batch.Entry> entries, int maxBatchBytes)
+      implements Command {}
+
+  /** A timer. */
+  public enum Timer {
+    TICK,
+    /** Ends the pause before a batch that is not full. */
+    SEAL
+  }
+
+  /**
+   * An output. Each event has exactly one result, and results arrive in the order of publication,
+   * except that {@link NotStored} can overtake.
+   */
+  public sealed interface Event {}
+
+  /**
+   * A batch and all before it in its stream meet the acknowledgement rule.
+   *
+   * @param tokens its last events; the outcome of those before them has been reported as unknown
+   */
+  public record Stored(Batch batch, List<Long> tokens, Receipt receipt) implements Event {}
+
+  /** The events fill a long path, so the caller may admit as many more. Their result follows. */
+  public record InTransit(List<Long> tokens) implements Event {}
+
+  /** The events were not sent, and will never be delivered. */
+  public record NotStored(List<Long> tokens, String cause, boolean isDenied) implements Event {}
+
+  /** The events were sent but not acknowledged. They may still be delivered. */
+  public record OutcomeUnknown(List<Long> tokens, String cause) implements Event {}
+
+  /**
+   * Nothing has been in progress for a minute, so the publisher can be discarded.
+   *
+   * @param stream the stream that a successor can continue, or null
+   */
+  public record Idle(@Nullable OpenStream stream) implements Event {}
+
+  private record Queued(long token, Batch.Entry entry, long deadlineMs) {}
+
+  /**
+   * Creates a publisher that signs as the local peer.
+   *
+   * @param mailbox the recipient in a postbox, or null
+   * @param stream the stream of a discarded publisher that was {@link Idle}, or null
+   */
+  public DurablePublisher(
+      ClientConfig config,
+      MessageAuthor author,
+      @Nullable Mailbox mailbox,
+      @Nullable OpenStream stream,
+      RandomGenerator random) {
+    this.stream = stream;
+    this.mailbox = mailbox;
+    this.config = config;
+    this.author = author;
+    this.random = random;
+    this.view = new KeeperView(config);
+  }
+
+  @Override
+  public void handle(
+      In<Command, DurableMessage, Timer> in, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    view.observe(in, nowMs, out);
+    switch (in) {
+      case In.Do(Command command) -> {
+        busyMs = nowMs;
+        if (command instanceof Publish events) {
+          enqueue(events, nowMs);
+        }
+        if (!ticking) {
+          tick(nowMs, out);
+        }
+      }
+      case In.Fired(Timer timer) when timer == Timer.SEAL -> isPausing = false;
+      case In.Fired(Timer timer) -> tick(nowMs, out);
+      case In.Received(PeerId from, Description response)
+          when response.client() == view.client && view.keepers().contains(from) ->
+          streamRefusals.compute(from, (keeper, earlier) -> response.streamRefusal());
+      case In.Received(PeerId from, Ack ack) when sender != null ->
+          sender.onAck(from, ack, nowMs, out);
+      case In.PeerDown(PeerId peer) when sender != null -> sender.onDisconnected(peer);
+      default -> {}
+    }
+    if (sender != null && sender.isAbandoned()) {
+      config.memory().resize(0);
+      sender = null;
+      stream = null;
+    }
+    seal(nowMs, out);
+    if (sender != null) {
+      sender.send(nowMs, out);
+      if (!isPausing && !queue.isEmpty() && nowMs < pauseEndMs(sender)) {
+        isPausing = true;
+        out.after(pauseEndMs(sender) - nowMs, Timer.SEAL);
+      }
+    }
+  }
+
+  private void enqueue(Publish events, long nowMs) {
+    maxBatchBytes = Math.min(Batch.MAX_BYTES, events.maxBatchBytes);
+    long token = events.firstToken;
+    for (Batch.Entry entry : events.entries) {
+      queue.add(new Queued(token++, entry, nowMs + TIMEOUT_MS));
+      queuedBytes += entry.encodedSize();
+    }
+  }
+
+  private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    busyMs = queue.isEmpty() && isAcknowledged() ? busyMs : nowMs;
+    ticking = nowMs - busyMs < IDLE_MS;
+    if (!ticking) {
+      out.emit(new Idle(stream));
+      return;
+    }
+    out.after(Tick.INTERVAL_MS, Timer.TICK);
+    boolean isQuiet = nowMs - busyMs >= QUIET_PROBE_MS && !view.reachable(nowMs).isEmpty();
+    if (!isQuiet || nowMs - probedMs >= QUIET_PROBE_MS) {
+      probedMs = nowMs;
+      view.tick(nowMs, out);
+    }
+    if (view.manifest() != null
+        && ((sender != null && sender.batches() > 0)
+            ? sender.isWaiting(nowMs)
+            : !queue.isEmpty())) {
+      SendRule.of(view).onWaiting(nowMs, out);
+    }
+    if (sender != null) {
+      sender.tick(nowMs, out);
+    }
+    // A topic that nobody keeps is reported earlier than an outage.
+    long earlyMs =
+        view.manifest() == null || view.isAbsent(nowMs)
+            ? TIMEOUT_MS - KeeperView.PATIENCE_MS + view.impatienceMs(nowMs)
+            : 0;
+    failQueued(nowMs + earlyMs, nowMs, out);
+  }
+
+  private void failQueued(
+      long upToDeadlineMs, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    List<Long> tokens = new ArrayList<>();
+    while (!queue.isEmpty() && queue.getFirst().deadlineMs <= upToDeadlineMs) {
+      tokens.add(dequeue().token);
+    }
+    if (!tokens.isEmpty()) {
+      out.emit(new NotStored(tokens, explain(nowMs), isDenied(nowMs)));
+    }
+  }
+
+  private String explain(long nowMs) {
+    var text = new StringBuilder(PublishChecks.explain(view, nowMs));
+    for (PeerId keeper : refusingStream(nowMs)) {
+      text.append("; keeper ")
+          .append(keeper)
+          .append(" refuses a new stream, because ")
+          .append(Objects.requireNonNull(streamRefusals.get(keeper)).text());
+    }
+    return text.toString();
+  }
+
+  /** Returns the keepers that would refuse the next batch, because its stream is new to them. */
+  private List<PeerId> refusingStream(long nowMs) {
+    streamRefusals.keySet().removeIf(keeper -> !view.isReachable(keeper, nowMs));
+    boolean isNew = stream == null || (sender != null && !sender.hasStored());
+    return isNew ? List.copyOf(streamRefusals.keySet()) : List.of();
+  }
+
+  /** One keeper with an outdated publisher list does not turn an outage into a denial. */
+  private boolean isDenied(long nowMs) {
+    List<PeerId> denying = new ArrayList<>();
+    for (PeerId keeper : view.keepers()) {
+      Refusal refusal = view.refusalOf(keeper, nowMs);
+      if (refusal != null && refusal.isDenial()) {
+        denying.add(keeper);
+      }
+    }
+    Manifest manifest = view.manifest();
+    return !denying.isEmpty() && (manifest == null || !manifest.canBeMetWithout(denying));
+  }
+
+  private Queued dequeue() {
+    Queued event = queue.remove();
+    queuedBytes -= event.entry.encodedSize();
+    return event;
+  }
+
+  private long pauseEndMs(StreamSender current) {
+    return sealedMs + Math.max(MIN_PAUSE_MS, current.latencyMs() / MAX_PARTIAL_BATCHES);
+  }
+
+  private boolean mayAddBatch(long nowMs) {
+    return !queue.isEmpty()
+        && (sender == null || sender.hasRoom())
+        && (sender == null
+            || sender.batches() == 0
+            || (sender.batches() < MAX_PARTIAL_BATCHES && nowMs >= pauseEndMs(sender))
+            || (sender.waitingBytes() < MAX_UNACKNOWLEDGED_BYTES
+                && (queuedBytes >= maxBatchBytes || queue.size() >= Batch.MAX_EVENTS)));
+  }
+
+  /** Returns whether all sealed batches are stored. */
+  private boolean isAcknowledged() {
+    return sender == null || sender.batches() == 0;
+  }
+
+  private StreamWriter newWriter() {
+    return mailbox == null
+        ? new StreamWriter(config.topic(), author, random)
+        : new StreamWriter(config.topic(), author, mailbox.newEpoch(random));
+  }
+
+  private void seal(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    Manifest manifest = view.manifest();
+    if (manifest == null || queue.isEmpty()) {
+      return;
+    }
+    SendRule rule = SendRule.of(view);
+    boolean canStore = mayAddBatch(nowMs) && rule.canStoreWithout(List.of(), nowMs);
+    long clockMs = view.clockMs(nowMs);
+    if (canStore
+        && stream != null
+        && isAcknowledged()
+        && stream.mayBeForgotten(manifest, clockMs)) {
+      stream = null;
+      sender = null;
+    }
+    List<PeerId> excluded = new ArrayList<>(rule.refusing(nowMs));
+    excluded.addAll(refusingStream(nowMs));
+    if (PublishChecks.objection(view, nowMs) != null
+        || view.rival(nowMs) != null
+        || !manifest.canBeMetWithout(excluded)) {
+      failQueued(Long.MAX_VALUE, nowMs, out);
+      return;
+    }
+    if (!canStore || !(excluded.isEmpty() || rule.canStoreWithout(excluded, nowMs))) {
+      return;
+    }
+    StreamWriter writer = stream == null ? newWriter() : stream.writer();
+    stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());
+    while (mayAddBatch(nowMs)) {
+      List<Long> tokens = new ArrayList<>();
+      LongStream.Builder deadlinesMs = LongStream.builder();
+      while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
+        Queued event = dequeue();
+        String objection = PublishChecks.objectionToDevice(view, event.entry);
+        if (objection == null) {
+          writer.add(event.entry);
+          tokens.add(event.token);
+          deadlinesMs.add(event.deadlineMs);
+        } else {
+          out.emit(new NotStored(List.of(event.token), objection, true));
+        }
+      }
+      if (tokens.isEmpty()) {
+        continue;
+      }
+      Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
+      if (sender == null) {
+        sender = new StreamSender(view, batch.stream().epoch(), batch.first() - 1);
+      }
+      sender.add(batch, tokens, nowMs, deadlinesMs.build().toArray());
+      sealedMs = nowMs;
+      if (sender.batches() > UNBORROWED_BATCHES) {
+        sender.borrowForLatest(out);
+      }
+    }
+  }
+}
