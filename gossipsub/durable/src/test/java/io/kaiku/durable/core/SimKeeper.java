@@ -12,12 +12,14 @@ import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.EventStore;
@@ -36,6 +38,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +79,12 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** The keepers to which its policy does not grant the topic. */
   List<PeerId> denied = List.of();
 
+  /** Whether it knows the other keepers by their certificates, and not by a list. */
+  boolean awaitsGroup;
+
+  /** Sees and may change each pulse that it receives. */
+  UnaryOperator<Pulse> onPulse = UnaryOperator.identity();
+
   private KeeperPeer keeper;
   private EventStore store;
 
@@ -87,6 +96,16 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   }
 
   private final class Policy implements CataloguePolicy {
+    @Override
+    public boolean awaitsGroup() {
+      return awaitsGroup;
+    }
+
+    @Override
+    public boolean mayRecruit(PeerId peer) {
+      return awaitsGroup && world.seeds().contains(peer);
+    }
+
     @Override
     public boolean mayManage(PeerId peer, CatalogueRequest request) {
       return peer.equals(world.operator().id);
@@ -125,7 +144,12 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     store = LogStore.open(disk, random, SMALL);
     keeper = new KeeperPeer(topics, catalogueConfig(), store, random, world.net.nowMs());
     return (in, nowMs, out) -> {
-      keeper.handle(in, nowMs, out);
+      keeper.handle(
+          in instanceof In.Received(PeerId from, Envelope(String name, Announce(Pulse pulse)))
+              ? new In.Received<>(from, new Envelope(name, new Announce(onPulse.apply(pulse))))
+              : in,
+          nowMs,
+          out);
       if (acknowledgesAtOnce
           && in instanceof In.Received(PeerId from, Envelope(String name, Append append))) {
         var ack =
@@ -152,7 +176,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     return new CatalogueConfig(
         id,
         dataCentre,
-        manifest.keepers().keySet().stream().filter(other -> !other.equals(id)).toList(),
+        manifest.keepers().keySet().stream()
+            .filter(other -> !other.equals(id) && !awaitsGroup)
+            .toList(),
         configured,
         List.of(),
         new Policy(),

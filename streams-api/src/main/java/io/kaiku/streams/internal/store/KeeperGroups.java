@@ -270,11 +270,14 @@ public final class KeeperGroups {
     if (name.contains(":") || name.startsWith("/")) {
       return peerAt(name);
     }
+    // Without a policy, any peer can claim to be the keeper of a data centre.
+    boolean hasPolicy = PeerAccess.trustOf(peer).isPresent();
     List<GroupReport.Member> there =
         narrow(
             status("").stream()
                 .flatMap(group -> group.members().stream())
                 .filter(member -> member.dataCentre().equals(name))
+                .filter(member -> hasPolicy || catalogue.listedKeepers().containsKey(member.id()))
                 .toList(),
             member -> member.state() == GroupReport.State.WAITING);
     List<PeerId> keepers = there.stream().map(GroupReport.Member::id).distinct().toList();
@@ -283,8 +286,8 @@ public final class KeeperGroups {
           "'"
               + name
               + (keepers.size() > 1 ? "' has the keepers " + keepers : "' names no keeper")
-              + "; give HOST:PORT, the data centre of one running keeper, or the PeerId that it"
-              + " prints at its start");
+              + "; give HOST:PORT or the PeerId that it prints at its start; with certificates or a"
+              + " manifest, the data centre of one running keeper works too");
     }
     return keepers.getFirst();
   }

@@ -71,7 +71,10 @@ final class Pulses {
     }
     context.voters().forEach(voter -> others.add(voter.peer()));
     context.contacts.keySet().stream()
-        .filter(keeper -> context.pulseOf(keeper) != null && isLeader(keeper))
+        .filter(
+            keeper ->
+                context.pulseOf(keeper) != null
+                    && (context.role() instanceof Role.Waiting || isLeader(keeper)))
         .forEach(others::add);
     others.remove(context.self);
     if (context.role() instanceof Role.Member member) {
@@ -121,16 +124,19 @@ final class Pulses {
             isKnown
                 ? List.of()
                 : context.host.takenNames().stream().limit(Pulse.MAX_TOPICS).toList(),
-            last != null && verdict == Pulse.Verdict.WANTED ? catalogueFor(last.status()) : null));
+            last != null && verdict == Pulse.Verdict.WANTED ? catalogueFor(last) : null));
   }
 
   /**
    * A member may have no space for the entries before a deletion, so it learns of that beside the
    * log.
    */
-  private @Nullable List<Long> catalogueFor(GroupStatus.Member member) {
+  private @Nullable List<Long> catalogueFor(Pulse last) {
+    GroupStatus.Member member = last.status();
     Sequencer sequencer = Objects.requireNonNull(context.leading());
-    return !member.problem().isEmpty()
+    // Release 1.1 rejects a message with more than 4 KiB of fields that it does not know.
+    return last.servesListeners()
+            && !member.problem().isEmpty()
             && member.revision() < sequencer.revision()
             && context.storedRevision() == sequencer.revision()
             && sequencer.hasApplied(member.mark())
@@ -180,8 +186,7 @@ final class Pulses {
     } else if (!isAnswer && isSameGroup && context.leading() != null && !context.isFellow(from)) {
       dismiss(from, Pulse.Verdict.REMOVED);
     }
-    if (!pulse.status().peer().equals(from)
-        || !(context.isFellow(from) || context.config.mayRecruit(from))) {
+    if (!pulse.status().peer().equals(from) || !listensTo(from)) {
       return;
     }
     if (!isAnswer) {
@@ -198,6 +203,17 @@ final class Pulses {
       case Role.Waiting waiting when isWanted -> join(pulse.group(), from);
       default -> {}
     }
+  }
+
+  /** Without a leader, a member cannot know which keepers have joined since. */
+  private boolean listensTo(PeerId keeper) {
+    boolean hasOtherLeader =
+        context.role() instanceof Role.Member member
+            && member.leader != null
+            && !member.leader.peer().equals(keeper);
+    return context.isFellow(keeper)
+        || context.config.others().contains(keeper)
+        || (!hasOtherLeader && context.config.policy().mayRecruit(keeper));
   }
 
   private void join(Bytes group, PeerId leader) {
@@ -262,12 +278,7 @@ final class Pulses {
     switch (pulse.verdict()) {
       case WANTED -> {
         member.isRemoved = false;
-        List<Long> ids = pulse.topics().catalogue();
-        if (ids != null
-            && pulse.topics().seen().incarnation() == incarnation
-            && pulse.status().revision() >= context.membership.revision) {
-          context.catalogue.deleteAllBut(new HashSet<>(ids));
-        }
+        followDeletions(from, pulse);
       }
       case REMOVED ->
           member.isRemoved |=
@@ -283,6 +294,25 @@ final class Pulses {
                   + from
                   + " has given up their group by force, and has continued the topics");
       case NONE -> {}
+    }
+  }
+
+  private void followDeletions(PeerId leader, Pulse pulse) {
+    List<Long> ids = pulse.topics().catalogue();
+    if (ids != null
+        && context.isFellow(leader)
+        && !context.leads()
+        && !context.problem().isEmpty()
+        && pulse.topics().seen().incarnation() == incarnation
+        && pulse.status().revision() >= context.membership.revision) {
+      for (TopicEntry deleted : context.catalogue.deleteAllBut(new HashSet<>(ids))) {
+        context.emit(
+            deleted.name(),
+            new KeeperEvent.Notice(
+                "it deletes the topic ahead of its log, because the leader "
+                    + leader
+                    + " has deleted it"));
+      }
     }
   }
 

@@ -153,14 +153,14 @@ public final class StoredCatalogue {
   }
 
   /**
-   * Deletes topics ahead of the log. Until the log has done so too, {@link #follow} may create them
-   * again.
+   * Deletes topics ahead of the log, and returns them. Until the log has done so too, {@link
+   * #follow} may create them again.
    */
-  public void deleteAllBut(Set<Long> ids) {
-    entries.values().stream()
-        .filter(entry -> !ids.contains(entry.id()))
-        .toList()
-        .forEach(this::delete);
+  public List<TopicEntry> deleteAllBut(Set<Long> ids) {
+    List<TopicEntry> deleted =
+        entries.values().stream().filter(entry -> !ids.contains(entry.id())).toList();
+    deleted.forEach(this::delete);
+    return deleted;
   }
 
   /** Takes over the ends of all streams, after entries have been skipped. */
