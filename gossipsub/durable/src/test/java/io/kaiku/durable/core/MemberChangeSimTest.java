@@ -8,6 +8,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each keeper fails, or loses its disk, at each stage of each change of the members. */
 class MemberChangeSimTest {
@@ -60,15 +61,30 @@ class MemberChangeSimTest {
   void whileKeepersCopyTheGroupSurvivesWhatItSurvivedBefore(Change change) {
     var run = new Run(change, 1);
     List<SimKeeper> added = run.world.keepers.subList(change.before, run.world.keepers.size());
-    added.forEach(keeper -> keeper.isLogStalled = true);
+    added.getLast().isLogStalled = true;
     run.begin();
     run.world.run(CHANGE_MS);
-    assertThat(added).anyMatch(keeper -> keeper.logFiles.lastIndex() > 0);
+    assertThat(added).allMatch(keeper -> keeper.logFiles.lastIndex() > 0);
 
     added.forEach(SimKeeper::wipe);
     if (change.before > 1) {
       run.world.keeper(1).kill();
     }
+
+    run.assertPublishes();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void theFirstKeeperMayRestartWhileANewOneIsLostDuringTheirPromotion(int lost) {
+    var run = new Run(Change.GROW_TO_THREE, 1);
+    SimKeeper first = run.world.keeper(0);
+    run.begin();
+    run.world.runUntil(
+        "the roster has two", () -> first.groupStatus().roster().members().size() == 2);
+
+    run.world.keeper(lost).wipe();
+    first.restart(first.manifest);
 
     run.assertPublishes();
   }

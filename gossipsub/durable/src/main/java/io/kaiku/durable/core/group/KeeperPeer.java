@@ -397,10 +397,7 @@ public final class KeeperPeer
         }
       }
       case GroupLog.Snapshot snapshot -> applier.onSnapshot(snapshot);
-      case GroupLog.Voters changed -> {
-        member.voters = changed.voters();
-        member.listeners = changed.listeners();
-      }
+      case GroupLog.Voters changed -> member.onVoters(changed);
       case GroupLog.Dropped() -> proposer.dropAll();
       case GroupLog.Leader change ->
           onLeader(

@@ -32,9 +32,6 @@ final class Reconfiguration {
   private final HandOver handOver;
   private long retryMs = Long.MIN_VALUE;
 
-  /** Whether this keeper has led since it was the only member, and the roster has at most two. */
-  private boolean hasBeenAlone;
-
   /** What the group waits for, and what the leader does about it. */
   private record Step(String text, Consumer<GroupLog> action) {
     static Step waiting(String text) {
@@ -70,15 +67,12 @@ final class Reconfiguration {
 
   void tick() {
     handOver.observe();
-    Roster roster = context.roster();
-    if (roster != null && roster.members().size() != 2) {
-      hasBeenAlone = roster.members().size() == 1 && roster.members().containsKey(context.self);
-    }
+
     Sequencer sequencer = context.leading();
     if (sequencer == null
         || !(context.role() instanceof Role.Member member)
         || context.voters().isEmpty()) {
-      hasBeenAlone = false;
+
       handOver.cancel();
       return;
     }
@@ -146,15 +140,16 @@ final class Reconfiguration {
    * member has copied them.
    */
   private boolean mayFollow(Roster actual, Roster roster) {
-    return roster.members().size() != 2
+    PeerId first = context.role() instanceof Role.Member member ? member.formerSoleVoter : null;
+    return first == null
+        || roster.members().size() != 2
         || actual.members().size() != 3
-        || awaitCopies(roster.members().keySet(), roster).isEmpty()
-        || (hasBeenAlone
+        || awaitCopies(actual.members().keySet(), roster).isEmpty()
+        || (awaitCopies(List.of(first), roster).isEmpty()
             && actual.members().keySet().stream()
                 .anyMatch(
                     keeper ->
-                        !keeper.equals(context.self)
-                            && context.health.lagOf(keeper, roster) == null));
+                        !keeper.equals(first) && context.health.lagOf(keeper, roster) == null));
   }
 
   /** Waits for the first of some keepers that is to stay and is not a full copy. */
@@ -211,22 +206,19 @@ final class Reconfiguration {
   /** Takes the next step for keepers that are present, but not yet members. */
   private Step add(List<PeerId> missing, Roster roster) {
     int voters = context.voters().size();
-    boolean listenFirst = voters % 2 == 1 && roster.isFormed() && allServeListeners();
-    // Two voters would need each other.
-    List<PeerId> next = missing.stream().limit(listenFirst && voters == 1 ? 2 : 1).toList();
     List<GroupLog.Voter> copies =
-        next.stream().map(context.health::voterOf).map(Objects::requireNonNull).toList();
-    String copying = "the keeper " + next.getFirst() + " copies the log";
-    if (!listenFirst) {
-      return change(copying, null, copies, List.of());
+        missing.stream().map(context.health::voterOf).map(Objects::requireNonNull).toList();
+    String keeper = "the keeper " + missing.getFirst();
+    if (voters % 2 == 0 || !roster.isFormed() || !allServeListeners()) {
+      return change(keeper + " copies the log", null, copies.subList(0, 1), List.of());
     }
     if (!listeners().containsAll(copies)) {
-      return change(copying, null, List.of(), copies);
+      return change(keeper + " copies the log", null, List.of(), copies);
     }
-    return awaitCopies(next, roster)
-        .orElseGet(
-            () ->
-                change("the keeper " + next.getFirst() + " gets a vote", null, copies, List.of()));
+    // Two voters would need each other.
+    List<GroupLog.Voter> next = copies.stream().limit(voters == 1 ? 2 : 1).toList();
+    return awaitCopies(missing, roster)
+        .orElseGet(() -> change(keeper + " gets a vote", null, next, List.of()));
   }
 
   private boolean allServeListeners() {

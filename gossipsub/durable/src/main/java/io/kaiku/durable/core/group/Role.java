@@ -130,6 +130,9 @@ sealed interface Role {
     /** The listeners of the same event. None of them is a voter, or in the roster's members. */
     List<GroupLog.Voter> listeners = List.of();
 
+    /** The only voter, or the one that was so directly before the present three. Otherwise null. */
+    @Nullable PeerId formerSoleVoter;
+
     /**
      * Whether a leader with a later catalogue has dismissed it. The log stays open, because the
      * group can add it again.
@@ -138,6 +141,14 @@ sealed interface Role {
 
     Member(GroupLog log) {
       this.log = log;
+    }
+
+    void onVoters(GroupLog.Voters changed) {
+      voters = changed.voters();
+      listeners = changed.listeners();
+      if (voters.size() != 3) {
+        formerSoleVoter = voters.size() == 1 ? voters.getFirst().peer() : null;
+      }
     }
 
     boolean isLowOnSpace() {
