@@ -181,6 +181,19 @@ final class Admission {
         .anyMatch(index -> !tables.idOf(batch.entry(index)).isEmpty());
   }
 
+  /**
+   * Takes back the queued batches that cannot be stored, which are refused when their publishers
+   * repeat them. More records without space would block the entries that free it, and the batches
+   * of a deleted topic must not reach a new one with its name.
+   */
+  void withdrawUnstorable() {
+    boolean isFull = context.topics.unwrittenBytes() > 0;
+    for (String dropped :
+        proposer.dropBatches(topic -> isFull || context.tablesOf(topic) == null)) {
+      admitted.keySet().removeIf(stream -> stream.topic().equals(dropped));
+    }
+  }
+
   /** Handles the result of a committed batch, which any keeper may have admitted. */
   void onResult(Batch batch, Ruling ruling) {
     Admitted state = admitted.get(batch.stream());

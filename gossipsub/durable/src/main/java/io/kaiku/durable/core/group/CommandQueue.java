@@ -14,13 +14,18 @@ import java.util.function.Predicate;
 
 /**
  * The commands that wait for an entry. The topics take turns, so a busy one neither delays nor
- * excludes the others. All commands but batches share one turn, and keep their order.
+ * excludes the others. All commands but batches go first, in their order.
  */
 final class CommandQueue {
   private static final long MAX_BYTES = 40 << 20;
 
   /** A topic may have this many times the room that is left, so one alone gets 32 MiB. */
   private static final int SHARE = 4;
+
+  /** The room of the commands other than batches, and the bytes after which a turn ends. */
+  private static final long GROUP_BYTES = 4 << 20;
+
+  private static final long TURN_BYTES = 64 << 10;
 
   /** An estimate of a command's memory beyond its bytes. */
   private static final int OVERHEAD_BYTES = 512;
@@ -37,6 +42,7 @@ final class CommandQueue {
   private static final class Lane {
     final Deque<Queued> commands = new ArrayDeque<>();
     long weight;
+    long turnBytes;
   }
 
   boolean isEmpty() {
@@ -52,7 +58,10 @@ final class CommandQueue {
    */
   boolean hasRoom(String topic) {
     Lane lane = lanes.get(topic);
-    return (lane == null ? 0 : lane.weight) < SHARE * (MAX_BYTES - bytes - OVERHEAD_BYTES * count);
+    return (lane == null ? 0 : lane.weight)
+        < (topic.equals(Envelope.GROUP)
+            ? GROUP_BYTES
+            : SHARE * (MAX_BYTES - bytes - OVERHEAD_BYTES * count));
   }
 
   void add(LogCommand command, long clockMs) {
@@ -66,6 +75,9 @@ final class CommandQueue {
     lane.weight += queued.bytes + OVERHEAD_BYTES;
     bytes += queued.bytes;
     count++;
+    if (topic.equals(Envelope.GROUP)) {
+      lanes.putFirst(topic, lane);
+    }
   }
 
   Queued peek() {
@@ -73,29 +85,34 @@ final class CommandQueue {
   }
 
   Queued remove() {
-    Map.Entry<String, Lane> turn = lanes.pollFirstEntry();
+    Map.Entry<String, Lane> turn = lanes.firstEntry();
     Lane lane = turn.getValue();
     Queued queued = lane.commands.remove();
     lane.weight -= queued.bytes + OVERHEAD_BYTES;
     bytes -= queued.bytes;
     count--;
-    if (!lane.commands.isEmpty()) {
-      lanes.put(turn.getKey(), lane);
+    lane.turnBytes += queued.bytes;
+    if (lane.commands.isEmpty()) {
+      lanes.remove(turn.getKey());
+    } else if (lane.turnBytes >= TURN_BYTES && !turn.getKey().equals(Envelope.GROUP)) {
+      lane.turnBytes = 0;
+      lanes.putLast(turn.getKey(), lane);
     }
     return queued;
   }
 
-  /** Drops the batches of some topics, and returns whether there were any. */
-  boolean dropBatches(Predicate<String> topics) {
-    long before = count;
-    for (String topic : List.copyOf(lanes.keySet())) {
-      if (!topic.equals(Envelope.GROUP) && topics.test(topic)) {
-        for (Queued queued : Objects.requireNonNull(lanes.remove(topic)).commands) {
-          bytes -= queued.bytes;
-          count--;
-        }
+  /** Drops the batches of some topics, and returns those of them that had any. */
+  List<String> dropBatches(Predicate<String> topics) {
+    List<String> dropped =
+        lanes.keySet().stream()
+            .filter(topic -> !topic.equals(Envelope.GROUP) && topics.test(topic))
+            .toList();
+    for (String topic : dropped) {
+      for (Queued queued : Objects.requireNonNull(lanes.remove(topic)).commands) {
+        bytes -= queued.bytes;
+        count--;
       }
     }
-    return count < before;
+    return dropped;
   }
 }

@@ -346,6 +346,7 @@ public final class KeeperPeer
       if (context.sequencer() == null && context.membership.isFounding && proposer.isIdle()) {
         Founding.proposeTables(context, proposer);
       }
+      admission.withdrawUnstorable();
       long pauseMs = proposer.propose(member.log, member.leader.term());
       if (pauseMs > 0) {
         scheduleRound(pauseMs);

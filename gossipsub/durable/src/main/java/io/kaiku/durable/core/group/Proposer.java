@@ -8,6 +8,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +82,11 @@ final class Proposer {
     generation++;
   }
 
+  /** See {@link CommandQueue#dropBatches}. */
+  List<String> dropBatches(Predicate<String> topics) {
+    return queue.dropBatches(topics);
+  }
+
   long generation() {
     return generation;
   }
@@ -129,12 +135,7 @@ final class Proposer {
     if (!uncommitted.isEmpty() && context.nowMs - uncommitted.getFirst().sentMs > TIMEOUT_MS) {
       dropAll();
     }
-    // More records without space would block the entries that free it, and the batches of a deleted
-    // topic must not reach a new one with its name.
-    boolean isFull = context.topics.unwrittenBytes() > 0;
-    if (queue.dropBatches(topic -> isFull || context.tablesOf(topic) == null)) {
-      generation++;
-    }
+
     while (!queue.isEmpty() && uncommittedBytes < windowBytes) {
       long pauseMs =
           uncommitted.isEmpty() || queue.bytes() >= ENTRY_BYTES

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class CommandQueuePropertyTest {
@@ -31,9 +32,13 @@ class CommandQueuePropertyTest {
 
     LogCommand small = batchOf("orders", 1);
     queue.add(small, 0);
+    queue.add(small, 0);
+    queue.add(new LogCommand.Barrier(1), 0);
+    queue.add(new LogCommand.Barrier(2), 0);
 
-    assertThat(queue.remove().command()).isSameAs(large);
-    assertThat(queue.remove().command()).isSameAs(small);
+    assertThat(Stream.generate(() -> queue.remove().command()).limit(6))
+        .containsExactly(
+            new LogCommand.Barrier(1), new LogCommand.Barrier(2), large, small, small, large);
   }
 
   @Test
@@ -48,8 +53,8 @@ class CommandQueuePropertyTest {
           SortedMap<Long, LogCommand> model = new TreeMap<>();
           for (long step = 0; step < 300; step++) {
             if (random.nextInt(30) == 0) {
-              assertThat(queue.dropBatches(topic -> !topic.equals("b")))
-                  .isEqualTo(model.values().removeIf(commands.get(1)::equals));
+              boolean hadAny = model.values().removeIf(commands.get(1)::equals);
+              assertThat(queue.dropBatches(topic -> !topic.equals("b"))).hasSize(hadAny ? 1 : 0);
             } else if (model.isEmpty() || random.nextBoolean()) {
               model.put(step, commands.get(random.nextInt(3)));
               queue.add(model.get(step), step);
