@@ -89,8 +89,8 @@ class IneffectiveOptionsTest {
    */
   private static final String INDEPENDENT =
       """
-      add address aggregate all announce anywhere as as-border attempts book border bounds buckets
-      caller card-name channel config copies count data-centre data-centres data-dir
+      add address aggregate all announce anywhere as as-border attempts await-group book border
+      bounds buckets caller card-name channel config copies count data-centre data-centres data-dir
       deduplication-window dht door download durable durable-channel echo epsilon event-id event-key
       exec explain file follow force from from-kafka grant group header help helper host id input
       interval json kafka kafka-config kafka-topic keep keeper leader limited listen literal
@@ -205,6 +205,7 @@ class IneffectiveOptionsTest {
     "node --settings, options.name, a",
     "relay --config, node.listen, []",
     "sub t --settings, node.listen, []",
+    "node --await-group --settings, node.data-folder, d",
     "node --keeper --settings, node.data-folder, d"
   })
   void aKeyOfAFileIsReported(String command, String key, String value, @TempDir Path directory)
