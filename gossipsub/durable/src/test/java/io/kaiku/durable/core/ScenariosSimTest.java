@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -102,11 +103,12 @@ class ScenariosSimTest {
     for (Replay.Event event : world.finish(replay)) {
       if (event instanceof Replay.Events(KeptBatch batch, int from)) {
         out.accept(
-            "stream %d, offset %d: event %d"
-                .formatted(
-                    LogStream.termOf(batch.stream()),
-                    LogStream.offsetOf(batch.stream(), batch.first()),
-                    SimPublisher.eventAt(batch.signed(), from).number()));
+            String.format(
+                Locale.ROOT,
+                "stream %d, offset %d: event %d",
+                LogStream.termOf(batch.stream()),
+                LogStream.offsetOf(batch.stream(), batch.first()),
+                SimPublisher.eventAt(batch.signed(), from).number()));
       }
     }
   }
