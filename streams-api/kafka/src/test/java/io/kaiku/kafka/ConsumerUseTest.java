@@ -26,8 +26,8 @@ class ConsumerUseTest {
 
   private static List<String> filesWith(String regex) throws IOException {
     List<String> names = new ArrayList<>();
-    try (var files = Files.newDirectoryStream(Path.of("src/main/java/io/kaiku/kafka"))) {
-      for (Path file : files) {
+    try (var files = Files.walk(Path.of("src/main/java/io/kaiku/kafka"))) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
         if (Pattern.compile(regex).matcher(Files.readString(file)).find()) {
           names.add(file.getFileName().toString());
         }
