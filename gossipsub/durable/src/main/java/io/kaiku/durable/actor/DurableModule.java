@@ -300,6 +300,11 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
         && (catalogue.rule() != CatalogueSettings.Rule.AUTO || !catalogue.prefixes().isEmpty())) {
       LOG.warn("no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off");
     }
+    if (catalogue.awaitsGroup() && !settings.allowsOrder(kept)) {
+      LOG.warn(
+          "kaiku.durable.catalogue.await-group has no effect, because"
+              + " kaiku.durable.catalogue.enabled is off");
+    }
     configuredTopics().distinct().forEach(lists::warnOfGaps);
     if (!isKeeper()) {
       settings
