@@ -128,7 +128,11 @@ class KeeperRightsTest {
     EventBus successor = startWaiting("keeper-1", 4);
     apply(admin, POLICY, successor);
     publish("orders", "the first order");
-    assertThat(statusAt(last).progress()).contains(stranger.id(), "their service certificate");
+    Poll.until(
+        "the status names the stranger and the remedy",
+        () ->
+            Stream.of(stranger.id(), "their service certificate")
+                .allMatch(statusAt(last).progress()::contains));
     groups.replace("", stranger.id(), successor.peer().addresses().getFirst().toString());
     Poll.until("the new member has the event", () -> holds(4, "the first order"));
     assertThat(statusAt(stranger).role()).isEqualTo(GroupReport.Role.WAITING);
