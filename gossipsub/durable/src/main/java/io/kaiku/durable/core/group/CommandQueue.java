@@ -22,9 +22,10 @@ final class CommandQueue {
   /** A topic may have this many times the room that is left, so one alone gets 32 MiB. */
   private static final int SHARE = 4;
 
-  /** The room of the commands other than batches, and the bytes after which a turn ends. */
+  /** The room of the commands other than batches. */
   private static final long GROUP_BYTES = 4 << 20;
 
+  /** The bytes after which a topic's turn ends. */
   private static final long TURN_BYTES = 64 << 10;
 
   /** An estimate of a command's memory beyond its bytes. */

@@ -72,7 +72,6 @@ final class Reconfiguration {
     if (sequencer == null
         || !(context.role() instanceof Role.Member member)
         || context.voters().isEmpty()) {
-
       handOver.cancel();
       return;
     }

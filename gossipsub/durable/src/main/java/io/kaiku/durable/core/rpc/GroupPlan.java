@@ -12,8 +12,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keepers that a group should have. Its leader adds and removes one at a time until it has
- * them.
+ * The keepers that a group should have. Its leader adds and removes keepers until it has them.
  *
  * @param keepers the data centre of each
  * @param preferredDataCentre where the leader should be; empty for anywhere
