@@ -99,7 +99,7 @@ class ListenerTest {
     Wait.until("the promotion is complete", () -> listener.voters.size() == 3);
   }
 
-  private static boolean promotes(Bytes request) {
+  static boolean promotes(Bytes request) {
     try {
       return request.at(0) == RaftFrames.APPEND
           && RaftFrames.parse(AppendEntriesRequestProto.parser(), request.slice(1))

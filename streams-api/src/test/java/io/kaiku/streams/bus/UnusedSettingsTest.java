@@ -48,4 +48,15 @@ class UnusedSettingsTest {
       log.awaitLine("kaiku.services.groups.jobs.worker ", "workers");
     }
   }
+
+  @Test
+  void aPeerWithoutACatalogueWarnsThatItCannotAwaitAGroup(@TempDir Path directory)
+      throws Exception {
+    try (var log = new CapturedLog();
+        var buses = new MemoryBuses()) {
+      new ServiceNetwork(buses, directory).start("keeper", "durable.catalogue.await-group = on");
+
+      log.awaitLine("await-group has no effect", "catalogue.enabled is off");
+    }
+  }
 }

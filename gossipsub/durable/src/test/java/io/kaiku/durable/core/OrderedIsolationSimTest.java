@@ -99,28 +99,48 @@ class OrderedIsolationSimTest {
     assertThat(world.run(20_000).keeper(0).disk.syncs() - syncs).isBetween(1L, 10L);
   }
 
-  /** Sends the first batches of a new stream in one request. */
+  @Test
+  void theQueuedBatchesOfADeletedTopicDoNotFillTheLog() {
+    var world = DurableWorld.ordered(1, 3);
+    SimKeeper leader = world.awaitLeader();
+    long version = world.operator().find(TOPIC).version();
+    long before = leader.logFiles.lastIndex();
+    // Each batch needs an entry of its own.
+    for (int stream = 0; stream < 100; stream++) {
+      append(leader, 1, 250 << 10, signed -> DurableWorld.sign(STRANGER.bytes(), signed));
+    }
+
+    leader.receive(world.operator().id, new Manage(1, 1, CatalogueRequest.delete(TOPIC, version)));
+    world.run(3_000);
+
+    assertThat(leader.logFiles.lastIndex() - before).isBetween(2L, 50L);
+  }
+
   private static void append(DurableWorld world, int count, UnaryOperator<Bytes> signer) {
+    append(world.keeper(0), count, 0, signer);
+    world.run(100);
+  }
+
+  /** Sends the first batches of a new stream in one request. */
+  private static void append(
+      SimKeeper keeper, int count, int eventBytes, UnaryOperator<Bytes> signer) {
     var writer =
         new StreamWriter(
             TOPIC,
             new MessageAuthor(STRANGER.bytes(), Bytes.EMPTY, signer::apply, 1),
-            world.random);
+            keeper.world.random);
     List<Batch> batches = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.EMPTY));
+      writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.wrap(new byte[eventBytes])));
       batches.add(
           writer.seal(SignaturePolicy.STRICT_SIGN, false, DurableWorld.EPOCH_MS).validBatch());
     }
-    world
-        .keeper(0)
-        .receive(
-            STRANGER,
-            new Append(
-                batches.getFirst().stream().epoch(),
-                0,
-                batches.stream().map(batch -> batch.message().encoded()).toList()));
-    world.run(100);
+    keeper.receive(
+        STRANGER,
+        new Append(
+            batches.getFirst().stream().epoch(),
+            0,
+            batches.stream().map(batch -> batch.message().encoded()).toList()));
   }
 
   @Test
