@@ -178,6 +178,28 @@ final class SiteCluster extends WorkerCluster<String> {
     }
   }
 
+  /** Founds the keeper group, and waits until it is led from eu. */
+  void foundGroup() {
+    if (hasManifest()) {
+      execute("eu", "found");
+      return;
+    }
+    await(
+        "all keepers are known",
+        () -> {
+          execute("eu", "keepers");
+          return on("eu").get("keepers") == keeperSites.size();
+        });
+    execute("eu", "found " + String.join(" ", keeperSites));
+  }
+
+  /**
+   * With one keeper in each site, the group is founded by the names of the sites, as in the guide.
+   */
+  private boolean hasManifest() {
+    return !hasBorders() || !keeperSites.contains("ap");
+  }
+
   /** Returns the term of the keeper group, which rises with each election. */
   long term() {
     execute("eu", "term");
@@ -216,7 +238,10 @@ final class SiteCluster extends WorkerCluster<String> {
 
   private String settingsOf(String service) {
     var settings = new StringBuilder();
-    for (int keeper = 0; keeper < keeperSites.size(); keeper++) {
+    if (!hasManifest() && service.equals("keeper")) {
+      settings.append("kaiku.durable.catalogue.await-group = on\n");
+    }
+    for (int keeper = 0; hasManifest() && keeper < keeperSites.size(); keeper++) {
       Path key = directory.resolve("keeper-" + keeper).resolve("key");
       settings.append("kaiku.durable.topic.keepers." + keeperSites.get(keeper));
       settings.append(" += \"" + Keys.plain(key).loadOrCreate().peerId() + "\"\n");

@@ -11,9 +11,12 @@ import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.Workload;
 import io.kaiku.nat.border.core.BorderStatus;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.store.GroupReport;
+import io.kaiku.streams.internal.store.KeeperGroups;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -29,12 +32,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The services and keepers of one site of {@link SitesCase}, each with a bus of its own. It also
- * runs on release 1.1.0, where it must not get the commands {@code found}, {@code term} and {@code
- * borders}, which use internal types.
+ * runs on release 1.1.0, where it must not get the commands {@code keepers}, {@code found}, {@code
+ * term} and {@code borders}, which use internal types.
  */
 public final class SiteProcess implements Workload {
   static final int SERVICES = 2;
@@ -82,7 +86,8 @@ public final class SiteProcess implements Workload {
   @Override
   public void execute(String command, List<String> arguments) throws MalformedException {
     switch (command) {
-      case "found" -> found();
+      case "keepers" -> worker.put("keepers", catalogue().groups().join().size());
+      case "found" -> found(arguments);
       case "term" -> readTerm();
       case "borders" -> readBorders();
       case "receive" -> traffic = new SiteTraffic(site, buses.subList(0, SERVICES), history);
@@ -102,10 +107,27 @@ public final class SiteProcess implements Workload {
     worker.put("bulk", bulkCounts.stream().mapToLong(AtomicLong::get).min().orElseThrow());
   }
 
-  /** Founds the keeper group, and has it led from this site. */
-  private void found() {
-    var plan = new GroupPlan(catalogue().listedKeepers(), site);
-    catalogue().found(buses.getLast().peer().id(), plan, text -> worker.put("group", text)).join();
+  /**
+   * Founds the group of the keepers in some sites, or else of those in the settings, and has it led
+   * from this site.
+   */
+  private void found(List<String> sites) {
+    Peer keeper = buses.getLast().peer();
+    Consumer<String> progress = text -> worker.put("group", text);
+    if (sites.isEmpty()) {
+      catalogue()
+          .found(keeper.id(), new GroupPlan(catalogue().listedKeepers(), site), progress)
+          .join();
+    } else {
+      PeerId founder =
+          new KeeperGroups(keeper)
+              .found(sites, site).members().stream()
+                  .map(GroupReport.Member::id)
+                  .sorted()
+                  .findFirst()
+                  .orElseThrow();
+      catalogue().changePlan(founder, plan -> plan, progress).join();
+    }
   }
 
   private void readTerm() {

@@ -52,7 +52,7 @@ final class SiteTrial implements Closeable {
     if (cluster.hasBorders()) {
       Lab.step("the services reach all sites", cluster::awaitBorders);
     }
-    Lab.step("the keeper group is founded", () -> cluster.execute("eu", "found"));
+    Lab.step("the keeper group is founded", cluster::foundGroup);
     network.sites.forEach(site -> cluster.execute(site, "receive"));
     warmUp();
   }
