@@ -188,7 +188,11 @@ abstract class Benchmark implements Callable<Integer>, Measurable {
   }
 
   @Override
-  public final BenchmarkResults measure() throws IOException {
+  public final Figures measure() throws IOException {
+    return measureAll().table;
+  }
+
+  private BenchmarkResults measureAll() throws IOException {
     OptionChecks.check(spec, "--rounds", rounds, 1, OptionChecks.MAX_ROUNDS);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_WARM_UP_S);
     validate(spec);
@@ -210,7 +214,7 @@ abstract class Benchmark implements Callable<Integer>, Measurable {
 
   @Override
   public final Integer call() throws IOException {
-    var results = measure();
+    var results = measureAll();
     var json =
         results
             .json(spec.name())

@@ -2,27 +2,31 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.lab.bench.Benchmark.Metric;
-import java.util.ArrayList;
+import io.kaiku.lab.bench.Measurements.Row;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Collects the measurements of a {@link Benchmark} and formats their medians and ratios. Every
  * ratio compares Kaiku's median with another contender's, and is above 1 if Kaiku is better.
  */
-final class BenchmarkResults implements Figures {
+final class BenchmarkResults {
+  private static final Metric CPU =
+      new Metric("cpuSeconds", "CPU seconds per round, both processes", false);
+
+  /** These benchmarks have one workload. */
+  private static final String ONLY = "";
+
+  final Measurements<String> table = new Measurements<>(title -> title);
   private final List<Metric> metrics;
-
-  /** The values of all rounds, by contender and metric. */
-  private final Map<String, Map<Metric, List<Double>>> values = new LinkedHashMap<>();
-
-  private final Map<String, List<Double>> cpuSeconds = new HashMap<>();
 
   /** Creates empty results for these metrics, of which the first is the primary one. */
   BenchmarkResults(List<Metric> metrics) {
@@ -31,27 +35,17 @@ final class BenchmarkResults implements Figures {
 
   /** Records one value for some of the metrics. */
   void add(String contender, Map<Metric, Double> measured) {
-    var rounds = values.computeIfAbsent(contender, name -> new HashMap<>());
-    measured.forEach(
-        (metric, value) -> rounds.computeIfAbsent(metric, key -> new ArrayList<>()).add(value));
+    metrics.stream()
+        .filter(measured::containsKey)
+        .forEach(
+            metric ->
+                table.add(
+                    ONLY, contender, Map.of(metric, Objects.requireNonNull(measured.get(metric)))));
   }
 
   /** Records the CPU time that a contender's two processes used in one round. */
   void addCpuSeconds(String contender, double seconds) {
-    cpuSeconds.computeIfAbsent(contender, name -> new ArrayList<>()).add(seconds);
-  }
-
-  @Override
-  public Map<String, Double> byContender(String figure) {
-    var medians = new LinkedHashMap<String, Double>();
-    for (var metric : metrics) {
-      if (metric.name().equals(figure)) {
-        for (var contender : values.keySet()) {
-          samples(contender, metric).ifPresent(samples -> medians.put(contender, samples.median()));
-        }
-      }
-    }
-    return medians;
+    table.add(ONLY, contender, Map.of(CPU, seconds));
   }
 
   JsonFields json(String benchmark) {
@@ -71,61 +65,39 @@ final class BenchmarkResults implements Figures {
       json.put("ratiosToBaseline", toBaseline);
     }
     var contenders = JsonFields.document();
-    values.keySet().forEach(contender -> contenders.put(contender, contenderJson(contender)));
+    table.rows().stream()
+        .flatMap(row -> row.samples().keySet().stream())
+        .distinct()
+        .forEach(contender -> contenders.put(contender, contenderJson(contender)));
     return json.put("contenders", contenders);
   }
 
   private JsonFields contenderJson(String contender) {
     var json = JsonFields.document();
     for (var metric : metrics) {
-      samples(contender, metric).ifPresent(samples -> json.put(metric.name(), summary(samples)));
+      samples(contender, metric)
+          .ifPresent(samples -> json.put(metric.name(), samples.addTo(JsonFields.document())));
     }
-    return json.put("cpuSeconds", SampleSeries.rounded(medianCpuSeconds(contender)));
-  }
-
-  private static JsonFields summary(SampleSeries samples) {
-    return JsonFields.document()
-        .put("median", SampleSeries.rounded(samples.median()))
-        .put("min", SampleSeries.rounded(samples.min()))
-        .put("max", SampleSeries.rounded(samples.max()))
-        .put("rounds", samples.rounded());
+    return json.put(
+        "cpuSeconds", SampleSeries.rounded(table.row(ONLY, CPU).median(contender).orElseThrow()));
   }
 
   List<String> lines() {
-    var lines = new ArrayList<String>();
-    for (var metric : metrics) {
-      for (var contender : values.keySet()) {
-        samples(contender, metric)
-            .ifPresent(
-                samples ->
-                    lines.add(
-                        row(
-                            contender,
-                            samples.median(),
-                            String.format(
-                                Locale.ROOT,
-                                "%s  (%.2f to %.2f)",
-                                metric.unit(),
-                                samples.min(),
-                                samples.max()))));
-      }
-    }
-    for (var contender : values.keySet()) {
-      lines.add(
-          row(contender, medianCpuSeconds(contender), "CPU seconds per round, both processes"));
-    }
-    ratios(BenchmarkResults::isCompetitor)
-        .forEach(
-            (metric, ratio) ->
-                lines.add(row("ratio", ratio, "to the best other contender in " + metric)));
-    ratioToFloor().ifPresent(ratio -> lines.add(row("ratio", ratio, "to plain Netty")));
-    ratios(Contender.BASELINE::equals)
-        .forEach((metric, ratio) -> lines.add(row("ratio", ratio, "to the baseline in " + metric)));
-    return lines;
+    return table.lines("ratio (above 1 favours Kaiku)", BenchmarkResults::compare);
   }
 
-  private static String row(String label, double value, String unit) {
-    return String.format(Locale.ROOT, "%-8s %12.2f %s", label, value, unit);
+  private static String compare(Row<String> row) {
+    return Stream.of(
+            compare(row, BenchmarkResults::isCompetitor, "the best other contender"),
+            compare(row, Contender.FLOOR::equals, "plain Netty"),
+            compare(row, Contender.BASELINE::equals, "the baseline"))
+        .flatMap(ratio -> ratio)
+        .collect(Collectors.joining("; "));
+  }
+
+  private static Stream<String> compare(Row<String> row, Predicate<String> others, String name) {
+    return row.ratio(Contender.KAIKU, others).stream()
+        .mapToObj(ratio -> String.format(Locale.ROOT, "%.2f to %s", ratio, name));
   }
 
   private static boolean isCompetitor(String contender) {
@@ -140,28 +112,15 @@ final class BenchmarkResults implements Figures {
   private Map<String, Double> ratios(Predicate<String> selected) {
     var ratios = new LinkedHashMap<String, Double>();
     for (var metric : metrics) {
-      var kaiku = samples(Contender.KAIKU, metric);
-      if (kaiku.isPresent()) {
-        values.keySet().stream()
-            .filter(selected)
-            .flatMap(contender -> samples(contender, metric).stream())
-            .mapToDouble(other -> metric.ratio(kaiku.get().median(), other.median()))
-            .min()
-            .stream()
-            .filter(ratio -> !Double.isNaN(ratio))
-            .forEach(ratio -> ratios.put(metric.name(), SampleSeries.rounded(ratio)));
-      }
+      table
+          .row(ONLY, metric)
+          .ratio(Contender.KAIKU, selected)
+          .ifPresent(ratio -> ratios.put(metric.name(), ratio));
     }
     return ratios;
   }
 
   private Optional<SampleSeries> samples(String contender, Metric metric) {
-    return Optional.ofNullable(values.get(contender))
-        .map(all -> all.get(metric))
-        .map(SampleSeries::new);
-  }
-
-  private double medianCpuSeconds(String contender) {
-    return new SampleSeries(cpuSeconds.getOrDefault(contender, List.of())).median();
+    return Optional.ofNullable(table.row(ONLY, metric).samples().get(contender));
   }
 }

@@ -69,18 +69,24 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
   private @Nullable String only;
 
   @Mixin private final BusOptions options = new BusOptions();
+  @Mixin private final Runner runner = new Runner();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override
   public Integer call() throws IOException, GeneralSecurityException {
-    BusResults results = measure();
+    BusResults results = measureAll();
     print(results, rivals());
-    return results.allMeasured() ? ExitCode.OK : ExitCode.FAILED;
+    return results.table.failures().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
   }
 
   @Override
-  public BusResults measure() throws IOException, GeneralSecurityException {
+  public Figures measure() throws IOException, GeneralSecurityException {
+    return measureAll().table;
+  }
+
+  private BusResults measureAll() throws IOException, GeneralSecurityException {
+    runner.validate(spec);
     options.validate(spec);
     options.observer.validate(
         spec, !against.isEmpty() || options.traffic().border(), options.seconds);
@@ -104,15 +110,27 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
       new TlsCredentials(directory).generate();
     }
     var results = new BusResults(rivals);
-    for (BusWorkload workload : workloads) {
-      for (BusSystem system : results.systems()) {
-        BusOutcome outcome = BusRun.measure(system, workload, options, directory);
+    runner.run(
+        results.table,
+        options.warmUpS,
+        warmUpS -> {
+          for (BusWorkload workload : workloads) {
+            measureEach(workload, warmUpS, directory, results);
+          }
+        });
+    return results;
+  }
+
+  private void measureEach(BusWorkload workload, int warmUpS, Path directory, BusResults results)
+      throws IOException {
+    for (BusSystem system : results.systems()) {
+      if (!results.table.hasFailed(workload, system.label())) {
+        BusOutcome outcome = BusRun.measure(system, workload, options, warmUpS, directory);
         results.add(workload, system, outcome);
         System.err.println(
             "kaiku: " + Output.escapeControls(BusResults.describe(workload, system, outcome)));
       }
     }
-    return results;
   }
 
   private List<BusSystem> rivals() {
@@ -181,8 +199,8 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
 
   private void print(BusResults results, List<BusSystem> rivals) {
     var json =
-        results
-            .json()
+        runner
+            .addTo(results.json(), results.table)
             .put("seconds", options.seconds)
             .put("topics", options.traffic().topics())
             .put("roundTripMs", options.traffic().roundTripMs())
@@ -207,10 +225,8 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
     lines.addFirst(
         String.format(
             Locale.ROOT,
-            "%d s after a warm-up of %d s; window %d MiB; subscriber heap %d MiB; %s optional"
-                + " libraries; %s events%s",
-            options.seconds,
-            options.warmUpS,
+            "%s; window %d MiB; subscriber heap %d MiB; %s optional" + " libraries; %s events%s",
+            runner.describe(options.seconds, options.warmUpS),
             options.windowMiB,
             options.subscriberHeapMiB,
             options.optionalLibraries ? "with" : "no",

@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.Measurements.Row;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.DeliveryFaults;
 import java.util.ArrayList;
@@ -12,15 +13,21 @@ import java.util.Map;
 import java.util.OptionalDouble;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the outcomes of {@code kaiku bench bus}, compares them with the targets, and formats
- * them. As in {@link BenchmarkResults}, a ratio is above 1 if Kaiku is better.
+ * them. A ratio is above 1 if Kaiku is better.
  */
-final class BusResults implements Figures {
+final class BusResults {
+  private static final List<Metric> COSTS =
+      List.of(BusWorkload.PROXY_BYTES, BusWorkload.ABOVE_DIRECT, ObserverOption.PERCENT);
+
+  final Measurements<BusWorkload> table = new Measurements<>(BusWorkload::describe);
+
   private final List<BusSystem> rivals;
-  private final Map<BusWorkload, Map<BusSystem, BusOutcome>> outcomes = new LinkedHashMap<>();
+
+  /** The outcomes of each system, which end with its failure if it has one. */
+  private final Map<BusWorkload, Map<BusSystem, List<BusOutcome>>> outcomes = new LinkedHashMap<>();
 
   /**
    * Kaiku's result relative to a rival's.
@@ -35,25 +42,13 @@ final class BusResults implements Figures {
 
     JsonFields json() {
       var json = JsonFields.document().put("figure", metric.name()).put("rival", rival.label());
-      ratio.ifPresent(value -> json.put("ratio", roundedDown(value)));
+      ratio.ifPresent(value -> json.put("ratio", value));
       target.ifPresent(value -> json.put("target", value).put("met", met()));
       return json;
     }
 
     String text() {
-      String value =
-          ratio.isPresent()
-              ? String.format(Locale.ROOT, "%.2f", roundedDown(ratio.getAsDouble()))
-              : "-";
-      return target.isEmpty()
-          ? value
-          : String.format(
-              Locale.ROOT, "%s (%.1f %s)", value, target.getAsDouble(), met() ? "met" : "NOT met");
-    }
-
-    /** Rounds down, so that a ratio never appears to reach a target that it misses. */
-    private static double roundedDown(double ratio) {
-      return Math.floor(ratio * 100) / 100;
+      return "to " + rival.label() + " " + Measurements.describe(ratio, target);
     }
   }
 
@@ -67,54 +62,33 @@ final class BusResults implements Figures {
   }
 
   void add(BusWorkload workload, BusSystem system, BusOutcome outcome) {
-    outcomes.computeIfAbsent(workload, key -> new LinkedHashMap<>()).put(system, outcome);
+    if (outcome instanceof BusOutcome.Measured measured) {
+      table.add(workload, system.label(), figuresOf(workload, measured));
+    } else {
+      table.addFailure(workload, system.label(), describe(workload, system, outcome));
+    }
+    if (!table.isAfterLongWarmUp() || table.hasFailed(workload, system.label())) {
+      outcomes
+          .computeIfAbsent(workload, key -> new LinkedHashMap<>())
+          .computeIfAbsent(system, key -> new ArrayList<>())
+          .add(outcome);
+    }
   }
 
-  /** Returns whether every run finished without a delivery fault. */
-  boolean allMeasured() {
-    return outcomes.values().stream()
-        .flatMap(bySystem -> bySystem.values().stream())
-        .allMatch(BusOutcome.Measured.class::isInstance);
-  }
-
-  @Override
-  public Map<String, Double> byContender(String figure) {
-    var values = new LinkedHashMap<String, Double>();
-    outcomes.forEach(
-        (workload, bySystem) -> {
-          for (Metric metric : figuresOf(workload)) {
-            if (metric.name().equals(figure)) {
-              bySystem.forEach(
-                  (system, outcome) ->
-                      value(outcome, metric).ifPresent(value -> values.put(system.label(), value)));
-            }
-          }
-        });
-    return values;
-  }
-
-  @Override
-  public List<String> failures() {
-    var failures = new ArrayList<String>();
-    outcomes.forEach(
-        (workload, bySystem) ->
-            bySystem.forEach(
-                (system, outcome) -> {
-                  if (!(outcome instanceof BusOutcome.Measured)) {
-                    failures.add(describe(workload, system, outcome));
-                  }
-                }));
-    return failures;
+  /** Returns the values of a run in the order of the table. */
+  private static Map<Metric, Double> figuresOf(BusWorkload workload, BusOutcome.Measured run) {
+    var figures = new LinkedHashMap<Metric, Double>();
+    Stream.of(workload.metrics(), workload.costs(), COSTS)
+        .flatMap(List::stream)
+        .forEach(metric -> figures.computeIfAbsent(metric, run.values()::get));
+    return figures;
   }
 
   /** Returns one line with the figures of a run, or with the reason why it has none. */
   static String describe(BusWorkload workload, BusSystem system, BusOutcome outcome) {
     String result =
         switch (outcome) {
-          case BusOutcome.Measured measured ->
-              workload.metrics().stream()
-                  .map(metric -> text(measured, metric) + " " + metric.unit())
-                  .collect(Collectors.joining(", "));
+          case BusOutcome.Measured measured -> Measurements.describe(figuresOf(workload, measured));
           case BusOutcome.Faulty faulty ->
               String.format(
                   Locale.ROOT,
@@ -138,7 +112,7 @@ final class BusResults implements Figures {
         (workload, bySystem) -> {
           var contenders = JsonFields.document();
           bySystem.forEach(
-              (system, outcome) -> contenders.put(system.label(), json(workload, system, outcome)));
+              (system, runs) -> contenders.put(system.label(), json(workload, system, runs)));
           workloads.add(
               JsonFields.document()
                   .put("kind", workload.kind().label())
@@ -154,22 +128,18 @@ final class BusResults implements Figures {
         : json.put("targetsMet", targets.stream().allMatch(Comparison::met));
   }
 
-  private static JsonFields json(BusWorkload workload, BusSystem system, BusOutcome outcome) {
+  private JsonFields json(BusWorkload workload, BusSystem system, List<BusOutcome> runs) {
     var json = JsonFields.document();
-    return switch (outcome) {
+    return switch (runs.getLast()) {
       case BusOutcome.Measured measured -> {
-        for (Metric metric : workload.metrics()) {
-          json.put(metric.name(), SampleSeries.rounded(value(measured, metric).orElseThrow()));
-        }
-        for (Metric cost :
-            List.of(BusWorkload.PROXY_BYTES, BusWorkload.ABOVE_DIRECT, ObserverOption.PERCENT)) {
-          value(measured, cost)
-              .ifPresent(value -> json.put(cost.name(), SampleSeries.rounded(value)));
+        for (Metric metric : Stream.concat(workload.metrics().stream(), COSTS.stream()).toList()) {
+          table
+              .row(workload, metric)
+              .median(system.label())
+              .ifPresent(value -> json.put(metric.name(), SampleSeries.rounded(value)));
         }
         var cpu = JsonFields.document();
-        measured
-            .cpuMicrosPerEvent()
-            .forEach((role, micros) -> cpu.put(role, SampleSeries.rounded(micros)));
+        measured.cpuMicrosPerEvent().keySet().forEach(role -> cpu.put(role, medianCpu(runs, role)));
         if (system == BusSystem.KAIKU) {
           json.put("nativeSignatures", measured.nativeSignatures());
         }
@@ -181,27 +151,20 @@ final class BusResults implements Figures {
     };
   }
 
+  private static double medianCpu(List<BusOutcome> runs, String role) {
+    List<Double> micros =
+        runs.stream()
+            .map(run -> ((BusOutcome.Measured) run).cpuMicrosPerEvent().getOrDefault(role, 0.0))
+            .toList();
+    return SampleSeries.rounded(new SampleSeries(micros).median());
+  }
+
   List<String> lines() {
-    List<BusSystem> systems = systems();
-    var lines = new ArrayList<String>();
-    lines.add(
-        row(
-            "",
-            "",
-            systems.stream().map(BusSystem::label),
-            rivals.stream().map(rival -> "to " + rival.label() + " (target)")));
-    outcomes.forEach(
-        (workload, bySystem) -> {
-          for (Metric metric : figuresOf(workload)) {
-            lines.add(
-                row(
-                    workload.metrics().contains(metric) ? workload.describe() : "",
-                    metric.unit(),
-                    systems.stream().map(system -> text(bySystem.get(system), metric)),
-                    rivals.stream().map(rival -> compare(workload, metric, rival).text())));
-          }
-        });
-    failures().forEach(failure -> lines.add("failed: " + failure));
+    var lines =
+        new ArrayList<>(
+            table.lines(
+                "ratio (target)",
+                row -> compare(row).map(Comparison::text).collect(Collectors.joining("; "))));
     List<Comparison> targets = targets();
     if (!targets.isEmpty()) {
       long met = targets.stream().filter(Comparison::met).count();
@@ -215,36 +178,6 @@ final class BusResults implements Figures {
     return lines;
   }
 
-  private static String row(
-      String workload, String unit, Stream<String> values, Stream<String> ratios) {
-    return (String.format(Locale.ROOT, "%-26s %-12s", workload, unit)
-            + values
-                .map(value -> String.format(Locale.ROOT, " %11s", value))
-                .collect(Collectors.joining())
-            + ratios
-                .map(ratio -> String.format(Locale.ROOT, "  %-20s", ratio))
-                .collect(Collectors.joining()))
-        .stripTrailing();
-  }
-
-  private static String text(@Nullable BusOutcome outcome, Metric metric) {
-    OptionalDouble value = value(outcome, metric);
-    return value.isPresent()
-        ? String.format(
-            Locale.ROOT, value.getAsDouble() < 100 ? "%.2f" : "%,.0f", value.getAsDouble())
-        : outcome instanceof BusOutcome.Measured ? "-" : "failed";
-  }
-
-  private List<Metric> figuresOf(BusWorkload workload) {
-    var figures = new ArrayList<>(workload.metrics());
-    figures.addAll(workload.costs());
-    BusOutcome own = outcomes.getOrDefault(workload, Map.of()).get(BusSystem.KAIKU);
-    if (value(own, ObserverOption.PERCENT).isPresent()) {
-      figures.add(ObserverOption.PERCENT);
-    }
-    return figures;
-  }
-
   private List<Comparison> targets() {
     return outcomes.keySet().stream()
         .flatMap(this::comparisons)
@@ -253,24 +186,17 @@ final class BusResults implements Figures {
   }
 
   private Stream<Comparison> comparisons(BusWorkload workload) {
-    return workload.metrics().stream()
-        .flatMap(metric -> rivals.stream().map(rival -> compare(workload, metric, rival)));
+    return workload.metrics().stream().flatMap(metric -> compare(table.row(workload, metric)));
   }
 
-  private Comparison compare(BusWorkload workload, Metric metric, BusSystem rival) {
-    Map<BusSystem, BusOutcome> bySystem = outcomes.getOrDefault(workload, Map.of());
-    OptionalDouble kaiku = value(bySystem.get(BusSystem.KAIKU), metric);
-    OptionalDouble other = value(bySystem.get(rival), metric);
-    OptionalDouble ratio =
-        kaiku.isPresent() && other.isPresent()
-            ? OptionalDouble.of(metric.ratio(kaiku.getAsDouble(), other.getAsDouble()))
-            : OptionalDouble.empty();
-    return new Comparison(metric, rival, ratio, workload.target(metric, rival));
-  }
-
-  private static OptionalDouble value(@Nullable BusOutcome outcome, Metric metric) {
-    Double value =
-        outcome instanceof BusOutcome.Measured measured ? measured.values().get(metric) : null;
-    return value == null ? OptionalDouble.empty() : OptionalDouble.of(value);
+  private Stream<Comparison> compare(Row<BusWorkload> row) {
+    return rivals.stream()
+        .map(
+            rival ->
+                new Comparison(
+                    row.metric(),
+                    rival,
+                    row.ratio(Contender.KAIKU, rival.label()::equals),
+                    row.workload().target(row.metric(), rival)));
   }
 }

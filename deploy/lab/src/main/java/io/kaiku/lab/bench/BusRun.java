@@ -38,6 +38,7 @@ final class BusRun {
   private final BusSystem system;
   private final BusWorkload workload;
   private final BusOptions options;
+  private final int warmUpS;
   private final Path directory;
   private final Path progressFile;
   private final SharedProgress progress;
@@ -53,11 +54,13 @@ final class BusRun {
   private record Sample(
       long nanos, long position, long proxyBytes, Map<String, Double> cpuSeconds) {}
 
-  private BusRun(BusSystem system, BusWorkload workload, BusOptions options, Path directory)
+  private BusRun(
+      BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
       throws IOException {
     this.system = system;
     this.workload = workload;
     this.options = options;
+    this.warmUpS = warmUpS;
     this.directory = directory;
     this.progressFile = Files.createTempFile(directory, "progress", "");
     this.progress = new SharedProgress(progressFile, workload.subscribers());
@@ -70,15 +73,15 @@ final class BusRun {
    * @param directory a directory for temporary files, which has the rivals' {@link TlsCredentials}
    */
   static BusOutcome measure(
-      BusSystem system, BusWorkload workload, BusOptions options, Path directory)
+      BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
       throws IOException {
-    BusOutcome outcome = run(system, workload, options, directory);
+    BusOutcome outcome = run(system, workload, options, warmUpS, directory);
     if (system != BusSystem.KAIKU
         || !workload.costs().contains(BusWorkload.ABOVE_DIRECT)
         || !(outcome instanceof BusOutcome.Measured measured)) {
       return outcome;
     }
-    BusOutcome second = run(system, workload.direct(), options, directory);
+    BusOutcome second = run(system, workload.direct(), options, warmUpS, directory);
     if (!(second instanceof BusOutcome.Measured direct)) {
       return new BusOutcome.Failed(
           "without border nodes, " + BusResults.describe(workload, system, second));
@@ -93,9 +96,9 @@ final class BusRun {
   }
 
   private static BusOutcome run(
-      BusSystem system, BusWorkload workload, BusOptions options, Path directory)
+      BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
       throws IOException {
-    var run = new BusRun(system, workload, options, directory);
+    var run = new BusRun(system, workload, options, warmUpS, directory);
     try {
       run.start();
       return workload.kind() == BusWorkload.Kind.THROUGHPUT ? run.throughput() : run.latency();
@@ -209,7 +212,7 @@ final class BusRun {
   private BusOutcome throughput() {
     int awaiting = workload.traffic().awaiting();
     publisher().send(awaiting == 0 ? "flood" : "flood-and-wait " + awaiting);
-    await(options.warmUpS);
+    await(warmUpS);
     Sample first = sample();
     var values = new HashMap<Metric, Double>();
     if (options.observer.isSet()) {
@@ -228,8 +231,8 @@ final class BusRun {
 
   private BusOutcome latency() {
     int rate = workload.traffic().rate();
-    publisher().execute("pace " + WARM_UP_RATE + ' ' + WARM_UP_RATE * options.warmUpS * 2 / 3);
-    publisher().execute("pace " + rate + ' ' + rate * options.warmUpS / 3);
+    publisher().execute("pace " + WARM_UP_RATE + ' ' + WARM_UP_RATE * warmUpS * 2 / 3);
+    publisher().execute("pace " + rate + ' ' + rate * warmUpS / 3);
     Sample first = sample();
     JsonNode published = publisher().execute("pace " + rate + ' ' + timedEvents());
     Sample last = sample();

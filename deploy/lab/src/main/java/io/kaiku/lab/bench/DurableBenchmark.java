@@ -88,21 +88,25 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
   private List<String> only = new ArrayList<>();
 
   @Mixin private final DurableOptions options = new DurableOptions();
+  @Mixin private final Runner runner = new Runner();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
   private final DurableResults results = new DurableResults();
 
+  private record Trial(Setup setup, Set<DurableWorkload> workloads) {}
+
   @Override
   public Integer call() throws IOException, GeneralSecurityException {
-    boolean complete = measure().allMeasured();
+    boolean complete = measure().failures().isEmpty();
     print();
     return complete ? ExitCode.OK : ExitCode.FAILED;
   }
 
   @Override
-  public DurableResults measure() throws IOException, GeneralSecurityException {
+  public Figures measure() throws IOException, GeneralSecurityException {
     options.validate(spec);
+    runner.validate(spec);
     checkChoices("--against", against, List.of("nats", "kafka"));
     OptionChecks.require(
         spec,
@@ -131,10 +135,9 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     if (!rivals.isEmpty()) {
       credentials.generate();
     }
+    List<Trial> trials = new ArrayList<>();
     if (!workloads.isEmpty()) {
-      for (Setup setup : setups(copies, rivals)) {
-        measure(setup, workloads, credentials);
-      }
+      setups(copies, rivals).forEach(setup -> trials.add(new Trial(setup, workloads)));
     }
     if (options.hasConcurrentTarget()) {
       results.setMinimum(DurableWorkload.CONCURRENT_RATE, DurableWorkload.CONCURRENT_TARGET);
@@ -146,11 +149,17 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             case RESTART -> setups(List.of(1), List.of());
             default -> Set.of(new Setup(DurableSystem.KAIKU, true, 3));
           };
-      for (Setup setup : setups) {
-        measure(setup, EnumSet.of(workload), credentials);
-      }
+      setups.forEach(setup -> trials.add(new Trial(setup, EnumSet.of(workload))));
     }
-    return results;
+    runner.run(
+        results.table,
+        options.warmUpS,
+        warmUpS -> {
+          for (Trial trial : trials) {
+            run(trial.setup, trial.workloads, warmUpS, credentials);
+          }
+        });
+    return results.table;
   }
 
   private <T> void checkChoices(String option, List<T> values, List<T> choices) {
@@ -178,19 +187,21 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     return setups;
   }
 
-  private void measure(Setup setup, Set<DurableWorkload> workloads, TlsCredentials credentials)
+  private void run(
+      Setup setup, Set<DurableWorkload> workloads, int warmUpS, TlsCredentials credentials)
       throws IOException {
+    if (results.hasFailed(setup, workloads)) {
+      return;
+    }
     String outcome;
     try {
-      Map<Metric, Double> figures = DurableRun.measure(setup, workloads, options, credentials);
-      results.add(setup, figures);
-      outcome =
-          figures.entrySet().stream()
-              .map(figure -> DurableResults.text(figure.getValue()) + " " + figure.getKey().unit())
-              .collect(Collectors.joining("; "));
+      Map<Metric, Double> figures =
+          DurableRun.measure(setup, workloads, options, warmUpS, credentials);
+      results.add(setup, workloads, figures);
+      outcome = Measurements.describe(figures);
     } catch (CommandException e) {
       outcome = String.valueOf(e.getMessage());
-      results.addFailure(setup, outcome);
+      results.addFailure(setup, workloads, outcome);
     }
     System.err.println(
         "kaiku: " + DurableResults.describe(setup) + ": " + Output.escapeControls(outcome));
@@ -200,8 +211,8 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     // On tmpfs, a sync does nothing.
     String fileSystem = Files.getFileStore(options.directory).type();
     var json =
-        results
-            .json()
+        runner
+            .addTo(results.json(), results.table)
             .put("seconds", options.seconds)
             .put("warmUpSeconds", options.warmUpS)
             .put("orders", orders)
@@ -223,10 +234,8 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     lines.addFirst(
         String.format(
             Locale.ROOT,
-            "%d s after a warm-up of %d s; window %d MiB; backlog %d MiB; store %d MiB; file system"
-                + " %s%s%s%s",
-            options.seconds,
-            options.warmUpS,
+            "%s; window %d MiB; backlog %d MiB; store %d MiB; file system" + " %s%s%s%s",
+            runner.describe(options.seconds, options.warmUpS),
             options.windowMiB,
             options.backlogMiB,
             options.storeMiB,

@@ -46,6 +46,7 @@ final class DurableRun implements AutoCloseable {
 
   private final Setup setup;
   private final DurableOptions options;
+  private final int warmUpS;
   private final TlsCredentials credentials;
   private final Path directory;
   private final RivalCluster rivals = new RivalCluster();
@@ -65,10 +66,15 @@ final class DurableRun implements AutoCloseable {
   private long verified;
 
   private DurableRun(
-      Setup setup, DurableWorkload first, DurableOptions options, TlsCredentials credentials)
+      Setup setup,
+      DurableWorkload first,
+      DurableOptions options,
+      int warmUpS,
+      TlsCredentials credentials)
       throws IOException {
     this.setup = setup;
     this.options = options;
+    this.warmUpS = warmUpS;
     this.credentials = credentials;
     this.directory = Files.createTempDirectory(credentials.directory(), "run");
     this.topics = options.topicsOf(first);
@@ -90,9 +96,11 @@ final class DurableRun implements AutoCloseable {
       Setup setup,
       Set<DurableWorkload> workloads,
       DurableOptions options,
+      int warmUpS,
       TlsCredentials credentials)
       throws IOException {
-    try (var run = new DurableRun(setup, workloads.iterator().next(), options, credentials)) {
+    try (var run =
+        new DurableRun(setup, workloads.iterator().next(), options, warmUpS, credentials)) {
       run.start(workloads);
       for (DurableWorkload workload : workloads) {
         switch (workload) {
@@ -232,7 +240,7 @@ final class DurableRun implements AutoCloseable {
 
   /** A keeper that falls behind lowers the figure, although acknowledgements do not wait for it. */
   private void throughput() throws IOException {
-    flood(room() / 3, options.warmUpS);
+    flood(room() / 3, warmUpS);
     long publishedBefore = published;
     long storedBefore = storedByAll();
     double cpuBefore = cpuSeconds();
@@ -247,8 +255,8 @@ final class DurableRun implements AutoCloseable {
   }
 
   private void latency() {
-    var unusedFast = pace(WARM_UP_RATE, options.warmUpS * 1_000L * 2 / 3);
-    var unusedSlow = pace(DurableWorkload.LIVE_RATE, options.warmUpS * 1_000L / 3);
+    var unusedFast = pace(WARM_UP_RATE, warmUpS * 1_000L * 2 / 3);
+    var unusedSlow = pace(DurableWorkload.LIVE_RATE, warmUpS * 1_000L / 3);
     SampleSeries micros = pace(DurableWorkload.LIVE_RATE, options.seconds * 1_000L);
     figures.put(BusWorkload.P50, micros.percentile(50));
     figures.put(BusWorkload.P99, micros.percentile(99));
@@ -256,7 +264,7 @@ final class DurableRun implements AutoCloseable {
 
   /** Measures the median acknowledgement under load, and of events that do not overlap. */
   private void roundTrips(Metric loaded, Metric quiet) {
-    var unused = pace(DurableWorkload.LIVE_RATE, options.warmUpS * 1_000L);
+    var unused = pace(DurableWorkload.LIVE_RATE, warmUpS * 1_000L);
     figures.put(loaded, medianRoundTrips(DurableWorkload.LIVE_RATE));
     figures.put(quiet, medianRoundTrips(Math.max(1, 1_000 / (4 * roundTripMs))));
   }
@@ -275,7 +283,7 @@ final class DurableRun implements AutoCloseable {
    * connected.
    */
   private void idle() {
-    pause(options.warmUpS * 1_000L);
+    pause(warmUpS * 1_000L);
     double[] cpuBefore = keepers.stream().mapToDouble(WorkerProcess::cpuSeconds).toArray();
     double[] sentBefore = keepers.stream().mapToDouble(DurableRun::bytesSent).toArray();
     pause(options.seconds * 1_000L);

@@ -8,15 +8,22 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * The outcome of one row of the {@link Suite}.
  *
- * @param values by contender
+ * @param samples by contender
+ * @param warm the same after the long warm-up, or empty
  * @param error empty if Kaiku and every rated rival have a value. Otherwise the row has no ratio,
  *     because the missing rival might be the best.
  */
-record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, String error) {
+record RowResult(
+    Suite.Run run,
+    Suite.Row row,
+    Map<String, SampleSeries> samples,
+    Map<String, SampleSeries> warm,
+    String error) {
   enum Status {
     MET,
     MISSED,
@@ -28,19 +35,34 @@ record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, Strin
   }
 
   static RowResult of(Suite.Run run, Suite.Row row, Figures figures) {
-    var values = new LinkedHashMap<>(figures.byContender(row.metric().name()));
-    values.values().removeIf(value -> !(value > 0 && Double.isFinite(value)));
+    var values = usable(figures.byContender(row.metric().name()));
+    var warm = usable(figures.afterLongWarmUp(row.metric().name()));
     var missing = new ArrayList<>(List.of(Contender.KAIKU));
     run.rated().forEach(rival -> missing.add(rival.label()));
     missing.removeAll(values.keySet());
     if (missing.isEmpty()) {
-      return new RowResult(run, row, values, "");
+      return new RowResult(run, row, values, warm, "");
     }
     String error =
         figures.failures().isEmpty()
             ? "no usable figure from " + String.join(", ", missing)
             : String.join("; ", figures.failures());
-    return new RowResult(run, row, values, error);
+    return new RowResult(run, row, values, Map.of(), error);
+  }
+
+  private static Map<String, SampleSeries> usable(Map<String, SampleSeries> all) {
+    var usable = new LinkedHashMap<>(all);
+    usable.values().removeIf(series -> !(series.min() > 0 && Double.isFinite(series.max())));
+    return usable;
+  }
+
+  /** Returns the median of each contender. */
+  Map<String, Double> values() {
+    return new Measurements.Row<>(run, metric(), samples).medians();
+  }
+
+  Optional<RowResult> afterLongWarmUp() {
+    return warm.isEmpty() ? Optional.empty() : Optional.of(of(run, row, figure -> warm));
   }
 
   Status status() {
@@ -69,7 +91,7 @@ record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, Strin
   }
 
   private double kaiku() {
-    return Objects.requireNonNull(values.get(Contender.KAIKU));
+    return Objects.requireNonNull(values().get(Contender.KAIKU));
   }
 
   private double best() {
@@ -78,7 +100,7 @@ record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, Strin
 
   private Map<Rival, Double> rivals() {
     var rivals = new EnumMap<Rival, Double>(Rival.class);
-    run.rated().forEach(rival -> rivals.put(rival, values.get(rival.label())));
+    run.rated().forEach(rival -> rivals.put(rival, values().get(rival.label())));
     return rivals;
   }
 

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.Measurements.Row;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.NatsServer;
 import io.kaiku.lab.bench.bus.TlsCredentials;
@@ -18,7 +19,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
+import java.util.OptionalDouble;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -100,27 +102,22 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
   private boolean border;
 
   @Mixin private final ObserverOption observer = new ObserverOption();
+  @Mixin private final Runner runner = new Runner();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
+  private final Measurements<Integer> table = new Measurements<>(calls -> calls + " in flight");
+
   @Override
   public Integer call() throws IOException, GeneralSecurityException {
-    print(measureAll());
+    var unused = measure();
+    print();
     return ExitCode.OK;
   }
 
   @Override
   public Figures measure() throws IOException, GeneralSecurityException {
-    Map<String, List<JsonNode>> results = measureAll();
-    return figure -> {
-      var values = new LinkedHashMap<String, Double>();
-      results.forEach(
-          (system, runs) -> values.put(system, runs.getFirst().path(figure).asDouble()));
-      return values;
-    };
-  }
-
-  private Map<String, List<JsonNode>> measureAll() throws IOException, GeneralSecurityException {
+    runner.validate(spec);
     OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
@@ -148,25 +145,40 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     if (!against.isEmpty()) {
       credentials.generate();
     }
-    Map<String, List<JsonNode>> results = new LinkedHashMap<>();
+    runner.run(table, warmUpS, warmUp -> measureEach(classPaths, warmUp, credentials));
+    return table;
+  }
+
+  private void measureEach(Map<String, String> classPaths, int warmUp, TlsCredentials credentials)
+      throws IOException {
     for (var system : classPaths.entrySet()) {
       System.err.println("kaiku: measuring " + system.getKey());
-      results.put(
+      record(
           system.getKey(),
           border
-              ? measureClosed(system.getKey(), system.getValue(), credentials)
-              : measure(system.getKey(), system.getValue(), credentials));
+              ? measureClosed(system.getKey(), system.getValue(), warmUp, credentials)
+              : measureDirect(system.getKey(), system.getValue(), warmUp, credentials));
     }
     if (border) {
       System.err.println("kaiku: measuring kaiku without border nodes");
-      results.put(DIRECT, measure(KAIKU, BusClassPath.of(BusSystem.KAIKU, false), credentials));
+      record(
+          DIRECT,
+          measureDirect(KAIKU, BusClassPath.of(BusSystem.KAIKU, false), warmUp, credentials));
     }
-    return results;
+  }
+
+  private void record(String system, List<JsonNode> results) {
+    for (int i = 0; i < inFlight.size(); i++) {
+      for (Metric metric : observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS) {
+        table.add(
+            inFlight.get(i), system, Map.of(metric, results.get(i).path(metric.name()).asDouble()));
+      }
+    }
   }
 
   /** Returns the figures of a system for each number of calls in flight. */
-  private List<JsonNode> measure(String system, String classPath, TlsCredentials credentials)
-      throws IOException {
+  private List<JsonNode> measureDirect(
+      String system, String classPath, int warmUp, TlsCredentials credentials) throws IOException {
     Path directory = credentials.directory();
     try (NatsServer broker = system.equals("nats") ? new NatsServer(credentials) : null;
         var server =
@@ -179,13 +191,13 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
                 delayed(server.ready().path("address").asText()),
                 directory,
                 "")) {
-      return load(client);
+      return load(client, warmUp);
     }
   }
 
   /** Returns the same figures for a client and a server in two {@link ClosedSites}. */
-  private List<JsonNode> measureClosed(String system, String classPath, TlsCredentials credentials)
-      throws IOException {
+  private List<JsonNode> measureClosed(
+      String system, String classPath, int warmUp, TlsCredentials credentials) throws IOException {
     Path directory = credentials.directory();
     try (var sites = new ClosedSites(roundTripMs, new LongAdder())) {
       if (system.equals(KAIKU)) {
@@ -195,7 +207,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       }
       try (var server = start(system, classPath, "server", sites.address(0), directory, "dc0");
           var client = start(system, classPath, "client", sites.address(1), directory, "dc1")) {
-        List<JsonNode> runs = load(client);
+        List<JsonNode> runs = load(client, warmUp);
         server.requireAlive();
         long calls = runs.stream().mapToLong(run -> run.path("calls").asLong()).sum();
         sites.requireCrossed(runs.getLast(), 2 * calls * bytes);
@@ -204,8 +216,8 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     }
   }
 
-  private List<JsonNode> load(WorkerProcess client) {
-    client.execute(bytes + " " + inFlight.getFirst() + " " + warmUpS);
+  private List<JsonNode> load(WorkerProcess client, int warmUp) {
+    client.execute(bytes + " " + inFlight.getFirst() + " " + warmUp);
     return inFlight.stream()
         .map(calls -> client.execute(bytes + " " + calls + " " + seconds))
         .toList();
@@ -232,48 +244,35 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
             RpcWorker.class.getName(), system, role, address, directory.toString(), dataCentre));
   }
 
-  private void print(Map<String, List<JsonNode>> results) {
-    var header = new StringBuilder(String.format(Locale.ROOT, "%-9s  %-8s", "in flight", ""));
-    results.keySet().forEach(system -> header.append(String.format(Locale.ROOT, " %10s", system)));
+  private OptionalDouble aboveDirect(Row<Integer> row) {
+    return border && row.metric().equals(BusWorkload.P50)
+        ? OptionalDouble.of(row.median(KAIKU).orElseThrow() - row.median(DIRECT).orElseThrow())
+        : OptionalDouble.empty();
+  }
+
+  private String compare(Row<Integer> row) {
+    var text = new StringJoiner("  ");
+    row.ratio(KAIKU, against::contains)
+        .ifPresent(ratio -> text.add(String.format(Locale.ROOT, "%.2f", ratio)));
+    aboveDirect(row)
+        .ifPresent(
+            micros -> text.add(String.format(Locale.ROOT, "(%,.0f µs above direct)", micros)));
+    return text.toString();
+  }
+
+  private JsonFields json(Row<Integer> row) {
+    var json =
+        JsonFields.document().put("inFlight", row.workload()).put("figure", row.metric().name());
+    row.medians().forEach((system, value) -> json.put(system, value.longValue()));
+    row.ratio(KAIKU, against::contains).ifPresent(ratio -> json.put("ratio", ratio));
+    aboveDirect(row).ifPresent(micros -> json.put("aboveDirect", (long) micros));
+    return json;
+  }
+
+  private void print() {
     var lines =
-        new ArrayList<>(
-            List.of(
-                header + (against.isEmpty() ? "" : "  to the best rival (above 1 favours Kaiku)")));
-    var figures = new ArrayList<JsonFields>();
-    for (int i = 0; i < inFlight.size(); i++) {
-      for (Metric metric : observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS) {
-        var figure =
-            JsonFields.document().put("inFlight", inFlight.get(i)).put("figure", metric.name());
-        var line =
-            new StringBuilder(
-                String.format(Locale.ROOT, "%9d  %-8s", inFlight.get(i), metric.unit()));
-        long kaiku = Objects.requireNonNull(results.get(KAIKU)).get(i).path(metric.name()).asLong();
-        double ratio = Double.POSITIVE_INFINITY;
-        for (var system : results.entrySet()) {
-          long value = system.getValue().get(i).path(metric.name()).asLong();
-          figure.put(system.getKey(), value);
-          line.append(String.format(Locale.ROOT, " %,10d", value));
-          if (against.contains(system.getKey())) {
-            ratio =
-                Math.min(
-                    ratio, Math.floor(100 * metric.ratio((double) kaiku, (double) value)) / 100);
-          }
-        }
-        if (!against.isEmpty()) {
-          figure.put("ratio", ratio);
-          line.append(String.format(Locale.ROOT, "  %.2f", ratio));
-        }
-        if (border && metric.equals(BusWorkload.P50)) {
-          long above =
-              kaiku
-                  - Objects.requireNonNull(results.get(DIRECT)).get(i).path(metric.name()).asLong();
-          figure.put("aboveDirect", above);
-          line.append(String.format(Locale.ROOT, "  (%,d µs above direct)", above));
-        }
-        figures.add(figure);
-        lines.add(line.toString());
-      }
-    }
+        new ArrayList<>(table.lines("to the best rival (above 1 favours Kaiku)", this::compare));
+    lines.addFirst(runner.describe(seconds, warmUpS));
     var json =
         JsonFields.document()
             .put("bench", "rpc")
@@ -282,7 +281,9 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
             .put("border", border)
             .put("seconds", seconds)
             .put("warmUpSeconds", warmUpS)
-            .put("figures", figures);
-    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
+            .put("figures", table.rows().stream().map(this::json).toList());
+    outputOptions
+        .output()
+        .event(runner.addTo(json, table), () -> String.join(System.lineSeparator(), lines));
   }
 }

@@ -1,7 +1,10 @@
 package io.kaiku.lab.bench;
 
+import io.kaiku.app.cli.JsonFields;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
+import java.util.function.DoubleFunction;
 
 /** The values of one quantity over several rounds. */
 record SampleSeries(List<Double> values) {
@@ -45,5 +48,25 @@ record SampleSeries(List<Double> values) {
   /** Rounds a value to two decimals. */
   static double rounded(double value) {
     return Math.round(value * HUNDREDTHS) / HUNDREDTHS;
+  }
+
+  boolean hasRange() {
+    return values.size() > 1;
+  }
+
+  String range(DoubleFunction<String> format) {
+    return format.apply(min()) + " to " + format.apply(max());
+  }
+
+  JsonFields addTo(JsonFields json) {
+    return json.put("median", rounded(median()))
+        .put("min", rounded(min()))
+        .put("max", rounded(max()))
+        .put("rounds", rounded());
+  }
+
+  /** Formats a value with three or more significant digits. */
+  static String text(double value) {
+    return String.format(Locale.ROOT, value < 10 ? "%.2f" : value < 100 ? "%.1f" : "%,.0f", value);
   }
 }

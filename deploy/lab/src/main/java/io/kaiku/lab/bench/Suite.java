@@ -27,6 +27,7 @@ final class Suite {
 
   private final boolean quick;
   private final Path directory;
+  private final Runner runner;
 
   /**
    * A row of the table.
@@ -84,7 +85,8 @@ final class Suite {
    * @param quick whether all sizes and times are minimal
    * @param directory where durable topics are stored
    */
-  Suite(boolean quick, Path directory) {
+  Suite(boolean quick, Path directory, Runner runner) {
+    this.runner = runner;
     this.quick = quick;
     this.directory = directory;
   }
@@ -224,7 +226,7 @@ final class Suite {
         BUS,
         timed("bus --subscribers 1 " + options),
         List.of(Rival.NATS, Rival.PEKKO),
-        expected(45),
+        repeated(45, 1),
         List.of(rows));
   }
 
@@ -237,7 +239,7 @@ final class Suite {
         BUS,
         timed("bus --only throughput --window-mib 64 --subscriber-heap-mib 1024 " + options),
         rivals,
-        expected(45),
+        repeated(45, 1),
         List.of(new Row("bus-" + name, title, perSecond(BusWorkload.RATE), Target.ratio(target))));
   }
 
@@ -247,7 +249,7 @@ final class Suite {
         BUS,
         timed("bus --subscribers 1 --only latency --topics 50 --rate 3000"),
         WITH_ZENOH,
-        expected(45),
+        repeated(45, 1),
         List.of(
             new Row("bus-everyday-cpu", title + "CPU per event", micros(BusWorkload.CPU), AS_FAST),
             new Row("bus-everyday-p50", title + "p50", micros(BusWorkload.P50), AS_FAST),
@@ -265,7 +267,7 @@ final class Suite {
         CALLS,
         timed("rpc --in-flight 64"),
         List.of(Rival.NATS, Rival.GRPC),
-        expected(44),
+        repeated(44, 1),
         List.of(
             new Row("rpc-rate", "Calls, 64 in flight", perSecond(RpcBenchmark.RATE), AS_FAST),
             new Row("rpc-p50", "Call latency, p50", micros(BusWorkload.P50), AS_FAST),
@@ -286,7 +288,7 @@ final class Suite {
         DURABLE,
         options,
         List.of(Rival.JETSTREAM, Rival.KAFKA),
-        quick ? 3 * QUICK_S : 145,
+        quick ? 3 * QUICK_S : repeated(145, 2),
         List.of(
             new Row(
                 name + "-rate",
@@ -314,7 +316,21 @@ final class Suite {
   }
 
   private List<String> timed(String options) {
-    return words(options + " --seconds " + (quick ? 1 : 10) + " --warm-up " + warmUpSeconds());
+    return words(
+        options
+            + " --seconds "
+            + (quick ? 1 : 10)
+            + " --warm-up "
+            + warmUpSeconds()
+            + " "
+            + (quick ? "--runs 1" : runner.options()));
+  }
+
+  /** Returns the duration of all runs of a system, given that of one with a number of warm-ups. */
+  private int repeated(int seconds, int warmUps) {
+    int longRun =
+        runner.longWarmUpS == 0 ? 0 : seconds + warmUps * (runner.longWarmUpS - warmUpSeconds());
+    return expected(runner.runs * seconds + longRun);
   }
 
   private int expected(int seconds) {

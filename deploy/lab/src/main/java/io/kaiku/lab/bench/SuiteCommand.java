@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "all",
     description =
-        "Compare Kaiku with its rivals and its targets, in about 50 minutes. Writes results.md,"
+        "Compare Kaiku with its rivals and its targets, in about two hours. Writes results.md,"
             + " results.json and ratios.svg. Exits with 1 if a row could not be measured, but not"
             + " for a missed target.")
 final class SuiteCommand implements Callable<Integer> {
@@ -65,12 +65,14 @@ final class SuiteCommand implements Callable<Integer> {
   @Option(names = "--list", description = "Only print the rows and the commands that measure them.")
   private boolean list;
 
+  @Mixin private final Runner runner = new Runner();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override
   public Integer call() throws IOException {
-    var suite = new Suite(quick, directory);
+    runner.validate(spec);
+    var suite = new Suite(quick, directory, runner);
     List<Run> runs = select(suite.runs());
     if (list) {
       printPlan(runs);
@@ -79,12 +81,12 @@ final class SuiteCommand implements Callable<Integer> {
     createDirectory();
     var conditions =
         SuiteConditions.current(directory, suite.warmUpSeconds(), quick, System.getenv());
-    var runner =
+    var suiteRunner =
         new SuiteRunner(
             SuiteRunner::parse,
             directory,
             line -> System.err.println("kaiku: " + Output.escapeLine(line)));
-    SuiteReport report = runner.run(runs, conditions);
+    SuiteReport report = suiteRunner.run(runs, conditions);
     outputOptions.output().event(report.json(), report::markdown);
     return report.count(Status.FAILED) == 0 ? ExitCode.OK : ExitCode.FAILED;
   }

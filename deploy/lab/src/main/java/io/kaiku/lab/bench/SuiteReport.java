@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Formats the results of {@code kaiku bench all} as Markdown and as JSON. */
@@ -82,52 +81,36 @@ record SuiteReport(SuiteConditions conditions, List<RowResult> results) {
   private static String table(String section, List<RowResult> results) {
     List<Rival> rivals =
         results.stream().flatMap(result -> result.run().rivals().stream()).distinct().toList();
-    var header = new ArrayList<>(List.of(section, "unit", "Kaiku"));
-    rivals.forEach(rival -> header.add(rival.title()));
-    header.addAll(List.of("ratio", "target", "result"));
-    var rows = new ArrayList<List<String>>(List.of(header));
-    results.forEach(result -> rows.add(cells(result, rivals)));
-
-    int[] widths =
-        IntStream.range(0, header.size())
-            .map(column -> rows.stream().mapToInt(row -> row.get(column).length()).max().orElse(0))
-            .toArray();
-    var rule = new ArrayList<String>();
-    for (int column = 0; column < widths.length; column++) {
-      rule.add("-".repeat(widths[column] - 1) + (isNumeric(column, widths) ? ":" : "-"));
+    var table = new TextTable(rivals.size() + 2);
+    var header = new ArrayList<>(List.of("Kaiku", "ratio"));
+    header.addAll(1, rivals.stream().map(Rival::title).toList());
+    table.add(section, "unit", header, List.of("target", "result"));
+    for (RowResult result : results) {
+      addRow(table, result.row().title(), result, rivals);
+      result
+          .afterLongWarmUp()
+          .ifPresent(warm -> addRow(table, "The same after the long warm-up", warm, rivals));
     }
-    rows.add(1, rule);
-    return rows.stream().map(row -> line(row, widths)).collect(Collectors.joining("\n"));
+    return table.markdown();
   }
 
-  private static List<String> cells(RowResult result, List<Rival> rivals) {
-    var cells = new ArrayList<>(List.of(result.row().title(), result.row().metric().unit()));
-    cells.add(cell(result.values().get(Contender.KAIKU)));
-    rivals.forEach(rival -> cells.add(cell(result.values().get(rival.label()))));
+  private static void addRow(TextTable table, String title, RowResult result, List<Rival> rivals) {
+    var cells = new ArrayList<>(List.of(cell(result.samples().get(Contender.KAIKU))));
+    rivals.forEach(rival -> cells.add(cell(result.samples().get(rival.label()))));
     cells.add(result.status() == Status.FAILED ? "" : ratio(result.ratio()));
-    cells.add(result.describeTarget());
-    cells.add(result.status().label());
-    return cells;
+    table.add(
+        title,
+        result.row().metric().unit(),
+        cells,
+        List.of(result.describeTarget(), result.status().label()));
   }
 
-  private static String cell(@Nullable Double value) {
-    return value == null ? "" : number(value);
-  }
-
-  /** The first two columns and the last two are text. */
-  private static boolean isNumeric(int column, int[] widths) {
-    return column >= 2 && column < widths.length - 2;
-  }
-
-  private static String line(List<String> cells, int[] widths) {
-    var line = new StringBuilder("|");
-    for (int column = 0; column < widths.length; column++) {
-      String cell = cells.get(column);
-      String padding = " ".repeat(widths[column] - cell.length());
-      line.append(' ').append(isNumeric(column, widths) ? padding + cell : cell + padding);
-      line.append(" |");
+  private static String cell(@Nullable SampleSeries series) {
+    if (series == null) {
+      return "";
     }
-    return line.toString();
+    return number(series.median())
+        + (series.hasRange() ? " (" + series.range(SuiteReport::number) + ")" : "");
   }
 
   JsonFields json() {
@@ -150,6 +133,12 @@ record SuiteReport(SuiteConditions conditions, List<RowResult> results) {
             .put("values", result.values())
             .put("target", result.describeTarget())
             .put("result", result.status().label());
+    var samples = JsonFields.document();
+    result
+        .samples()
+        .forEach((system, series) -> samples.put(system, series.addTo(JsonFields.document())));
+    json.put("samples", samples);
+    result.afterLongWarmUp().ifPresent(warm -> json.put("afterLongWarmUp", warm.values()));
     return result.status() == Status.FAILED
         ? json.put("error", result.error())
         : json.put("ratio", result.ratio()).put("targetRatio", result.targetRatio());

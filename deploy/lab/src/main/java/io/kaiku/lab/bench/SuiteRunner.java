@@ -72,7 +72,9 @@ final class SuiteRunner {
       return run.rows().stream().map(row -> RowResult.of(run, row, figures)).toList();
     } catch (IOException | GeneralSecurityException | RuntimeException e) {
       String error = e instanceof CommandException ? Causes.describe(e) : e.toString();
-      return run.rows().stream().map(row -> new RowResult(run, row, Map.of(), error)).toList();
+      return run.rows().stream()
+          .map(row -> new RowResult(run, row, Map.of(), Map.of(), error))
+          .toList();
     }
   }
 

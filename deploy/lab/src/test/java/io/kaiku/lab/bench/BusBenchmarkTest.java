@@ -17,8 +17,8 @@ class BusBenchmarkTest {
   @Test
   void everySystemDeliversEveryEvent(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --against nats,pekko --bytes 1024 --subscribers 2 --seconds 3 --warm-up 1"
-            + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
+        "bench bus --runs 1 --against nats,pekko --bytes 1024 --subscribers 2 --seconds 3 --warm-up"
+            + " 1 --jvm-option=-XX:TieredStopAtLevel=1 --json";
 
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode workloads = new JsonMapper().readTree(bench.output()).path("workloads");
@@ -38,8 +38,9 @@ class BusBenchmarkTest {
   @Test
   void eventsReachTwoDataCentresAlsoThroughGateways(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --against nats --only throughput --bytes 512 --data-centres 2 --subscribers 3"
-            + " --seconds 3 --warm-up 1 --jvm-option=-XX:TieredStopAtLevel=1 --json";
+        "bench bus --runs 1 --against nats --only throughput --bytes 512 --data-centres 2"
+            + " --subscribers 3 --seconds 3 --warm-up 1 --jvm-option=-XX:TieredStopAtLevel=1"
+            + " --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       assertThat(new JsonMapper().readTree(bench.output()).findValuesAsText("missed"))
           .containsExactly("0", "0");
@@ -49,8 +50,8 @@ class BusBenchmarkTest {
   @Test
   void eventsCrossTheLinkBetweenBorderNodesAndGateways(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --against nats --border --round-trip-ms 80 --incompressible --bytes 1024"
-            + " --subscribers 1 --seconds 3 --warm-up 1 --rate 200 --window-mib 1"
+        "bench bus --runs 1 --against nats --border --round-trip-ms 80 --incompressible --bytes"
+            + " 1024 --subscribers 1 --seconds 3 --warm-up 1 --rate 200 --window-mib 1"
             + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode workloads = new JsonMapper().readTree(bench.output()).path("workloads");
@@ -68,8 +69,8 @@ class BusBenchmarkTest {
   @Test
   void batchedJsonCrossesTheProxyWithAThirdOfItsBytes(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --only throughput --bytes 1024 --subscribers 1 --round-trip-ms 10 --seconds 3"
-            + " --warm-up 2 --window-mib 1 --json";
+        "bench bus --runs 1 --only throughput --bytes 1024 --subscribers 1 --round-trip-ms 10"
+            + " --seconds 3 --warm-up 2 --window-mib 1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       assertThat(
               new JsonMapper().readTree(bench.output()).findValue("proxyBytesPerEvent").asDouble())
@@ -80,8 +81,8 @@ class BusBenchmarkTest {
   @Test
   void measuresTheCostOfKamon(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --observer kamon --only throughput --bytes 128 --subscribers 1 --seconds 3"
-            + " --warm-up 1 --json";
+        "bench bus --runs 1 --observer kamon --only throughput --bytes 128 --subscribers 1"
+            + " --seconds 3 --warm-up 1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode result = new JsonMapper().readTree(bench.output());
 
@@ -93,7 +94,7 @@ class BusBenchmarkTest {
   @Test
   void eventsOfManyTopicsAndThreadsPassTheProxy(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --bytes 512 --subscribers 1 --seconds 3 --warm-up 1 --topics 20"
+        "bench bus --runs 1 --bytes 512 --subscribers 1 --seconds 3 --warm-up 1 --topics 20"
             + " --awaiting 8 --round-trip-ms 80 --rate 200 --incompressible --json";
 
     try (var bench = new LabProcess(directory, command.split(" "))) {

@@ -32,7 +32,7 @@ class BusResultsTest {
     results.add(workload, BusSystem.NATS, measured(Map.of(BusWorkload.RATE, 1000.0)));
 
     assertThat(results.lines().get(1)).endsWith(expected);
-    assertThat(results.allMeasured()).isTrue();
+    assertThat(results.table.failures()).isEmpty();
   }
 
   @Test
@@ -53,7 +53,7 @@ class BusResultsTest {
     results.add(workload, BusSystem.KAIKU, new BusOutcome.Faulty(90, new DeliveryFaults(3, 2, 1)));
     results.add(workload, BusSystem.NATS, measured(Map.of(BusWorkload.RATE, 1000.0)));
 
-    assertThat(results.allMeasured()).isFalse();
+    assertThat(results.table.failures()).isNotEmpty();
     assertThat(json().at("/workloads/0/contenders/kaiku"))
         .hasToString("{\"published\":90,\"missed\":3,\"duplicated\":2,\"reordered\":1}");
     assertThat(json().findValues("ratio")).isEmpty();

@@ -21,8 +21,8 @@ class DurableBenchmarkTest {
   void everySystemStoresEveryEventAndNoDataIsLeft(@TempDir Path logs, @TempDir Path data)
       throws IOException {
     String command =
-        "bench durable --against nats,kafka --rival-sync always --copies 3 --topics 3 --event-ids 2"
-            + " --seconds 1 --warm-up 0 --backlog-mib 4 --store-mib 10"
+        "bench durable --runs 1 --against nats,kafka --rival-sync always --copies 3 --topics 3"
+            + " --event-ids 2 --seconds 1 --warm-up 0 --backlog-mib 4 --store-mib 10"
             + " --jvm-option=-XX:TieredStopAtLevel=1 --json --directory "
             + data;
     try (var bench = new LabProcess(logs, command.split(" "))) {
@@ -49,7 +49,7 @@ class DurableBenchmarkTest {
   @Timeout(600)
   void aGroupIsMeasuredAcrossSitesAndWhenIdle(@TempDir Path logs) throws IOException {
     String command =
-        "bench durable --only other-site,idle --seconds 1 --warm-up 0"
+        "bench durable --runs 1 --only other-site,idle --seconds 1 --warm-up 0"
             + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
     try (var bench = new LabProcess(logs, command.split(" "))) {
       JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.Setup;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class DurableResultsTest {
@@ -12,7 +13,9 @@ class DurableResultsTest {
 
   private void add(DurableSystem system, boolean syncs, int copies, double rate, double p99) {
     results.add(
-        new Setup(system, syncs, copies), Map.of(BusWorkload.RATE, rate, BusWorkload.P99, p99));
+        new Setup(system, syncs, copies),
+        Set.of(),
+        Map.of(BusWorkload.RATE, rate, BusWorkload.P99, p99));
   }
 
   @Test
@@ -26,9 +29,10 @@ class DurableResultsTest {
     assertThat(results.lines())
         .anyMatch(
             line ->
-                line.matches(" +1  events/s +2,399 +1,000 +2,000 +9,000  1.19 \\(1.2 NOT met\\)"))
-        .anyMatch(line -> line.matches(" +1  p99 µs .* 2.00 \\(1.0 met\\)"))
-        .anyMatch(line -> line.matches(" +3  events/s +- +9,000 +- +-"));
+                line.matches(
+                    "1 copy +events/s +2,399 +1,000 +2,000 +9,000  1.19 \\(1.2 NOT met\\)"))
+        .anyMatch(line -> line.matches("1 copy +p99 µs .* 2.00 \\(1.0 met\\)"))
+        .anyMatch(line -> line.matches("3 copies +events/s +- +9,000 +- +-"));
     assertThat(results.lines().getFirst()).contains("kafka-default");
     assertThat(results.json().json())
         .contains("\"kafka-default\":9000.0,\"ratio\":1.19,\"target\":1.2,\"met\":false");
@@ -38,8 +42,8 @@ class DurableResultsTest {
   void comparesAFigureWithoutRivalsWithItsMinimum() {
     var rate = DurableWorkload.CONCURRENT_RATE;
     results.setMinimum(rate, 8_000);
-    results.add(new Setup(DurableSystem.KAIKU, true, 1), Map.of(rate, 8_000.0));
-    results.add(new Setup(DurableSystem.KAIKU, true, 3), Map.of(rate, 7_999.0));
+    results.add(new Setup(DurableSystem.KAIKU, true, 1), Set.of(), Map.of(rate, 8_000.0));
+    results.add(new Setup(DurableSystem.KAIKU, true, 3), Set.of(), Map.of(rate, 7_999.0));
 
     assertThat(results.lines().get(1)).endsWith("8,000  (8,000 met)");
     assertThat(results.lines().get(2)).endsWith("7,999  (8,000 NOT met)");
@@ -60,16 +64,17 @@ class DurableResultsTest {
 
   @Test
   void comparesACostWithItsMaximum() {
-    results.add(new Setup(DurableSystem.KAIKU, true, 3), Map.of(DurableWorkload.IDLE_CPU, 2.01));
+    results.add(
+        new Setup(DurableSystem.KAIKU, true, 3), Set.of(), Map.of(DurableWorkload.IDLE_CPU, 2.01));
 
     assertThat(results.lines().getLast()).endsWith("2.01  (at most 2.00 NOT met)");
   }
 
   @Test
   void reportsAFailedRun() {
-    results.addFailure(new Setup(DurableSystem.NATS, false, 3), "1 missed");
+    results.addFailure(new Setup(DurableSystem.NATS, false, 3), Set.of(), "1 missed");
 
-    assertThat(results.allMeasured()).isFalse();
+    assertThat(results.table.failures()).isNotEmpty();
     assertThat(results.lines()).endsWith("failed: nats-default with 3 copies: 1 missed");
   }
 }

@@ -16,7 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 class RpcBenchmarkTest {
   @Test
   void everySystemAnswersEveryCall(@TempDir Path directory) throws IOException {
-    String command = "bench rpc --against nats,grpc --in-flight 8 --seconds 1 --warm-up 1 --json";
+    String command =
+        "bench rpc --runs 1 --against nats,grpc --in-flight 8 --seconds 1 --warm-up 1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
 
@@ -30,7 +31,7 @@ class RpcBenchmarkTest {
   @Test
   void measuresTheCostOfOpenTelemetry(@TempDir Path directory) throws IOException {
     String command =
-        "bench rpc --observer opentelemetry --in-flight 8 --seconds 2 --warm-up 1 --json";
+        "bench rpc --runs 1 --observer opentelemetry --in-flight 8 --seconds 2 --warm-up 1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode kept = new JsonMapper().readTree(bench.output()).at("/figures/1");
 
@@ -42,7 +43,7 @@ class RpcBenchmarkTest {
   @Test
   void callsCrossTheLinkBetweenBorderNodesAndGateways(@TempDir Path directory) throws IOException {
     String command =
-        "bench rpc --against nats --border --round-trip-ms 80 --in-flight 8 --seconds 1"
+        "bench rpc --runs 1 --against nats --border --round-trip-ms 80 --in-flight 8 --seconds 1"
             + " --warm-up 1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode median = new JsonMapper().readTree(bench.output()).at("/figures/1");

@@ -21,13 +21,15 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 class SuiteCommandTest {
-  private static final Figures HALF = figure -> Map.of("kaiku", 100.0, "go", 200.0, "rust", 50.0);
+  private static final Figures HALF =
+      figure ->
+          Map.of("kaiku", series(90.0, 100.0, 130.0), "go", series(200.0), "rust", series(50.0));
 
   @TempDir Path directory;
 
   @Test
   void everyRunIsACommandThatReportsTheFiguresOfItsRows() {
-    for (Run run : new Suite(false, directory).runs()) {
+    for (Run run : new Suite(false, directory, new Runner()).runs()) {
       if (SuiteRunner.parse(run) instanceof Benchmark benchmark) {
         assertThat(benchmark.supportedContenders())
             .containsAll(run.rivals().stream().map(Rival::label).toList());
@@ -44,8 +46,10 @@ class SuiteCommandTest {
   }
 
   @Test
-  void theDefaultRunIsExpectedToTakeAtMost50Minutes() {
-    assertThat(new Suite(false, directory).runs().stream().mapToInt(Run::seconds).sum())
+  void oneRunOfEachSystemIsExpectedToTakeAtMost50Minutes() {
+    Runner once = CommandLine.populateCommand(new Runner(), "--runs=1");
+
+    assertThat(new Suite(false, directory, once).runs().stream().mapToInt(Run::seconds).sum())
         .isLessThanOrEqualTo(50 * 60);
   }
 
@@ -134,10 +138,34 @@ class SuiteCommandTest {
     }
   }
 
+  @Test
+  void reportsTheRangeAndTheFigureAfterALongWarmUp() throws IOException {
+    var table = new Measurements<String>(title -> title);
+    for (double rate : new double[] {130, 90, 100}) {
+      table.add("", "kaiku", Map.of(BusWorkload.RATE, rate));
+    }
+    table.add("", "nats", Map.of(BusWorkload.RATE, 200.0));
+    table.beginLongWarmUp(180);
+    table.add("", "kaiku", Map.of(BusWorkload.RATE, 300.0));
+    table.add("", "nats", Map.of(BusWorkload.RATE, 200.0));
+
+    execute(run -> () -> table, "--only=durable-3-rate", "--against=nats");
+
+    assertThat(directory.resolve("results.md"))
+        .content()
+        .contains("100 (90 to 130)")
+        .containsPattern("long warm-up.* 300 .* 1.50 ");
+    assertThat(json().at("/rows/0/ratio").asDouble()).isEqualTo(0.5);
+  }
+
+  static SampleSeries series(Double... values) {
+    return new SampleSeries(List.of(values));
+  }
+
   private void execute(Function<Run, Measurable> benchmarks, String... options) throws IOException {
     List<Run> runs =
         CommandLine.populateCommand(new SuiteCommand(), options)
-            .select(new Suite(false, directory).runs());
+            .select(new Suite(false, directory, new Runner()).runs());
     new SuiteRunner(benchmarks, directory, line -> {})
         .run(runs, SuiteConditions.current(directory, 30, false, Map.of()));
   }

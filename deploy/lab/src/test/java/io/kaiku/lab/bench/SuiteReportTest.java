@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import static io.kaiku.lab.bench.SuiteCommandTest.series;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -130,7 +131,7 @@ class SuiteReportTest {
 
   private static RowResult result(String name, double kaiku, double one, double other) {
     Suite.Run run =
-        new Suite(false, Path.of("."))
+        new Suite(false, Path.of("."), new Runner())
             .runs().stream()
                 .map(all -> all.select(row -> row.name().equals(name), rival -> true))
                 .filter(selected -> !selected.rows().isEmpty())
@@ -139,11 +140,11 @@ class SuiteReportTest {
     var values =
         Map.of(
             "kaiku",
-            kaiku,
+            series(kaiku),
             run.rivals().getFirst().label(),
-            one,
+            series(one),
             run.rivals().getLast().label(),
-            other);
+            series(other));
     return RowResult.of(run, run.rows().getFirst(), figure -> values);
   }
 }
