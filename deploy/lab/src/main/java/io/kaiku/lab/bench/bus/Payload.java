@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.bus;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 
 /**
  * The format of an event: its stream, its sequence number in that stream, the time of its
@@ -21,9 +22,10 @@ public final class Payload {
 
   private Payload() {}
 
-  /** Returns a new payload without a time. */
-  public static byte[] create(int size, long sequence) {
-    var payload = new byte[size];
+  /** Returns a new payload without a time, with the part of a sample that its number selects. */
+  public static byte[] create(byte[] sample, int size, long sequence) {
+    int start = (int) (sequence * size % (sample.length - size));
+    byte[] payload = Arrays.copyOfRange(sample, start, start + size);
     LONGS.set(payload, 0, sequence);
     return payload;
   }

@@ -2,6 +2,7 @@ package io.kaiku.lab.bench.durable;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.lab.bench.bus.EventContent;
 import io.kaiku.lab.bench.bus.Payload;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,6 +32,7 @@ public final class AcknowledgedLoad {
   private static final long TIMEOUT_S = 120;
 
   private final BiFunction<Integer, List<byte[]>, CompletionStage<?>> client;
+  private final byte[] sample = EventContent.JSON.sample();
   private final long[] sequences;
   private final int burst;
   private final int window;
@@ -102,7 +104,7 @@ public final class AcknowledgedLoad {
     topic = (topic + 1) % sequences.length;
     var payloads = new ArrayList<byte[]>(count);
     while (payloads.size() < count) {
-      payloads.add(Payload.create(EVENT_BYTES, ++sequences[topic]));
+      payloads.add(Payload.create(sample, EVENT_BYTES, ++sequences[topic]));
     }
     var unused =
         client

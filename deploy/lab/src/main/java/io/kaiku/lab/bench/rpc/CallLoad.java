@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench.rpc;
 
-import java.nio.ByteBuffer;
+import io.kaiku.lab.bench.bus.EventContent;
+import io.kaiku.lab.bench.bus.Payload;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -20,6 +21,7 @@ final class CallLoad {
   private static final int MAX_MICROS = 1_000_000;
 
   private final Function<byte[], CompletionStage<byte[]>> echo;
+  private final byte[] sample = EventContent.JSON.sample();
   private final int bytes;
   private final LongSupplier nanoTime;
   private final AtomicLongArray callsByMicros = new AtomicLongArray(MAX_MICROS + 1);
@@ -57,7 +59,7 @@ final class CallLoad {
   }
 
   private void call(long endNanos) {
-    byte[] request = ByteBuffer.allocate(bytes).putLong(started.incrementAndGet()).array();
+    byte[] request = Payload.create(sample, bytes, started.incrementAndGet());
     long startNanos = nanoTime.getAsLong();
     var unused =
         echo.apply(request)
