@@ -3,6 +3,8 @@ package io.kaiku.keepergroup;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -77,23 +79,36 @@ final class InboundRpc {
     isOpen = true;
   }
 
-  Bytes respond(PeerId from, Bytes request) {
+  List<Bytes> respond(PeerId from, List<Bytes> requests) {
+    List<Bytes> responses = new ArrayList<>();
+    while (responses.size() < requests.size()) {
+      responses.addAll(respondToFirst(from, requests.subList(responses.size(), requests.size())));
+    }
+    return responses;
+  }
+
+  /** Responds to the first request, and to those that form an {@link AppendRun} with it. */
+  private List<Bytes> respondToFirst(PeerId from, List<Bytes> requests) {
     try {
       while (!turn.tryAcquire(WAIT_MS, TimeUnit.MILLISECONDS)) {
         requireRunning();
       }
       try {
         requireRunning();
-        Bytes response = dispatch(from, request);
+        Bytes first = requests.getFirst();
+        List<Bytes> responses =
+            !first.isEmpty() && first.at(0) == RaftFrames.APPEND
+                ? append(from, AppendRun.startOf(requests))
+                : List.of(dispatch(from, first));
         storage.syncVote(division.getRaftLog());
-        return response;
+        return responses;
       } finally {
         turn.release();
       }
     } catch (Rejection e) {
-      return RaftFrames.refusal(String.valueOf(e.getMessage()));
+      return List.of(RaftFrames.refusal(String.valueOf(e.getMessage())));
     } catch (InvalidProtocolBufferException e) {
-      return RaftFrames.refusal("the request is malformed");
+      return List.of(RaftFrames.refusal("the request is malformed"));
     } catch (IOException
         | ExecutionException
         | InterruptedException
@@ -103,7 +118,7 @@ final class InboundRpc {
       if (division.getInfo().isAlive()) {
         fate.fail(e);
       }
-      return RaftFrames.refusal("its log has failed");
+      return List.of(RaftFrames.refusal("its log has failed"));
     }
   }
 
@@ -147,14 +162,8 @@ final class InboundRpc {
     }
   }
 
-  private Bytes dispatch(PeerId from, Bytes frame)
-      throws Rejection, IOException, ExecutionException, InterruptedException {
+  private Bytes dispatch(PeerId from, Bytes frame) throws Rejection, IOException {
     return switch (frame.isEmpty() ? 0 : frame.at(0)) {
-      case RaftFrames.APPEND -> {
-        var request = RaftFrames.parse(AppendEntriesRequestProto.parser(), frame.slice(1));
-        accept(from, request.getServerRequest());
-        yield append(request);
-      }
       case RaftFrames.VOTE -> {
         var request = RaftFrames.parse(RequestVoteRequestProto.parser(), frame.slice(1));
         accept(from, request.getServerRequest());
@@ -194,8 +203,10 @@ final class InboundRpc {
     }
   }
 
-  private Bytes append(AppendEntriesRequestProto request)
+  private List<Bytes> append(PeerId from, AppendRun run)
       throws Rejection, IOException, ExecutionException, InterruptedException {
+    AppendEntriesRequestProto request = run.merged();
+    accept(from, request.getServerRequest());
     RaftLog log = division.getRaftLog();
     AppendEntriesReplyProto reply = await(server.appendEntriesAsync(request));
     if (reply.getResult() == AppendResult.SUCCESS) {
@@ -215,7 +226,8 @@ final class InboundRpc {
     }
     boolean isProbe = !hasEntries && !request.hasPreviousLog();
     boolean hasRoom = backlog.awaitRoom(log.getLastCommittedIndex(), isProbe ? WAIT_MS : 0);
-    return RaftFrames.encode(hasRoom ? RaftFrames.REPLY : RaftFrames.BACKLOGGED, reply);
+    byte kind = hasRoom ? RaftFrames.REPLY : RaftFrames.BACKLOGGED;
+    return run.replies(reply).stream().map(each -> RaftFrames.encode(kind, each)).toList();
   }
 
   /**

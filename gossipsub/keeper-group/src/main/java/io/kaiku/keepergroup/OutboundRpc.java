@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -54,7 +54,6 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
   private final LogStorage storage;
   private final ServerFate fate;
   private final Map<RaftPeerId, FollowerLink> followers = new ConcurrentHashMap<>();
-  private final AppendStagger stagger = new AppendStagger();
   private final AtomicLong voteRequests = new AtomicLong();
   private volatile @Nullable RaftServer server;
 
@@ -92,13 +91,12 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
     return voteRequests.get();
   }
 
-  /** Waits for a response, and returns its reply. */
-  static <R> R replyOf(Parser<R> parser, CompletableFuture<Bytes> response)
-      throws IOException, InterruptedException {
+  /** Returns the reply in a response that is complete. */
+  static <R> R replyOf(Parser<R> parser, CompletableFuture<Bytes> response) throws IOException {
     Bytes frame;
     try {
-      frame = response.get();
-    } catch (ExecutionException e) {
+      frame = response.join();
+    } catch (CompletionException e) {
       throw new IOException(Causes.describe(e), e);
     }
     return switch (frame.isEmpty() ? -1 : frame.at(0)) {
@@ -127,9 +125,9 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
             != null) {
       fate.fail(new IOException("the entries for another keeper cannot be read"));
     }
-    LogAppender appender = LogAppender.newLogAppenderDefault(division, leader, follower);
+    var appender = new PipelinedAppender(division, leader, follower, transport, fate);
     followers.values().removeIf(link -> !link.appender.isRunning());
-    followers.put(follower.getId(), new FollowerLink(appender, transport, stagger, fate));
+    followers.put(follower.getId(), appender.link);
     return appender;
   }
 
@@ -142,13 +140,8 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
   }
 
   @Override
-  public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
-      throws IOException {
-    try {
-      return linkTo(request.getServerRequest()).append(request);
-    } catch (InterruptedException e) {
-      throw interrupted();
-    }
+  public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request) {
+    throw new UnsupportedOperationException("a PipelinedAppender sends its own requests");
   }
 
   @Override

@@ -12,8 +12,11 @@ interface RaftTransport extends AutoCloseable {
     /** Returns whether a peer may send requests. It must not block. */
     boolean accepts(PeerId peer);
 
-    /** Returns the response. It may block, and is called by several threads. */
-    Bytes respond(PeerId from, Bytes request);
+    /**
+     * Returns a response for each of a peer's consecutive requests. It may block, and is called by
+     * several threads.
+     */
+    List<Bytes> respond(PeerId from, List<Bytes> requests);
 
     /** Reports that a part of a request has arrived. It must not block. */
     void onReceiving(PeerId from);

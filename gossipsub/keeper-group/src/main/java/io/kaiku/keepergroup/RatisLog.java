@@ -14,6 +14,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -306,14 +308,14 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
-  public Bytes respond(PeerId from, Bytes request) {
+  public List<Bytes> respond(PeerId from, List<Bytes> requests) {
     LogServer current = server;
-    if (current == null) {
-      return RaftFrames.refusal("its log is not open");
+    if (current != null && accepts(from)) {
+      return current.inbound.respond(from, requests);
     }
-    return accepts(from)
-        ? current.inbound.respond(from, request)
-        : RaftFrames.refusal("it does not know this keeper as a member");
+    String reason =
+        current == null ? "its log is not open" : "it does not know this keeper as a member";
+    return Collections.nCopies(requests.size(), RaftFrames.refusal(reason));
   }
 
   @Override

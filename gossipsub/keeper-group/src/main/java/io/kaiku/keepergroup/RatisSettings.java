@@ -17,7 +17,7 @@ import org.apache.ratis.util.TimeDuration;
 record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
   static final RatisSettings DEFAULT = new RatisSettings(800, 1_300, 8 << 20);
 
-  /** The most bytes of entries in one request. One request per follower is in flight. */
+  /** The most bytes of entries in a request that a follower accepts. */
   static final int APPEND_BYTES = 4 << 20;
 
   static final int APPEND_ENTRIES = 4_096;
@@ -74,7 +74,7 @@ record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
         properties, SizeInBytes.valueOf(APPEND_BYTES));
-    RaftServerConfigKeys.Log.Appender.setBufferElementLimit(properties, APPEND_ENTRIES);
+
     RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(
         properties, SizeInBytes.valueOf(500 << 10));
   }

@@ -15,6 +15,7 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.swarm.Swarm;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -33,13 +34,16 @@ import org.jspecify.annotations.Nullable;
 final class SubstreamTransport implements RaftTransport {
   private static final int MAX_THREADS = 32;
   private static final long THREAD_IDLE_SECONDS = 30;
+
+  /** The requests that arrive during a sync share the next one. */
   private static final FrameReader.Credit CREDIT =
-      new FrameReader.Credit(RaftFrames.MAX_REQUEST_BYTES, 1, RaftFrames.MAX_REQUEST_BYTES);
+      new FrameReader.Credit(
+          RaftFrames.MAX_REQUEST_BYTES, RequestLink.MAX_CALLS, RatisSettings.APPEND_BYTES);
 
   private final Swarm swarm;
   private final Tools tools;
   private final Function<PeerId, @Nullable Denial> members;
-  private final ByteBudget budget = new ByteBudget(4L * RaftFrames.MAX_REQUEST_BYTES);
+  private final ByteBudget budget = new ByteBudget(8L * RaftFrames.MAX_REQUEST_BYTES);
   private final Map<PeerId, RequestLink> outbound = new ConcurrentHashMap<>();
   private final Map<PeerId, Substream> inbound = new ConcurrentHashMap<>();
 
@@ -112,13 +116,18 @@ final class SubstreamTransport implements RaftTransport {
     inbound.values().forEach(substream -> substream.reset(ErrorCode.SHUTDOWN));
   }
 
-  /** Responds to the requests of one substream, one at a time. */
+  /** Responds to the requests of one substream, on one thread at a time. */
   private final class ResponseLink implements FrameReader.Sink {
     private final Substream substream;
     private final Responder responder;
     private final Queue<Bytes> responses = new ConcurrentLinkedQueue<>();
     private final FrameWriter writer;
     private final FrameReader reader;
+
+    /** The requests without a response. A thread works on them unless it is empty. */
+    private final List<Bytes> waiting = new ArrayList<>();
+
+    private volatile boolean isAborted;
 
     ResponseLink(Substream substream, Responder responder) {
       this.substream = substream;
@@ -130,7 +139,7 @@ final class SubstreamTransport implements RaftTransport {
     void start() {
       writer.start();
       substream.inbound().subscribe(reader);
-      var unused = substream.closed().thenRun(reader::cancel);
+      var unused = substream.closed().thenRun(() -> abort(ErrorCode.NO_ERROR));
     }
 
     @Override
@@ -140,11 +149,17 @@ final class SubstreamTransport implements RaftTransport {
         reader.release(request.size());
         return;
       }
+      synchronized (waiting) {
+        waiting.add(request);
+        if (waiting.size() > 1) {
+          return;
+        }
+      }
       try {
-        threads.execute(() -> respond(request));
+        threads.execute(() -> respond(List.of(request)));
       } catch (RejectedExecutionException e) {
         abort(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
-        reader.release(request.size());
+        respond(List.of(request));
       }
     }
 
@@ -156,24 +171,41 @@ final class SubstreamTransport implements RaftTransport {
       }
     }
 
-    private void respond(Bytes request) {
-      try {
-        responses.add(
-            Varint.delimited(responder.respond(substream.connection().remotePeer(), request)));
-        writer.wake();
-        if (responses.size() > RequestLink.MAX_CALLS) {
-          abort(ErrorCode.PROTOCOL_VIOLATION);
+    /** Works until no request waits. After the substream has ended, it only releases them. */
+    private void respond(List<Bytes> first) {
+      for (List<Bytes> requests = first; !requests.isEmpty(); requests = release(requests)) {
+        try {
+          if (!isAborted) {
+            send(responder.respond(substream.connection().remotePeer(), requests));
+          }
+        } catch (RuntimeException | Error e) {
+          abort(ErrorCode.NO_ERROR);
+          respond(requests);
+          throw e;
         }
-      } catch (RuntimeException | Error e) {
-        abort(ErrorCode.NO_ERROR);
-        throw e;
-      } finally {
-        reader.release(request.size());
+      }
+    }
+
+    private void send(List<Bytes> frames) {
+      frames.forEach(frame -> responses.add(Varint.delimited(frame)));
+      writer.wake();
+      if (responses.size() > RequestLink.MAX_CALLS) {
+        abort(ErrorCode.PROTOCOL_VIOLATION);
+      }
+    }
+
+    /** Releases the oldest requests, and returns the others. */
+    private List<Bytes> release(List<Bytes> done) {
+      done.forEach(request -> reader.release(request.size()));
+      synchronized (waiting) {
+        waiting.subList(0, done.size()).clear();
+        return List.copyOf(waiting);
       }
     }
 
     /** Stops reading at once, because a later response would be matched with the wrong request. */
     private void abort(ErrorCode code) {
+      isAborted = true;
       reader.cancel();
       substream.reset(code);
     }

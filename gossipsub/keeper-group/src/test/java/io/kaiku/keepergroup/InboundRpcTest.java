@@ -11,9 +11,12 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -79,6 +82,42 @@ class InboundRpcTest {
     assertThat(vote).contains("term=2");
     follower.awaitEntry(1);
     assertThat(follower.entries).containsEntry(1L, Bytes.utf8("new"));
+  }
+
+  @Test
+  void consecutiveRequestsAreMergedButEachHasItsOwnReply() throws IOException {
+    List<Bytes> requests =
+        Stream.of(1, 2, 3, 5, 6, 4)
+            .map(index -> first.append(1, entry(1, index, Bytes.utf8("entry")), index - 1))
+            .toList();
+
+    List<AppendEntriesReplyProto> replies =
+        follower.respond(FIRST.peer(), requests).stream().map(RaftMessages::appendReply).toList();
+
+    assertThat(AppendRun.startOf(requests).merged().getEntriesCount()).isEqualTo(3);
+    assertThat(replies)
+        .map(reply -> reply.getServerReply().getCallId())
+        .containsExactly(1L, 2L, 3L, 5L, 6L, 4L);
+    assertThat(replies)
+        .map(AppendEntriesReplyProto::getMatchIndex)
+        .containsExactly(1L, 2L, 3L, -1L, -1L, 4L);
+    follower.awaitEntry(3);
+  }
+
+  @Test
+  void aRequestOfAnotherTermSenderOrKindIsNotMerged() throws IOException {
+    Bytes start = first.append(1, entry(1, 1, Bytes.EMPTY), 0);
+    for (Bytes other :
+        List.of(
+            first.append(1, entry(2, 2, Bytes.EMPTY), 0),
+            first.append(0, entry(1, 2, Bytes.EMPTY), 0),
+            second.append(1, entry(1, 2, Bytes.EMPTY), 0),
+            first.vote(2),
+            start,
+            start.slice(0, 9),
+            Bytes.EMPTY)) {
+      assertThat(AppendRun.startOf(List.of(start, other)).requests()).hasSize(1);
+    }
   }
 
   private FutureTask<Bytes> respondUntilBlocked(Voter from, Bytes request) {

@@ -2,7 +2,10 @@ package io.kaiku.keepergroup;
 
 import io.kaiku.durable.core.group.GroupLog.Voter;
 import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
@@ -39,6 +42,14 @@ record RaftMessages(Voter from, Voter to, Bytes group) {
         .build();
   }
 
+  static AppendEntriesReplyProto appendReply(Bytes response) {
+    try {
+      return RaftFrames.parse(AppendEntriesReplyProto.parser(), response.slice(1));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   RaftRpcRequestProto header() {
     return RaftRpcRequestProto.newBuilder()
         .setRequestorId(RaftIds.of(from).toByteString())
@@ -51,7 +62,7 @@ record RaftMessages(Voter from, Voter to, Bytes group) {
   Bytes append(long previousTerm, LogEntryProto entry, long commitIndex) {
     var request =
         AppendEntriesRequestProto.newBuilder()
-            .setServerRequest(header())
+            .setServerRequest(header().toBuilder().setCallId(entry.getIndex()))
             .setInitializing(true)
             .setLeaderTerm(entry.getTerm())
             .setLeaderCommit(commitIndex)

@@ -17,6 +17,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /** Runs real Ratis servers in one JVM, on a network that can cut off members. */
@@ -90,6 +91,10 @@ final class TestGroup implements AutoCloseable {
 
     volatile Consumer<Bytes> onSend = request -> {};
 
+    /** Decides what becomes of each of its responses. */
+    volatile Function<Bytes, CompletableFuture<Bytes>> onResponse =
+        CompletableFuture::completedFuture;
+
     private final ExecutorService requests = Executors.newSingleThreadExecutor();
     private volatile Responder responder;
 
@@ -115,8 +120,12 @@ final class TestGroup implements AutoCloseable {
     }
 
     Bytes respond(PeerId from, Bytes request) {
-      receivedBytes.addAndGet(request.size());
-      return responder.respond(from, request);
+      return respond(from, List.of(request)).getFirst();
+    }
+
+    List<Bytes> respond(PeerId from, List<Bytes> consecutive) {
+      consecutive.forEach(request -> receivedBytes.addAndGet(request.size()));
+      return responder.respond(from, consecutive);
     }
 
     @Override
@@ -137,7 +146,9 @@ final class TestGroup implements AutoCloseable {
       for (int left = request.size(); left > target.bytesPer20Ms; left -= target.bytesPer20Ms) {
         transfer = transfer.thenRunAsync(() -> target.responder.onReceiving(id), later);
       }
-      return transfer.thenApplyAsync(done -> target.respond(id, request), target.requests);
+      return transfer
+          .thenApplyAsync(done -> target.respond(id, request), target.requests)
+          .thenCompose(response -> target.onResponse.apply(response));
     }
 
     /** Members that are connected send pulses all the time. */

@@ -1,0 +1,111 @@
+package io.kaiku.keepergroup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.harness.Wait;
+import io.kaiku.keepergroup.TestGroup.Member;
+import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/** Disturbs the responses of the only follower of a real leader, which needs it for each commit. */
+@Execution(ExecutionMode.CONCURRENT)
+class PipelinedAppenderTest {
+  /** Each such entry is a request of its own. */
+  private static final String PADDING = " ".repeat(250 << 10);
+
+  private TestGroup group;
+  private Member leader;
+  private Member follower;
+
+  @BeforeEach
+  void start(@TempDir Path root) {
+    group = new TestGroup(root, new RatisSettings(20_000, 21_000, 8 << 20));
+    leader = group.members.get(0);
+    follower = group.members.get(1);
+    leader.open(true);
+    follower.open(false);
+    TestKeeper.setVoters(List.of(leader), List.of(leader, follower));
+    follower.awaitEntry(group.commit("first"));
+  }
+
+  @AfterEach
+  void stop() {
+    group.close();
+  }
+
+  @Test
+  void sendsWithoutWaitingForRepliesButCommitsOnlyByThem() {
+    List<Runnable> held = new CopyOnWriteArrayList<>();
+    follower.onResponse =
+        response -> {
+          var later = new CompletableFuture<Bytes>();
+          if (RaftMessages.appendReply(response).getIsHearbeat()) {
+            later.complete(response);
+          } else {
+            held.add(() -> later.complete(response));
+          }
+          return later;
+        };
+    long before = leader.appliedIndex();
+
+    propose(5);
+    Wait.until("five requests are in flight", () -> held.size() == 5);
+    held.getFirst().run();
+    follower.awaitEntry(before + 1);
+
+    assertThat(leader.appliedIndex()).isEqualTo(before + 1);
+    held.reversed().forEach(Runnable::run);
+    leader.awaitEntry(before + 5);
+  }
+
+  @Test
+  void recoversFromLostLateAndStaleReplies() {
+    var random = new SplittableRandom(1);
+    List<Bytes> earlier = new ArrayList<>();
+    var later = CompletableFuture.delayedExecutor(30, TimeUnit.MILLISECONDS);
+    follower.onResponse =
+        response -> {
+          synchronized (earlier) {
+            earlier.add(response);
+            return switch (random.nextInt(12)) {
+              case 0 -> CompletableFuture.failedFuture(new IOException("lost"));
+              case 1 ->
+                  CompletableFuture.completedFuture(earlier.get(random.nextInt(earlier.size())));
+              case 2, 3 -> CompletableFuture.supplyAsync(() -> response, later);
+              default -> CompletableFuture.completedFuture(response);
+            };
+          }
+        };
+    long before = leader.appliedIndex();
+
+    List<Bytes> proposed = propose(60);
+    leader.awaitEntry(before + proposed.size());
+    follower.onResponse = CompletableFuture::completedFuture;
+
+    long last = group.commit("last");
+    follower.awaitEntry(last);
+    assertThat(follower.entries.subMap(before + 1, last).values())
+        .containsExactlyElementsOf(proposed);
+  }
+
+  private List<Bytes> propose(int count) {
+    List<Bytes> entries =
+        IntStream.range(0, count).mapToObj(number -> Bytes.utf8(number + PADDING)).toList();
+    entries.forEach(entry -> leader.log.propose(leader.leader.term(), entry));
+    return entries;
+  }
+}
