@@ -57,7 +57,7 @@ public final class DurablePublisher
    * The unacknowledged batches beyond which only full ones are sealed. The others are spread over
    * the time that an acknowledgement takes, so that no event waits for a whole round trip.
    */
-  private static final int MAX_PARTIAL_BATCHES = 8;
+  private static final int MAX_PARTIAL_BATCHES = 16;
 
   /**
    * On a short path, a batch that is not full waits this long for the previous acknowledgement.
