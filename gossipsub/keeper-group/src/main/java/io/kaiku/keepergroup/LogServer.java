@@ -382,7 +382,7 @@ final class LogServer implements LogStateMachine.Observer {
             storage.snapshots.previousIndex(), Math.min(storage.snapshots.index(), needed - 1));
     if (index > purgedIndex && index <= machine.getLastAppliedTermIndex().getIndex()) {
       purgedIndex = index;
-      var unused = division.getRaftLog().purge(index);
+      storage.purge(division.getRaftLog(), index);
     }
   }
 

@@ -128,7 +128,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
       var fate = new ServerFate();
       fate.onStop(signal::release);
       LogRecovery.Result log = recover();
-      try (var storage = new LogStorage(directory, log)) {
+      try (var storage = new LogStorage(directory, log, options.settings.segmentBytes())) {
         serve(
             new LogServer(
                 storage,

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.group.GroupLog.Snapshot;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -77,6 +78,24 @@ class LogRecoveryTest {
 
     assertThat(member.voters).containsExactly(identity.voter());
     assertThat(member.snapshot).isEqualTo(EVENTS.getFirst());
+    assertThat(member.entries.values()).map(Bytes::utf8).startsWith("second", "third", "fourth");
+  }
+
+  /** A power loss can undo the cut of a closed segment, and leave a hole in the last write. */
+  @Test
+  void continuesWithSegmentsThatAreStillExtended() throws IOException {
+    for (Path segment : List.of(openSegment, openSegment.resolveSibling("log_0-2"))) {
+      try (var file = new RandomAccessFile(segment.toFile(), "rw")) {
+        file.setLength(RatisSettings.DEFAULT.segmentBytes());
+        file.seek(1 << 20);
+        file.write(segment.equals(openSegment) ? 1 : 0);
+      }
+    }
+
+    member.open(false);
+    group.commit("fourth");
+
+    assertThat(member.voters).containsExactly(identity.voter());
     assertThat(member.entries.values()).map(Bytes::utf8).startsWith("second", "third", "fourth");
   }
 
