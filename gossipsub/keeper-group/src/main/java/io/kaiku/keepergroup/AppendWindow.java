@@ -10,9 +10,10 @@ import org.jspecify.annotations.Nullable;
  * The requests in flight to one follower, and what its replies prove. Thread-safe.
  *
  * <p>The next index rises when entries are sent. The match index, by which the leader commits,
- * rises only when the follower confirms the entries of a request that is still in flight. After any
- * other outcome, the window forgets all requests and goes back. It then allows one request at a
- * time until one succeeds (Ongaro's dissertation, section 10.2.2).
+ * rises only when the follower confirms the entries of a request, or reports them as committed.
+ * After any outcome but a success, the window goes back, and ignores the replies to the other
+ * requests in flight. Once these have ended, it allows one request at a time until one succeeds
+ * (Ongaro's dissertation, section 10.2.2).
  */
 final class AppendWindow {
   /** With the commit notices, this stays within {@link RequestLink#MAX_CALLS}. */
@@ -35,6 +36,9 @@ final class AppendWindow {
   private long matchIndex = -1;
   private long leastRoundTripMs = Long.MAX_VALUE;
   private boolean isPipelining;
+
+  /** Whether the requests in flight have been given up. They still occupy the link. */
+  private boolean isDraining;
 
   /** A request with entries from an index on. A heartbeat has none. */
   record Request(long callId, long first, int entries, int bytes, long sentMs) {
@@ -63,6 +67,10 @@ final class AppendWindow {
     return inFlight.isEmpty();
   }
 
+  synchronized boolean isFull() {
+    return !hasRoomFor(FULL_BYTES);
+  }
+
   /** Returns whether a request with entries of some size may be sent now. */
   synchronized boolean hasRoomFor(int size) {
     return inFlight.isEmpty()
@@ -88,7 +96,8 @@ final class AppendWindow {
 
   /** Handles what has arrived as the reply to a request. Returns false if it is no such reply. */
   synchronized boolean onReply(Request request, AppendEntriesReplyProto reply, long nowMs) {
-    if (!inFlight.contains(request)) {
+    if (isDraining || !inFlight.contains(request)) {
+      remove(request);
       return true;
     }
     if (reply.getServerReply().getCallId() != request.callId) {
@@ -99,14 +108,16 @@ final class AppendWindow {
       // The same request would be rejected again.
       long wanted = reply.getNextIndex();
       restartAt(Math.max(0, wanted == request.first ? wanted - 1 : wanted));
+      remove(request);
+      // A follower rejects committed entries, so it would never confirm those whose reply was lost.
+      matchIndex = Math.max(matchIndex, reply.getFollowerCommit());
       return true;
     }
     if (reply.getResult() != AppendResult.SUCCESS
         || (request.entries > 0 && reply.getMatchIndex() != request.last())) {
       return false;
     }
-    inFlight.remove(request);
-    bytes -= request.bytes;
+    remove(request);
     // A heartbeat succeeds also if the entries before it are not synced.
     if (request.entries > 0) {
       matchIndex = Math.max(matchIndex, request.last());
@@ -115,12 +126,14 @@ final class AppendWindow {
     return true;
   }
 
-  /** Handles a request without a usable reply. Returns false if it was no longer in flight. */
+  /** Handles a request without a usable reply. Returns false if it had been given up. */
   synchronized boolean onFailure(Request request) {
-    if (!inFlight.contains(request)) {
+    if (isDraining || !inFlight.contains(request)) {
+      remove(request);
       return false;
     }
     restartAt(Math.max(inFlight.getFirst().first, matchIndex + 1));
+    remove(request);
     // The next connection may take another path.
     leastRoundTripMs = Long.MAX_VALUE;
     return true;
@@ -133,9 +146,13 @@ final class AppendWindow {
   }
 
   private void restartAt(long index) {
-    inFlight.clear();
-    bytes = 0;
+    isDraining = !inFlight.isEmpty();
     nextIndex = index;
     isPipelining = false;
+  }
+
+  private void remove(Request request) {
+    bytes -= inFlight.remove(request) ? request.bytes : 0;
+    isDraining &= !inFlight.isEmpty();
   }
 }

@@ -88,9 +88,11 @@ final class FollowerLink {
     return failure == null && !isBacklogged && !fate.isStopped();
   }
 
-  /** Sends a request without blocking. Calls must not overlap. */
+  /** Sends a request without blocking. Calls must not overlap. Any error fails the future. */
   CompletableFuture<Bytes> append(AppendEntriesRequestProto request) {
-    CompletableFuture<Bytes> response = transport.call(peer, RaftFrames.encodeAppend(request));
+    CompletableFuture<Bytes> response =
+        CompletableFuture.completedFuture(request)
+            .thenCompose(same -> transport.call(peer, RaftFrames.encodeAppend(same)));
     sentCommit.set(request.getLeaderCommit());
     if (request.getEntriesCount() > 0) {
       notice =

@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -79,22 +80,27 @@ final class InboundRpc {
     isOpen = true;
   }
 
-  List<Bytes> respond(PeerId from, List<Bytes> requests) {
+  List<Bytes> respond(PeerId from, List<Bytes> requests, BooleanSupplier isCurrent) {
     List<Bytes> responses = new ArrayList<>();
     while (responses.size() < requests.size()) {
-      responses.addAll(respondToFirst(from, requests.subList(responses.size(), requests.size())));
+      responses.addAll(
+          respondToFirst(from, requests.subList(responses.size(), requests.size()), isCurrent));
     }
     return responses;
   }
 
   /** Responds to the first request, and to those that form an {@link AppendRun} with it. */
-  private List<Bytes> respondToFirst(PeerId from, List<Bytes> requests) {
+  private List<Bytes> respondToFirst(PeerId from, List<Bytes> requests, BooleanSupplier isCurrent) {
     try {
       while (!turn.tryAcquire(WAIT_MS, TimeUnit.MILLISECONDS)) {
         requireRunning();
       }
       try {
         requireRunning();
+        // Entries that arrive late would make Ratis forget a later change of the voters.
+        if (!isCurrent.getAsBoolean()) {
+          throw new Rejection("the request has been overtaken");
+        }
         Bytes first = requests.getFirst();
         List<Bytes> responses =
             !first.isEmpty() && first.at(0) == RaftFrames.APPEND

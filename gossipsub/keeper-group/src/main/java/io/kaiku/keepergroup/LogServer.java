@@ -382,7 +382,14 @@ final class LogServer implements LogStateMachine.Observer {
             storage.snapshots.previousIndex(), Math.min(storage.snapshots.index(), needed - 1));
     if (index > purgedIndex && index <= machine.getLastAppliedTermIndex().getIndex()) {
       purgedIndex = index;
-      storage.purge(division.getRaftLog(), index);
+      var unused =
+          storage
+              .purge(division.getRaftLog(), index)
+              .exceptionally(
+                  failure -> {
+                    fate.fail(failure);
+                    return index;
+                  });
     }
   }
 

@@ -114,7 +114,7 @@ final class LogStorage implements Closeable {
    * freeing their blocks would stall all members at once. A file keeps its blocks while it is open,
    * so another thread frees them by closing it.
    */
-  void purge(RaftLog log, long index) {
+  CompletableFuture<Long> purge(RaftLog log, long index) {
     List<FileChannel> held = new ArrayList<>();
     try {
       for (SegmentFile segment : SegmentFile.list(segments)) {
@@ -126,13 +126,12 @@ final class LogStorage implements Closeable {
       // An earlier purge has deleted the file, or descriptors are scarce. Ratis frees the rest.
     }
     // Ratis never completes a purge once it closes.
-    var unused =
-        CompletableFuture.completedFuture(index)
-            .thenCompose(log::purge)
-            .completeOnTimeout(index, PURGE_TIMEOUT_S, TimeUnit.SECONDS)
-            .whenCompleteAsync(
-                (purged, failure) -> IOUtils.cleanup(LOG, held.toArray(Closeable[]::new)),
-                Thread.ofPlatform().daemon().name("kaiku-raft-purge")::start);
+    return CompletableFuture.completedFuture(index)
+        .thenCompose(log::purge)
+        .completeOnTimeout(index, PURGE_TIMEOUT_S, TimeUnit.SECONDS)
+        .whenCompleteAsync(
+            (purged, failure) -> IOUtils.cleanup(LOG, held.toArray(Closeable[]::new)),
+            Thread.ofPlatform().daemon().name("kaiku-raft-purge")::start);
   }
 
   void beforeTruncation(long firstRemoved) throws IOException {

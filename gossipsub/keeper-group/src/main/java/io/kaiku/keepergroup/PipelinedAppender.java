@@ -10,6 +10,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
@@ -48,6 +49,9 @@ final class PipelinedAppender extends LogAppenderBase {
 
   /** Makes requests leave in the order in which they enter the window. */
   private final ReentrantLock sending = new ReentrantLock();
+
+  /** The log's next index as last seen, so that a reply does not need the log's lock. */
+  private final AtomicLong logEnd = new AtomicLong();
 
   PipelinedAppender(
       RaftServer.Division division,
@@ -90,7 +94,7 @@ final class PipelinedAppender extends LogAppenderBase {
   private boolean sendNext() throws InterruptedException, IOException {
     link.requireRunning();
     if (!window.isEmpty()) {
-      return link.isReady() && sendEntries(window.nextIndex());
+      return link.isReady() && !window.isFull() && sendEntries(window.nextIndex());
     }
     if (!link.isReady()) {
       link.awaitReady(requestOf(List.of(), null));
@@ -115,9 +119,9 @@ final class PipelinedAppender extends LogAppenderBase {
       return;
     }
     long next = window.nextIndex();
-    long unsent = getRaftLog().getNextIndex() - next;
+    long unsent = readLogEnd() - next;
     boolean isDone = unsent <= 0 ? getHeartbeatWaitTimeMs() > 0 : unsent == 1 && offerNewest(next);
-    if (!isDone) {
+    if (!isDone && !window.isFull()) {
       signal.release();
     }
   }
@@ -142,7 +146,11 @@ final class PipelinedAppender extends LogAppenderBase {
 
   @Override
   public boolean hasAppendEntries() {
-    return isRunning() && window.nextIndex() < getRaftLog().getNextIndex();
+    return window.nextIndex() < logEnd.get();
+  }
+
+  private long readLogEnd() {
+    return logEnd.accumulateAndGet(getRaftLog().getNextIndex(), Math::max);
   }
 
   private boolean sendEntries(long first) throws RaftLogIOException {
@@ -150,7 +158,7 @@ final class PipelinedAppender extends LogAppenderBase {
     if (previous == null && first > 0 && first != getFollower().getSnapshotIndex() + 1) {
       return false; // It has been purged, so a snapshot is due.
     }
-    long end = Math.min(getRaftLog().getNextIndex(), first + RatisSettings.APPEND_ENTRIES);
+    long end = Math.min(readLogEnd(), first + RatisSettings.APPEND_ENTRIES);
     List<LogEntryProto> entries = new ArrayList<>();
     int bytes = 0;
     for (long index = first; index < end; index++) {
@@ -220,7 +228,7 @@ final class PipelinedAppender extends LogAppenderBase {
       if (getFollower().updateMatchIndex(window.matchIndex())) {
         getLeaderState().onFollowerSuccessAppendEntries(getFollower());
       }
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       if (window.onFailure(request)) {
         link.onFailure(e);
       }

@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /** Carries requests and responses between authenticated peers. Thread-safe. */
 interface RaftTransport extends AutoCloseable {
@@ -15,8 +16,10 @@ interface RaftTransport extends AutoCloseable {
     /**
      * Returns a response for each of a peer's consecutive requests. It may block, and is called by
      * several threads.
+     *
+     * @param isCurrent returns false once later requests of the peer can overtake these
      */
-    List<Bytes> respond(PeerId from, List<Bytes> requests);
+    List<Bytes> respond(PeerId from, List<Bytes> requests, BooleanSupplier isCurrent);
 
     /** Reports that a part of a request has arrived. It must not block. */
     void onReceiving(PeerId from);

@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import org.apache.ratis.util.FileUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -308,10 +309,10 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
-  public List<Bytes> respond(PeerId from, List<Bytes> requests) {
+  public List<Bytes> respond(PeerId from, List<Bytes> requests, BooleanSupplier isCurrent) {
     LogServer current = server;
     if (current != null && accepts(from)) {
-      return current.inbound.respond(from, requests);
+      return current.inbound.respond(from, requests, isCurrent);
     }
     String reason =
         current == null ? "its log is not open" : "it does not know this keeper as a member";

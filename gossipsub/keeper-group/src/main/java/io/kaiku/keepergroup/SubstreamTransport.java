@@ -176,7 +176,8 @@ final class SubstreamTransport implements RaftTransport {
       for (List<Bytes> requests = first; !requests.isEmpty(); requests = release(requests)) {
         try {
           if (!isAborted) {
-            send(responder.respond(substream.connection().remotePeer(), requests));
+            PeerId peer = substream.connection().remotePeer();
+            send(responder.respond(peer, requests, () -> substream.equals(inbound.get(peer))));
           }
         } catch (RuntimeException | Error e) {
           abort(ErrorCode.NO_ERROR);

@@ -56,10 +56,35 @@ class AppendWindowPropertyTest {
         .isEqualTo(expected);
   }
 
+  @Test
+  void sendsAgainOnlyWhenTheRequestsAfterAFailedOneHaveEnded() {
+    var window = new AppendWindow(0);
+    List<Request> sent =
+        IntStream.range(0, 3).mapToObj(index -> new Request(index, index, 1, 100, 0)).toList();
+    window.add(sent.get(0));
+    window.onReply(sent.get(0), reply(sent.get(0), AppendResult.SUCCESS, 1), 80);
+    window.add(sent.get(1));
+    window.add(sent.get(2));
+    var again = new Request(3, 1, 2, 200, 0);
+
+    window.onFailure(sent.get(1));
+    assertThat(window.add(again)).isFalse();
+    window.onReply(sent.get(2), reply(sent.get(2), AppendResult.SUCCESS, 3), 80);
+    assertThat(window.matchIndex()).isZero();
+    assertThat(window.add(again)).isTrue();
+
+    window.onReply(
+        again,
+        reply(again, AppendResult.INCONSISTENCY, 3).toBuilder().setFollowerCommit(2).build(),
+        80);
+    assertThat(window.matchIndex()).isEqualTo(2);
+  }
+
   private static AppendEntriesReplyProto reply(Request request, AppendResult result, long next) {
     return AppendEntriesReplyProto.newBuilder()
         .setServerReply(RaftRpcReplyProto.newBuilder().setCallId(request.callId()))
         .setResult(result)
+        .setFollowerCommit(-1)
         .setNextIndex(next)
         .setMatchIndex(result == AppendResult.SUCCESS && request.entries() > 0 ? next - 1 : -1)
         .build();

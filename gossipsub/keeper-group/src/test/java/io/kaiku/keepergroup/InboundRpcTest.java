@@ -120,6 +120,14 @@ class InboundRpcTest {
     }
   }
 
+  @Test
+  void refusesTheRequestsOfAReplacedSubstream() {
+    follower.isCurrent = false;
+
+    assertThat(follower.respond(FIRST.peer(), first.append(1, entry(1, 1, Bytes.EMPTY), 0)).utf8())
+        .endsWith("overtaken");
+  }
+
   private FutureTask<Bytes> respondUntilBlocked(Voter from, Bytes request) {
     var response = new FutureTask<>(() -> follower.respond(from.peer(), request));
     Thread thread = Thread.ofPlatform().start(response);

@@ -13,6 +13,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -100,6 +101,21 @@ class PipelinedAppenderTest {
     follower.awaitEntry(last);
     assertThat(follower.entries.subMap(before + 1, last).values())
         .containsExactlyElementsOf(proposed);
+  }
+
+  @Test
+  void recoversFromATransportThatThrows() {
+    var thrown = new AtomicInteger();
+    leader.onSend =
+        request -> {
+          if (request.size() > PADDING.length() && thrown.getAndIncrement() == 0) {
+            throw new IllegalStateException("planted");
+          }
+        };
+
+    follower.awaitEntry(group.commit(PADDING));
+
+    assertThat(thrown).hasValue(2);
   }
 
   private List<Bytes> propose(int count) {

@@ -86,6 +86,9 @@ final class TestGroup implements AutoCloseable {
     final AtomicLong receivedBytes = new AtomicLong();
     volatile boolean isCutOff;
 
+    /** Whether the requests that it receives are those of the latest substream. */
+    volatile boolean isCurrent = true;
+
     /** The speed at which it receives requests. */
     volatile int bytesPer20Ms = Integer.MAX_VALUE;
 
@@ -125,7 +128,7 @@ final class TestGroup implements AutoCloseable {
 
     List<Bytes> respond(PeerId from, List<Bytes> consecutive) {
       consecutive.forEach(request -> receivedBytes.addAndGet(request.size()));
-      return responder.respond(from, consecutive);
+      return responder.respond(from, consecutive, () -> isCurrent);
     }
 
     @Override
