@@ -2,6 +2,7 @@ package io.kaiku.keepergroup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.group.GroupLog.Voters;
 import io.kaiku.harness.Wait;
 import io.kaiku.keepergroup.TestGroup.Member;
 import io.kaiku.kernel.bytes.Bytes;
@@ -15,6 +16,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -45,22 +48,18 @@ class PipelinedAppenderTest {
 
   @AfterEach
   void stop() {
-    group.close();
+    // A leader that closes would try to hand over for a whole election timeout.
+    try {
+      follower.onResponse = CompletableFuture::completedFuture;
+      TestKeeper.setVoters(List.of(leader), List.of(leader));
+    } finally {
+      group.close();
+    }
   }
 
   @Test
   void sendsWithoutWaitingForRepliesButCommitsOnlyByThem() {
-    List<Runnable> held = new CopyOnWriteArrayList<>();
-    follower.onResponse =
-        response -> {
-          var later = new CompletableFuture<Bytes>();
-          if (RaftMessages.appendReply(response).getIsHearbeat()) {
-            later.complete(response);
-          } else {
-            held.add(() -> later.complete(response));
-          }
-          return later;
-        };
+    List<Runnable> held = holdReplies();
     long before = leader.appliedIndex();
 
     propose(5);
@@ -116,6 +115,50 @@ class PipelinedAppenderTest {
     follower.awaitEntry(group.commit(PADDING));
 
     assertThat(thrown).hasValue(2);
+  }
+
+  @Test
+  void aChangeOfTheVotersWaitsForTheEarlierRequests() throws ReflectiveOperationException {
+    RaftLog log =
+        ((RaftServer.Division)
+                RatisInternals.read(RatisInternals.read(leader.log, "server"), "division"))
+            .getRaftLog();
+    List<Runnable> held = holdReplies();
+    var largeRequests = new AtomicInteger();
+    leader.onSend = request -> largeRequests.addAndGet(request.size() > PADDING.length() ? 1 : 0);
+    long before = leader.appliedIndex();
+    propose(1);
+    Wait.until("a request is in flight", () -> held.size() == 1);
+
+    Wait.until(
+        "the change is in the log",
+        () -> {
+          leader.setVoters(new Voters(List.of(leader.voter()), List.of()));
+          return log.getFlushIndex() == before + 2;
+        });
+    propose(5);
+    Wait.until("full entries follow it", () -> log.getFlushIndex() == before + 7);
+
+    assertThat(largeRequests).hasValue(1);
+    follower.onResponse = CompletableFuture::completedFuture;
+    held.getFirst().run();
+    Wait.until("the change is complete", () -> leader.voters.size() == 1);
+  }
+
+  /** Returns a list that receives an action for each reply to entries, which delivers it. */
+  private List<Runnable> holdReplies() {
+    List<Runnable> held = new CopyOnWriteArrayList<>();
+    follower.onResponse =
+        response -> {
+          var later = new CompletableFuture<Bytes>();
+          if (RaftMessages.appendReply(response).getIsHearbeat()) {
+            later.complete(response);
+          } else {
+            held.add(() -> later.complete(response));
+          }
+          return later;
+        };
+    return held;
   }
 
   private List<Bytes> propose(int count) {
