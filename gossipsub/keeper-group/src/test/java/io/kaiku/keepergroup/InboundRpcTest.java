@@ -88,7 +88,7 @@ class InboundRpcTest {
   void consecutiveRequestsAreMergedButEachHasItsOwnReply() throws IOException {
     List<Bytes> requests =
         Stream.of(1, 2, 3, 5, 6, 4)
-            .map(index -> first.append(1, entry(1, index, Bytes.utf8("entry")), index - 1))
+            .map(index -> first.append(index, 1, entry(1, index, Bytes.utf8("entry")), index - 1))
             .toList();
 
     List<AppendEntriesReplyProto> replies =

@@ -60,9 +60,13 @@ record RaftMessages(Voter from, Voter to, Bytes group) {
 
   /** Sends one entry. The recipient counts as still catching up, so it starts no election. */
   Bytes append(long previousTerm, LogEntryProto entry, long commitIndex) {
+    return append(0, previousTerm, entry, commitIndex);
+  }
+
+  Bytes append(long callId, long previousTerm, LogEntryProto entry, long commitIndex) {
     var request =
         AppendEntriesRequestProto.newBuilder()
-            .setServerRequest(header().toBuilder().setCallId(entry.getIndex()))
+            .setServerRequest(header().toBuilder().setCallId(callId))
             .setInitializing(true)
             .setLeaderTerm(entry.getTerm())
             .setLeaderCommit(commitIndex)
