@@ -1,6 +1,7 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.consume.CoalescedHeartbeat;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.manage.Intervention;
@@ -31,6 +32,7 @@ import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.swarm.Authorizers;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -73,6 +75,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final KnownTopics known = new KnownTopics(this);
   final SuspendedStreams suspended = new SuspendedStreams();
   final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
+  final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(new SecureRandom().nextLong());
   final PublisherMetrics publisherMetrics;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();

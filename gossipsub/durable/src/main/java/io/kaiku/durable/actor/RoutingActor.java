@@ -1,5 +1,6 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.consume.CoalescedHeartbeat;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -76,6 +77,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private final Set<PeerId> valued = new HashSet<>();
   private Runnable credit = RoutingActor::noCredit;
   private long lastChild;
+  private boolean isRenewing;
 
   RoutingActor(DurableModule module, Incarnation<DurableModule.Command, Envelope> incarnation) {
     super(incarnation);
@@ -114,6 +116,10 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   }
 
   private void spawn(Client<?, ?, ?> client) {
+    if (client instanceof SubscriptionClient && !isRenewing) {
+      isRenewing = true;
+      renew();
+    }
     if (spawned.add(client)) {
       context.self().withhold(DurableModule.PROTOCOL, false);
       spawn(
@@ -137,6 +143,16 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
                 name,
                 props),
             new DurableModule.ChildEnded(child, () -> spawn(name, child, sender, props)));
+  }
+
+  private void renew() {
+    schedule(CoalescedHeartbeat.INTERVAL_MS, this::renew);
+    module.heartbeat.tick(
+        context.tools().clock().nowMs(),
+        (keeper, request) -> send(keeper, new Envelope(Envelope.GROUP, request)),
+        keeper -> {
+          var unused = context.swarm().dial(keeper);
+        });
   }
 
   /** Sends a message of a child. Thread-safe. */
@@ -185,6 +201,9 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     KeeperActor keeper = module.keeper;
     if (client != null) {
       client.receive(from, envelope.message(), release);
+    } else if (envelope.message() instanceof DurableMessage.Renewed response) {
+      module.heartbeat.onRenewed(from, response, context.tools().clock().nowMs());
+      release.run();
     } else if (keeper != null && !isFromBarredMember(from, envelope.message())) {
       keeper.offer(new In.Received<>(from, envelope), release);
     } else {

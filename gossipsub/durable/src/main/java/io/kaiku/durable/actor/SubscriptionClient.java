@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.consume.BucketShares;
+import io.kaiku.durable.core.consume.CoalescedHeartbeat;
 import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
@@ -13,6 +14,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The actor of one member of a subscription at the keepers. After a crash it joins again as a new
@@ -29,6 +31,7 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
   private final NavigableMap<Long, CompletableFuture<Void>> commits = new TreeMap<>();
 
   private long lastToken;
+  private CoalescedHeartbeat.@Nullable Slot slot;
 
   SubscriptionClient(DurableModule module, SubscriptionMember.Options options, MemberHost host) {
     super(module, host.topic, "member");
@@ -79,10 +82,10 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
   @Override
   Machine<SubscriptionMember.Command, DurableMessage, Tick, MemberEvent> createMachine(
       ClientConfig config, RandomGenerator random) {
-    var member = new SubscriptionMember(config, options, random, host.trialLock());
-    HandlerRunner<MemberJob> runner =
-        host.run(
-            member.queue(), () -> actor().execute(() -> command(new SubscriptionMember.WakeUp())));
+    Runnable wakeUp = () -> actor().execute(() -> command(new SubscriptionMember.WakeUp()));
+    slot = module.heartbeat.slotFor(config.id(), wakeUp);
+    var member = new SubscriptionMember(config, options, random, host.trialLock(), slot);
+    HandlerRunner<MemberJob> runner = host.run(member.queue(), wakeUp);
     return (in, nowMs, out) -> {
       member.prepare(in);
       runner.update(() -> member.handle(in, nowMs, out));
@@ -104,6 +107,9 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
 
   @Override
   void onInterrupted() {
+    if (slot != null) {
+      slot.leave();
+    }
     commits.clear();
     host.onInterrupted();
   }

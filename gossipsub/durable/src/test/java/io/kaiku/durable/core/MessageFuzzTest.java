@@ -69,6 +69,20 @@ class MessageFuzzTest {
   }
 
   @Test
+  void mutatedMessagesOfIdleMembersCrashNoMachine() {
+    SeedRunner.each(
+        8,
+        seed -> {
+          var world = DurableWorld.ordered(seed, 1);
+          world.addMember();
+          world.addMember();
+          Set<Class<?>> kinds = mutateSome(world.run(10_000));
+          world.run(60_000);
+          assertThat(kinds).contains(DurableMessage.Renew.class, DurableMessage.Renewed.class);
+        });
+  }
+
+  @Test
   void mutatedMessagesOfOrderedTopicsCrashNoMachine() {
     SeedRunner.each(2, MessageFuzzTest::fuzzGroup);
   }

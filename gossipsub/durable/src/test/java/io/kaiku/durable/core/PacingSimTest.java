@@ -85,7 +85,8 @@ class PacingSimTest {
   }
 
   @Test
-  void anIdleMemberSendsAHeartbeatEachSecond() {
+  void anIdleMemberSendsAKeeperOfAnEarlierReleaseAHeartbeatEachSecond() {
+    world.keeper(0).ignores = DurableMessage.Quiesce.class::isInstance;
     setRoundTripMs(4);
     connectedPublisher();
     world.addMember();

@@ -1,19 +1,24 @@
 package io.kaiku.durable.core;
 
+import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.consume.BucketShares;
+import io.kaiku.durable.core.consume.CoalescedHeartbeat;
 import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
@@ -27,6 +32,11 @@ import java.util.random.RandomGenerator;
 
 /** A member of a subscription, whose handlers take time and can fail. */
 final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, MemberEvent> {
+  /**
+   * Stands for the timer of the peer's coalesced heartbeat, which also stops while it is frozen.
+   */
+  private static final SubscriptionMember.Command RENEWAL_DUE = new SubscriptionMember.Commit(-1);
+
   final List<Event> handled = new ArrayList<>();
   final List<Event> deadLetters = new ArrayList<>();
   final List<MemberJob> givenUp = new ArrayList<>();
@@ -53,6 +63,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   /** A planted bug: a dead letter counts as done before it is stored. */
   boolean commitsBeforeDeadLetter;
 
+  long steps;
   long missed;
   boolean ready;
   boolean stopped;
@@ -74,13 +85,31 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
     stopped = false;
     failure = "";
     timerMs = Long.MAX_VALUE;
-    var member = new SubscriptionMember(config(), options, random, TrialLock.UNSHARED);
+    ClientConfig config = config();
+    var shared = new CoalescedHeartbeat(config.id());
+    var member =
+        new SubscriptionMember(
+            config,
+            options,
+            random,
+            TrialLock.UNSHARED,
+            shared.slotFor(config.id(), () -> command(new SubscriptionMember.WakeUp())));
     queue = member.queue();
+    later(config.id() % CoalescedHeartbeat.INTERVAL_MS, () -> command(RENEWAL_DUE));
     return onTopic(
         (in, nowMs, out) -> {
-          member.prepare(in);
-          member.handle(in, nowMs, out);
-          dispatch();
+          if (in instanceof In.Do(SubscriptionMember.Command command)
+              && command.equals(RENEWAL_DUE)) {
+            later(CoalescedHeartbeat.INTERVAL_MS, () -> command(RENEWAL_DUE));
+            shared.tick(nowMs, out::send, out::dial);
+          } else if (in instanceof In.Received(PeerId from, DurableMessage.Renewed response)) {
+            shared.onRenewed(from, response, nowMs);
+          } else {
+            steps++;
+            member.prepare(in);
+            member.handle(in, nowMs, out);
+            dispatch();
+          }
         });
   }
 

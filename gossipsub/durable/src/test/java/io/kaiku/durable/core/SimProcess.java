@@ -43,6 +43,9 @@ abstract class SimProcess<C, T, E> {
   int lostStores;
   Predicate<PeerId> mutedTo = peer -> false;
 
+  /** The messages that it receives without any effect. */
+  Predicate<DurableMessage> ignores = message -> false;
+
   /** How long a message takes to transmit. */
   ToLongFunction<DurableMessage> delayMs = message -> 0;
 
@@ -145,7 +148,10 @@ abstract class SimProcess<C, T, E> {
                   out.send(
                       to,
                       new Envelope(
-                          message instanceof DurableMessage.Manage ? Envelope.GROUP : topic,
+                          message instanceof DurableMessage.Manage
+                                  || message instanceof DurableMessage.Renew
+                              ? Envelope.GROUP
+                              : topic,
                           message));
               case Out.After(long afterMs, T timer) -> out.after(afterMs, timer);
               case Out.Dial(PeerId peer) -> out.dial(peer);
@@ -230,6 +236,9 @@ abstract class SimProcess<C, T, E> {
     return (in, nowMs, out) -> {
       if (in instanceof In.Fired(Delayed delayed)) {
         out.send(delayed.to, delayed.message);
+      } else if (in instanceof In.Received(PeerId from, Envelope envelope)
+          && ignores.test(envelope.message())) {
+        return;
       } else if (in instanceof In.Do(Injected injected)) {
         inbox.add((In<C, Envelope, T>) injected.in);
       } else if (!(in instanceof In.Do(Object command) && command instanceof Thaw)) {

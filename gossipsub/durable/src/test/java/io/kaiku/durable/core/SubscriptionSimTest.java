@@ -8,6 +8,7 @@ import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
@@ -277,6 +278,7 @@ class SubscriptionSimTest {
 
   @Test
   void aMemberSendsLessToKeepersThatRespondLate() {
+    world.keepers.forEach(keeper -> keeper.ignores = DurableMessage.Quiesce.class::isInstance);
     SimMember member = world.addMember();
     world.publishFor(1_000).run(5_000);
     long idleBytes = sentWithin(member, 30_000);

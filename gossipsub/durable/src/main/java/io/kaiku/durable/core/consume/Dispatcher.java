@@ -59,6 +59,16 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     return window.reading() == -1 && queue.size() == 0;
   }
 
+  /**
+   * Returns whether the passing of time alone changes nothing, provided that the queue is empty.
+   */
+  boolean needsNoTicks() {
+    return queue.hasCapacity()
+        && probation.isOver()
+        && (unconfirmed | draining) == 0
+        && window.reading() == window.active();
+  }
+
   /** Starts a generation, and discards all of the previous one. */
   void reset(Map<StreamId, Long> start) {
     deactivate(-1);

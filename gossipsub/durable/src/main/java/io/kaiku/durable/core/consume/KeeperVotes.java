@@ -78,6 +78,20 @@ final class KeeperVotes {
     vote.commitRefusal = grant.commitRefusal();
   }
 
+  /** Records that a keeper's latest grant was still valid at a time. */
+  void onRenewed(PeerId from, long receivedMs) {
+    Vote vote = votes.get(from);
+    if (vote != null) {
+      vote.receivedMs = receivedMs;
+    }
+  }
+
+  /** Returns the latest heartbeat that a keeper has answered, or 0. */
+  long answeredBy(PeerId keeper) {
+    Vote vote = votes.get(keeper);
+    return vote == null ? 0 : vote.answered;
+  }
+
   /** Records a refusal, and returns whether refusals of its kind leave no majority. */
   boolean onRefused(PeerId from, Refusal refusal, long nowMs) {
     var vote = new Vote();

@@ -126,6 +126,12 @@ final class LeaseHolder {
     return owned & ~before;
   }
 
+  /** Counts a keeper's renewal of all owned leases. */
+  void onRenewed(PeerId from, long sentMs) {
+    forEach(owned, bucket -> leases[bucket].untilMs.merge(from, sentMs + VALID_MS, Math::max));
+    validUntilMs = Long.MIN_VALUE;
+  }
+
   /**
    * Releases the leases that have run out, and returns their buckets. It must precede any use of a
    * lease.

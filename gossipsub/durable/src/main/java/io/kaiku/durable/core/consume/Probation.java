@@ -93,6 +93,11 @@ public final class Probation {
     }
   }
 
+  /** Returns whether no probation is in progress. */
+  boolean isOver() {
+    return untilMs == Long.MAX_VALUE;
+  }
+
   /** Returns whether a job starts now. */
   public boolean admit(MemberJob job, long nowMs) {
     if (roundSize == 0 || job.isGivenUp() || job.isNotice()) {

@@ -341,12 +341,60 @@ final class StreamReader {
           && !source.paused
           && view.isReachable(keeper, nowMs)
           && !view.hasEarlierTopic(keeper)) {
-        request(keeper, source, nowMs, out);
+        request(keeper, source, WAIT_MS, nowMs, out);
       }
     }
   }
 
-  private void request(PeerId keeper, Source source, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+  /** Returns whether it has nothing to do until a keeper has news. */
+  boolean isQuiet(long nowMs) {
+    return borrowedBytes() == 0
+        && (destination.isInactive()
+            || (primary != null
+                && view.isInService(primary, nowMs)
+                && isCaughtUp()
+                && completeKeepers().containsAll(view.reachable(nowMs))));
+  }
+
+  /**
+   * Returns the changes of a keeper that it has read, or {@link Cursor#START} if it does not read.
+   */
+  Cursor cursorAt(PeerId keeper) {
+    Source source = sources.get(keeper);
+    return source == null || destination.isInactive() ? Cursor.START : source.cursor;
+  }
+
+  /** Replaces all open requests with one that waits long, and returns its keeper, if it reads. */
+  @Nullable PeerId suspend(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    sources.values().forEach(source -> source.request = 0);
+    Source source = sources.get(primary);
+    if (primary == null || source == null || destination.isInactive()) {
+      return null;
+    }
+    request(primary, source, Read.MAX_WAIT_MS, nowMs, out);
+    return primary;
+  }
+
+  /**
+   * Polls all keepers again. The waiting request is replaced too, unless its response is arriving.
+   */
+  void resume(boolean isAnswered, long nowMs) {
+    sources.forEach(
+        (keeper, source) -> {
+          if (!isAnswered || view.config.trust().denialOf(keeper) != null) {
+            source.request = 0;
+          }
+          source.sentMs = nowMs;
+          source.dueMs = source.request == 0 ? nowMs : nowMs + source.timeoutMs;
+        });
+  }
+
+  boolean awaits(PeerId from, DurableMessage.Response response) {
+    return awaiting(from, response.client(), response.request()) != null;
+  }
+
+  private void request(
+      PeerId keeper, Source source, long waitMs, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (source.request != 0) {
       source.request = 0;
       source.timeoutMs = TIMEOUTS.nextMs(source.timeoutMs);
@@ -387,7 +435,7 @@ final class StreamReader {
             false,
             source.cursor,
             wants,
-            waits ? WAIT_MS : 0,
+            waits ? waitMs : 0,
             source.extraBytes,
             true);
     Read read = pacer == null ? full : pacer.apply(full);

@@ -16,6 +16,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.FailureState;
@@ -79,6 +80,9 @@ public final class SubscriptionMember
   private final KeeperVotes votes;
   private final MemberCommits commits;
 
+  /** Null on a small device, which has one member and paces its link itself. */
+  private final @Nullable Quiescence quiescence;
+
   /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
   private final boolean isMinimal;
 
@@ -118,6 +122,7 @@ public final class SubscriptionMember
   /** Whether the last heartbeat has only renewed the leases. */
   private boolean wasIdle;
 
+  private boolean isTicking;
   private boolean isStuck;
   private boolean isPaused;
   private long finalRequest = Long.MAX_VALUE;
@@ -160,7 +165,8 @@ public final class SubscriptionMember
   public record Start() implements Command {}
 
   /**
-   * Lets the member act on what has happened in its queue; see {@link ProgressTracker#takeWakeUp}.
+   * Lets the member act on what has happened in its queue (see {@link ProgressTracker#takeWakeUp}),
+   * or ends its quiescence.
    */
   public record WakeUp() implements Command {}
 
@@ -198,8 +204,12 @@ public final class SubscriptionMember
 
   /** Creates a member. */
   public SubscriptionMember(
-      ClientConfig config, Options options, RandomGenerator random, TrialLock lock) {
-    this(config, options, random, lock, null);
+      ClientConfig config,
+      Options options,
+      RandomGenerator random,
+      TrialLock lock,
+      CoalescedHeartbeat.Slot slot) {
+    this(config, options, random, lock, slot, null);
   }
 
   /**
@@ -209,7 +219,7 @@ public final class SubscriptionMember
    */
   public SubscriptionMember(
       ClientConfig config, Options options, RandomGenerator random, UnaryOperator<Read> pacer) {
-    this(config, options, random, TrialLock.UNSHARED, pacer);
+    this(config, options, random, TrialLock.UNSHARED, null, pacer);
   }
 
   private SubscriptionMember(
@@ -217,6 +227,7 @@ public final class SubscriptionMember
       Options options,
       RandomGenerator random,
       TrialLock lock,
+      CoalescedHeartbeat.@Nullable Slot slot,
       @Nullable UnaryOperator<Read> pacer) {
     this.isMinimal = pacer != null;
     this.options = options;
@@ -227,6 +238,7 @@ public final class SubscriptionMember
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
+    this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
   }
 
   @Override
@@ -234,14 +246,13 @@ public final class SubscriptionMember
       In<Command, DurableMessage, Tick> in,
       long nowMs,
       Outbox<DurableMessage, Tick, MemberEvent> out) {
-    if (ended) {
+    isTicking &= !(in instanceof In.Fired);
+    if (ended || staysQuiescent(in, nowMs)) {
       return;
     }
     dispatcher.beginStep(nowMs);
     dispatcher.deactivate(leases.expire(nowMs));
-    boolean isTick =
-        in instanceof In.Fired
-            || (in instanceof In.Do(Command command) && command instanceof Start);
+    boolean isTick = !isTicking;
     view.observe(in, nowMs, out);
     switch (in) {
       case In.Do(Abandon abandon) -> {
@@ -261,6 +272,9 @@ public final class SubscriptionMember
       case In.PeerDown(PeerId peer) -> {
         reader.onDisconnected(peer);
         votes.onDisconnected(peer);
+        if (quiescence != null) {
+          quiescence.onDisconnected(peer);
+        }
         if (view.isOrdered() && view.keepers().contains(peer)) {
           dispatcher.position.reportAll(); // The keeper may return with a restored store.
         }
@@ -268,6 +282,7 @@ public final class SubscriptionMember
       default -> {}
     }
     if (isTick) {
+      isTicking = true;
       out.after(Tick.INTERVAL_MS, Tick.TICK);
       view.tick(nowMs, out);
       reader.tick(nowMs, dispatcher::forget);
@@ -289,6 +304,21 @@ public final class SubscriptionMember
       work(definition, isTick, nowMs, out);
     }
     dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
+  }
+
+  /** Returns whether the member ignores an input. Otherwise it ends its quiescence, if any. */
+  private boolean staysQuiescent(In<Command, DurableMessage, Tick> in, long nowMs) {
+    if (quiescence == null || !quiescence.isQuiescent()) {
+      return false;
+    }
+    if (!quiescence.isEndedBy(in)) {
+      return true;
+    }
+    quiescence.leave(in, nowMs);
+    wasIdle = false;
+    confirmedMs = nowMs;
+    waitingSinceMs = nowMs;
+    return false;
   }
 
   /** Returns the queue of the member's events. It must not be used during a step. */
@@ -402,6 +432,7 @@ public final class SubscriptionMember
       case PagePart part -> reader.onPart(from, part, nowMs);
       case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
           onGrant(from, grant, nowMs, out);
+      case Quiesced response when quiescence != null -> quiescence.onQuiesced(from, response);
       case Refused refused
           when definition != null
               && refused.client() == view.client
@@ -561,7 +592,19 @@ public final class SubscriptionMember
     }
     awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
     finalRequest = isFinal ? lastRequest : finalRequest;
-    reader.request(nowMs, out);
+    if (quiescence != null && quiescence.isAgreed(nowMs) && isIdle(nowMs) && awaitsNothing()) {
+      quiescence.enter(nowMs, out);
+    } else {
+      reader.request(nowMs, out);
+    }
+  }
+
+  private boolean awaitsNothing() {
+    return !stopsWhenCaughtUp
+        && leaving == 0
+        && requestedCommits.isEmpty()
+        && awaitedRequest == Long.MAX_VALUE
+        && dispatcher.needsNoTicks();
   }
 
   private boolean isHeartbeatDue(long nowMs) {
@@ -638,6 +681,11 @@ public final class SubscriptionMember
               options.role,
               isMinimal ? null : failures,
               load));
+    }
+    if (quiescence != null && wasIdle && awaitsNothing()) {
+      quiescence.onIdleHeartbeat(options.name, lastRequest, nowMs, out);
+    } else if (quiescence != null) {
+      quiescence.onBusyHeartbeat();
     }
   }
 

@@ -16,6 +16,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.Renew;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.KeeperStatus;
@@ -213,6 +214,13 @@ public final class KeeperPeer
         }
       }
       case Manage request -> server.onManage(from, null, request);
+      case Renew request -> {
+        context.send(
+            from,
+            Envelope.GROUP,
+            context.host.quiescent.onRenew(from, request, this::isServing, context.nowMs));
+        return;
+      }
       case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
       case Locate request
           when isOrdered && request.start().needsEnd() && context.role() instanceof Role.Member ->
@@ -224,6 +232,10 @@ public final class KeeperPeer
       }
     }
     scheduleRound(0);
+  }
+
+  private boolean isServing(String topic) {
+    return !hasFailed && !(context.isInDoubt() && context.topics.has(topic));
   }
 
   private void deliver(String topic, PeerId from, DurableMessage message) {
@@ -289,6 +301,7 @@ public final class KeeperPeer
 
   private void upkeep() {
     context.store.sync(List.of()); // This keeps the session of a database alive.
+    context.host.quiescent.sweep(context.nowMs);
     server.applySettings();
     Sequencer sequencer = context.leading();
     if (sequencer != null

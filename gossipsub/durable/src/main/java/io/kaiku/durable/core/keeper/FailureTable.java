@@ -139,6 +139,11 @@ final class FailureTable {
         List.of());
   }
 
+  /** Returns whether a grant can have skips or retries. */
+  boolean hasInterventions() {
+    return !skips.isEmpty() || retries.hasPending();
+  }
+
   /** Returns one part, as it is stored and replicated. */
   Progress part(int part) {
     List<BucketState> states =

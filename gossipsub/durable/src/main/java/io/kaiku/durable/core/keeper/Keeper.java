@@ -14,6 +14,9 @@ import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
@@ -33,6 +36,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.PeerLink;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -83,7 +87,8 @@ public final class Keeper {
   private final RetentionClock retentionClock;
   private final Expiry expiry;
   private final WarningLog warnings;
-  private final ReadServer reads;
+  final ReadServer reads;
+  private final QuiescentMembers quiescent;
   private final List<Map.Entry<PeerId, DurableMessage>> afterSync = new ArrayList<>();
   private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
   private long giveUpMs;
@@ -176,6 +181,7 @@ public final class Keeper {
     this.context = context;
     this.streams = streams;
     clock = config.clock;
+    quiescent = host.quiescent;
     streams.load(saved.streams);
     lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams, config.maxDeadLetters);
@@ -225,6 +231,21 @@ public final class Keeper {
     if (lists.refresh()) {
       reads.onAccessChanged();
     }
+  }
+
+  /**
+   * Records that a quiescent member has nothing to read. Returns false if the store refuses that.
+   */
+  boolean recordUse(KeptSubscription subscription) {
+    long usedMs = subscriptions.nextUseMs(subscription);
+    if (usedMs == 0) {
+      return true;
+    }
+    hasChangedState = true;
+    Definition current = subscription.definition;
+    return subscriptions.commit(
+            new Progress(current.name(), current.generation(), usedMs, Collections.emptyMap()))
+        == null;
   }
 
   boolean isHalted() {
@@ -287,6 +308,7 @@ public final class Keeper {
     hasChangedState |=
         !(message instanceof Describe
             || message instanceof Read
+            || message instanceof Quiesce
             || message instanceof Page
             || message instanceof PagePart);
     Refusal refusal = requests.refusalOf(from, message);
@@ -311,6 +333,11 @@ public final class Keeper {
         DurableMessage response = subscriptions.onHeartbeat(from, request);
         if (response != null) {
           afterSync.add(Map.entry(from, response));
+        }
+      }
+      case Quiesce request -> {
+        if (quiescent.add(this, from, request)) {
+          afterSync.add(Map.entry(from, new Quiesced(request.client(), request.request())));
         }
       }
       default -> context.order.onMessage(from, message);

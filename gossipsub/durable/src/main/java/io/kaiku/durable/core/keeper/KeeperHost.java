@@ -48,6 +48,7 @@ public final class KeeperHost {
           "the topic is in the store but no longer kept, so its events cannot be read and never"
               + " expire; keep it again, or remove it from the stopped store");
 
+  public final QuiescentMembers quiescent = new QuiescentMembers();
   final EventStore store;
   final PageSizer<ReadServer.Client> pages = new PageSizer<>();
   final Bytes storeId;
@@ -196,6 +197,7 @@ public final class KeeperHost {
   void remove(String topic) {
     byPublisher.remove(topic);
     byTopic.remove(topic);
+    quiescent.removeAllOf(topic);
     activeUntilMs.remove(topic);
     unsynced.remove(topic);
     changes.remove(topic);

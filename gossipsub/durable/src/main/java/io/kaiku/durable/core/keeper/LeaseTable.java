@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -49,8 +50,41 @@ final class LeaseTable {
   /** Until when members may hold leases that a majority of earlier keepers has granted. */
   private long inheritedUntilMs = Long.MIN_VALUE;
 
-  private record Member(
-      PeerId peer, long request, boolean available, long heardMs, SubscriptionDetails.Load load) {}
+  /** A member as of its latest heartbeat. */
+  private static final class Member {
+    final PeerId peer;
+    long request;
+    boolean available;
+    long heardMs;
+    SubscriptionDetails.Load load = SubscriptionDetails.Load.UNKNOWN;
+    long granted;
+
+    /** The {@link #digestOfMembers} that it has been sent. */
+    long fellows;
+
+    /** The heartbeat since which all its claims have been renewed with the same result, if any. */
+    long steadySince = Long.MAX_VALUE;
+
+    Member(PeerId peer) {
+      this.peer = peer;
+    }
+
+    void onVote(Heartbeat heartbeat, long buckets, long digest) {
+      long claimed = 0;
+      boolean isSteady = available;
+      for (Claim claim : heartbeat.claims()) {
+        claimed |= claim.buckets();
+        isSteady &= claim.renewal();
+      }
+      if (!isSteady || claimed != buckets) {
+        steadySince = Long.MAX_VALUE;
+      } else if (steadySince == Long.MAX_VALUE || granted != buckets || fellows != digest) {
+        steadySince = request;
+      }
+      granted = buckets;
+      fellows = digest;
+    }
+  }
 
   /** Restores what {@link #save} has written. Each lease counts as just renewed. */
   void restore(Bytes saved, long nowMs) {
@@ -75,6 +109,11 @@ final class LeaseTable {
     }
     writer.accept(Bytes.wrap(saved.array()));
     changed = false;
+  }
+
+  /** Records that no earlier heartbeat would have the same response now. */
+  void onGenerationChanged() {
+    members.values().forEach(member -> member.steadySince = Long.MAX_VALUE);
   }
 
   /** Grants only renewals until a time. */
@@ -118,14 +157,11 @@ final class LeaseTable {
       long clockMs) {
     long maxToken = maxToken(clockMs);
     long member = heartbeat.client();
-    members.put(
-        member,
-        new Member(
-            from,
-            heartbeat.request(),
-            heartbeat.available() && isCurrent,
-            nowMs,
-            heartbeat.load()));
+    Member state = members.computeIfAbsent(member, id -> new Member(from));
+    state.request = heartbeat.request();
+    state.available = heartbeat.available() && isCurrent;
+    state.heardMs = nowMs;
+    state.load = heartbeat.load();
     if (isAlone && forgottenUntilMs == Long.MIN_VALUE && renewsUnknownLease(heartbeat)) {
       forgottenUntilMs = nowMs + Leases.DURATION_MS;
     }
@@ -150,7 +186,41 @@ final class LeaseTable {
         }
       }
     }
+    state.onVote(heartbeat, granted, digestOfMembers(nowMs));
     return new Leases(granted, outbid, highestToken(), availableMembers(nowMs));
+  }
+
+  /**
+   * Returns whether a heartbeat has only renewed leases, and would have the same result now. A
+   * member times out long before its leases end, so it still holds them.
+   */
+  boolean isSteady(PeerId from, long client, long request, long nowMs) {
+    Member member = members.get(client);
+    return member != null
+        && member.peer.equals(from)
+        && member.steadySince <= request
+        && request <= member.request
+        && nowMs - member.heardMs <= MEMBER_TIMEOUT_MS
+        && member.fellows == digestOfMembers(nowMs);
+  }
+
+  /** Repeats the heartbeat of a member that {@link #isSteady}. */
+  void renew(long client, long nowMs) {
+    Member member = Objects.requireNonNull(members.get(client));
+    member.heardMs = nowMs;
+    for (long rest = member.granted; rest != 0; rest &= rest - 1) {
+      untilMs[Long.numberOfTrailingZeros(rest)] = nowMs + Leases.DURATION_MS;
+    }
+  }
+
+  /** Returns the sum of the random IDs of the available members. */
+  private long digestOfMembers(long nowMs) {
+    long sum = 0;
+    for (var entry : members.entrySet()) {
+      Member member = entry.getValue();
+      sum += member.available && nowMs - member.heardMs <= MEMBER_TIMEOUT_MS ? entry.getKey() : 0;
+    }
+    return sum;
   }
 
   private boolean renewsUnknownLease(Heartbeat heartbeat) {

@@ -29,6 +29,7 @@ import java.util.Queue;
 import java.util.SequencedMap;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends changes and batches to readers and to other keepers. It keeps no state for them beyond a
@@ -50,8 +51,6 @@ final class ReadServer {
   /** A request with more wants does not wait, because each sync examines them. */
   private static final int MAX_WAITING_WANTS = 64;
 
-  private static final long MAX_WAIT_MS = 10_000;
-
   private final KeeperContext context;
   private final StreamIndex streams;
   private final SubscriptionTable subscriptions;
@@ -72,7 +71,21 @@ final class ReadServer {
 
   record Client(String topic, PeerId peer, long id) {}
 
-  private record Waiting(Read request, Predicate<StreamId> visible, long untilMs) {
+  private static final class Waiting {
+    final Read request;
+    final Predicate<StreamId> visible;
+    long untilMs;
+
+    /** The change up to which it is known that the reader has no news. */
+    long quietThrough;
+
+    Waiting(Read request, Predicate<StreamId> visible, long untilMs) {
+      this.request = request;
+      this.visible = visible;
+      this.untilMs = untilMs;
+      this.quietThrough = request.cursor().change();
+    }
+
     /** A request with many wants counts as several, which bounds the memory of a peer. */
     int weight() {
       return Math.max(1, Math.ceilDiv(request.wants().size(), MAX_WAITING_WANTS));
@@ -102,7 +115,9 @@ final class ReadServer {
     var client = new Client(context.topic, from, request.replica() ? -1 : request.client());
     remove(client);
     long waitMs =
-        request.wants().size() > MAX_WAITING_WANTS ? 0 : Math.min(request.waitMs(), MAX_WAIT_MS);
+        request.wants().size() > MAX_WAITING_WANTS
+            ? 0
+            : Math.min(request.waitMs(), Read.MAX_WAIT_MS);
     var read =
         new Waiting(
             request,
@@ -118,6 +133,28 @@ final class ReadServer {
     }
     waiting.put(client, read);
     weights.merge(from, read.weight(), Integer::sum);
+  }
+
+  /** Moves a cursor past the changes that a reader cannot see. Returns null if it can see one. */
+  @Nullable Cursor skipHidden(PeerId reader, Cursor cursor) {
+    if (cursor.incarnation() != incarnation) {
+      return null;
+    }
+    if (cursor.change() == streams.readable.latest()) {
+      return cursor;
+    }
+    return streams.readable.hasChangesAfter(cursor.change(), context.visibleTo(reader))
+        ? null
+        : new Cursor(incarnation, streams.readable.latest());
+  }
+
+  /** Lets the waiting request of a reader that has no news, if there is one, wait on. */
+  void prolong(Client client) {
+    Waiting read = waiting.get(client);
+    if (read != null) {
+      read.untilMs = context.nowMs + Read.MAX_WAIT_MS;
+      read.quietThrough = streams.readable.latest();
+    }
   }
 
   /** Drops the waiting requests of peers that may no longer read or keep the topic. */
@@ -186,7 +223,7 @@ final class ReadServer {
   private boolean hasNews(Waiting read) {
     Read request = read.request;
     return request.cursor().incarnation() != incarnation
-        || streams.readable.hasChangesAfter(request.cursor().change(), read.visible)
+        || streams.readable.hasChangesAfter(read.quietThrough, read.visible)
         || request.wants().stream().anyMatch(want -> lastAvailable(read, want) >= want.first());
   }
 

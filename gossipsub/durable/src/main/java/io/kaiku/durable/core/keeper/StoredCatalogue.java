@@ -195,6 +195,7 @@ public final class StoredCatalogue {
               && host.manifest(topic).version() == Math.max(entry.version(), roster.version()))) {
         topics.open(topic, entry.manifestOf(topic, roster));
         host.byPublisher.remove(topic);
+        host.quiescent.removeAllOf(topic);
       }
     }
   }

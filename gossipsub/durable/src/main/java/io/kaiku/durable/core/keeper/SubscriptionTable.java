@@ -139,6 +139,10 @@ final class SubscriptionTable {
     entries.values().forEach(entry -> entry.leases.delayNewLeases(context.nowMs + delayMs));
   }
 
+  @Nullable KeptSubscription get(String name) {
+    return entries.get(name);
+  }
+
   @Nullable Definition definitionOf(String name) {
     KeptSubscription entry = entries.get(name);
     return entry == null ? null : entry.definition;
@@ -235,6 +239,7 @@ final class SubscriptionTable {
       entry.usedMs = definition.generation().createdMs();
       entry.progressMs = context.nowMs;
       entry.failures.reset();
+      entry.leases.onGenerationChanged();
     }
     context.changes.touch(new KeeperContext.DefinitionChange(name));
     if (entry != null) {
@@ -428,15 +433,9 @@ final class SubscriptionTable {
     }
     Generation generation = entry.definition.generation();
     boolean isCurrent = generation.equals(heartbeat.generation()) && !entry.definition.deleted();
-    // The time of last use is derived from the retention horizon, so one wrong clock has no effect.
-    // It advances in coarse steps to save writes. In a postbox, every heartbeat counts as use, so a
-    // recipient resumes however long it was offline.
-    long ageMs = context.manifest.retention().maxAgeMs();
-    long usedMs =
-        (heartbeat.reading() || context.isPostbox)
-                && context.horizonMs + ageMs - entry.usedMs > ageMs / 64
-            ? context.horizonMs + ageMs
-            : 0;
+    // In a postbox, every heartbeat counts as use, so a recipient resumes however long it was
+    // offline.
+    long usedMs = heartbeat.reading() || context.isPostbox ? nextUseMs(entry) : 0;
     Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>(heartbeat.offsets());
     offsets.keySet().removeIf(Predicate.not(mayHaveOffset(heartbeat.name())));
     Refusal commitRefusal =
@@ -487,8 +486,17 @@ final class SubscriptionTable {
         entry.roles.onHeartbeat(heartbeat, context.nowMs));
   }
 
+  /**
+   * Returns a new time of use, or 0 if none is due. It is derived from the retention horizon, so
+   * one wrong clock has no effect, and it advances in coarse steps to save writes.
+   */
+  long nextUseMs(KeptSubscription entry) {
+    long ageMs = context.manifest.retention().maxAgeMs();
+    return context.horizonMs + ageMs - entry.usedMs > ageMs / 64 ? context.horizonMs + ageMs : 0;
+  }
+
   /** Stores the progress of a member. Returns why some of it is not stored, or null. */
-  private @Nullable Refusal commit(Progress progress) {
+  @Nullable Refusal commit(Progress progress) {
     try {
       return merge(progress, MAX_STATE_BYTES) ? null : Refusal.STATE_LIMIT;
     } catch (StoreException.Full e) {

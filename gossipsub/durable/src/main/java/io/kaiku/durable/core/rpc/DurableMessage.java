@@ -176,6 +176,9 @@ public sealed interface DurableMessage {
       int extraBytes,
       boolean extended)
       implements Request {
+    /** The longest wait that a keeper allows. */
+    public static final long MAX_WAIT_MS = 10_000;
+
     /** Limits the extra bytes. */
     public Read {
       extraBytes = Math.clamp(extraBytes, 0, PageMeter.MAX_EXTRA_BYTES);
@@ -350,6 +353,36 @@ public sealed interface DurableMessage {
       @Nullable Refusal commitRefusal,
       @Nullable String otherRole)
       implements Response {}
+
+  /**
+   * Requests that each {@link Renew} count as a repetition of an idle member's heartbeat. A keeper
+   * that does not agree sends no response, and neither do releases before 1.2.
+   *
+   * @param request the number of that heartbeat
+   * @param cursor the changes that the member has read, or {@link Cursor#START} if it has no bucket
+   */
+  record Quiesce(long client, long request, long version, String name, Cursor cursor)
+      implements Addressed {}
+
+  /** The response to {@link Quiesce}, which follows the {@link Grant}. */
+  record Quiesced(long client, long request) implements Response {}
+
+  /**
+   * Repeats the heartbeats of some quiescent members of a peer, and prolongs their waiting reads.
+   * Its topic is {@link Envelope#GROUP}.
+   */
+  record Renew(long client, long request, List<Long> members) implements Addressed {
+    /** A keeper may return with release 1.1, which rejects more than 4 KiB of unknown fields. */
+    public static final int MAX_MEMBERS = 480;
+  }
+
+  /**
+   * The response to {@link Renew}.
+   *
+   * @param declined the members that must resume their own requests, because a response might
+   *     differ
+   */
+  record Renewed(long client, long request, List<Long> declined) implements Addressed {}
 
   /**
    * Requests a {@link Report}.

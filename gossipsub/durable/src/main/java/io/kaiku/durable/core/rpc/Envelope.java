@@ -28,8 +28,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.Renew;
+import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.proto.Wire;
@@ -255,6 +259,18 @@ public record Envelope(String topic, DurableMessage message) {
             Refusal.fromCode(body.getCommitRefusal()),
             body.hasOtherRole() ? body.getOtherRole() : null);
       }
+      case QUIESCE -> {
+        Wire.Quiesce body = wire.getQuiesce();
+        yield new Quiesce(
+            client,
+            request,
+            version,
+            body.getName(),
+            new Cursor(body.getIncarnation(), number(body.getChange())));
+      }
+      case QUIESCED -> new Quiesced(client, request);
+      case RENEW -> new Renew(client, request, wire.getRenew().getMembersList());
+      case RENEWED -> new Renewed(client, request, wire.getRenewed().getMembersList());
       case REFUSED ->
           new Refused(
               client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));

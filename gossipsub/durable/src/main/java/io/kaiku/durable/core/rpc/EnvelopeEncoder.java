@@ -24,8 +24,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.Renew;
+import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
@@ -86,6 +90,18 @@ final class EnvelopeEncoder {
           case Defined response -> wire.setVersion(response.version()).setDefined(true);
           case Heartbeat request -> encode(request, wire);
           case Grant response -> encode(response, wire);
+          case Quiesce request ->
+              wire.setVersion(request.version())
+                  .setQuiesce(
+                      Wire.Quiesce.newBuilder()
+                          .setName(request.name())
+                          .setIncarnation(request.cursor().incarnation())
+                          .setChange(request.cursor().change()));
+          case Quiesced response -> wire.setQuiesced(true);
+          case Renew request ->
+              wire.setRenew(Wire.Members.newBuilder().addAllMembers(request.members()));
+          case Renewed response ->
+              wire.setRenewed(Wire.Members.newBuilder().addAllMembers(response.declined()));
           case Inspect request ->
               wire.setExtended(request.extended()).setInspect(request.givesUp());
           case DurableMessage.Intervene request -> {

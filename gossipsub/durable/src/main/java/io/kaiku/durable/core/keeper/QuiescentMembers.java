@@ -1,0 +1,160 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
+import io.kaiku.durable.core.rpc.DurableMessage.Renew;
+import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The idle members of all topics whose heartbeats a {@link Renew} repeats. A member is renewed only
+ * while its heartbeat and its read would have the same responses as before. Otherwise it is
+ * declined, and sends them itself. A renewal does not count as a use of the topic, which thus needs
+ * no ticks.
+ */
+public final class QuiescentMembers {
+  /**
+   * The horizon of an unused topic moves in steps. With a shorter retention, one step could make a
+   * subscription look abandoned.
+   */
+  private static final long MIN_RETENTION_MS = 3 * OrderedTopics.IDLE_TICK_MS;
+
+  private static final long SWEEP_MS = 30_000;
+
+  /**
+   * Each is in a {@link LeaseTable}, or has been since the last sweep, which bounds their number.
+   */
+  private final Map<PeerId, Map<Long, Member>> byPeer = new HashMap<>();
+
+  private long sweepDueMs = Long.MIN_VALUE;
+
+  /** A member, with the state on which the response to its heartbeat has depended. */
+  private static final class Member {
+    final Keeper keeper;
+    final ReadServer.Client client;
+    final long request;
+    final KeptSubscription subscription;
+
+    final Manifest manifest;
+    final Manifest.Access access;
+    final Permission consume;
+
+    /** Null if it does not read. */
+    @Nullable Cursor cursor;
+
+    Member(Keeper keeper, PeerId peer, Quiesce offer, KeptSubscription subscription) {
+      KeeperContext context = keeper.context;
+      this.keeper = keeper;
+      this.client = new ReadServer.Client(context.topic, peer, offer.client());
+      this.request = offer.request();
+      this.subscription = subscription;
+
+      this.manifest = context.manifest;
+      this.access = context.access;
+      this.consume = context.rights.consume(offer.name());
+      this.cursor = offer.cursor().equals(Cursor.START) ? null : offer.cursor();
+    }
+
+    boolean isSteady(long nowMs) {
+      return subscription.leases.isSteady(client.peer(), client.id(), request, nowMs);
+    }
+
+    @SuppressWarnings("ReferenceEquality") // These values are immutable, and costly to compare.
+    boolean hasNoNews() {
+      KeeperContext context = keeper.context;
+      Authorizer authorizer = context.rights.authorizer;
+      return !keeper.isHalted()
+          && manifest == context.manifest
+          && access == context.access
+          && authorizer.allows(client.peer(), consume)
+          && authorizer.allows(client.peer(), context.rights.read)
+          && !subscription.failures.hasInterventions()
+          && isSteady(context.nowMs)
+          && isCaughtUp();
+    }
+
+    private boolean isCaughtUp() {
+      if (cursor == null) {
+        return true;
+      }
+      Cursor moved = keeper.reads.skipHidden(client.peer(), cursor);
+      cursor = Objects.requireNonNullElse(moved, cursor);
+      return moved != null;
+    }
+
+    boolean renew(long nowMs) {
+      keeper.beginStep(nowMs);
+      if (!hasNoNews() || (cursor != null && !keeper.recordUse(subscription))) {
+        return false;
+      }
+      subscription.leases.renew(client.id(), nowMs);
+      keeper.reads.prolong(client);
+      return true;
+    }
+  }
+
+  /** Returns whether it accepts a member. The keeper must be in a step. */
+  boolean add(Keeper keeper, PeerId from, Quiesce offer) {
+    KeeperContext context = keeper.context;
+    KeptSubscription subscription = keeper.subscriptions.get(offer.name());
+    if (subscription == null
+        || offer.version() != context.manifest.version()
+        || !context.mayRead(from)
+        || !context.manifest.isKeeper(context.self)
+        || context.manifest.retention().maxAgeMs() < MIN_RETENTION_MS) {
+      return false;
+    }
+    var member = new Member(keeper, from, offer, subscription);
+    if (!member.hasNoNews()) {
+      return false;
+    }
+    byPeer.computeIfAbsent(from, peer -> new HashMap<>()).put(offer.client(), member);
+    return true;
+  }
+
+  /**
+   * Renews members, and forgets those that it declines. The response needs no sync, because the
+   * holders of the leases stay the same.
+   *
+   * @param isServing returns whether the keeper responds to the requests of a topic
+   */
+  public Renewed onRenew(PeerId from, Renew request, Predicate<String> isServing, long nowMs) {
+    Map<Long, Member> members = byPeer.getOrDefault(from, new HashMap<>());
+    List<Long> declined = new ArrayList<>();
+    for (Long id : request.members()) {
+      Member member = members.get(id);
+      if (member == null || !isServing.test(member.client.topic()) || !member.renew(nowMs)) {
+        members.remove(id);
+        declined.add(id);
+      }
+    }
+    return new Renewed(request.client(), request.request(), declined);
+  }
+
+  /** Forgets, from time to time, the members that have left or changed. */
+  public void sweep(long nowMs) {
+    if (nowMs >= sweepDueMs) {
+      sweepDueMs = nowMs + SWEEP_MS;
+      removeIf(member -> !member.isSteady(nowMs));
+    }
+  }
+
+  void removeAllOf(String topic) {
+    removeIf(member -> member.client.topic().equals(topic));
+  }
+
+  private void removeIf(Predicate<Member> condition) {
+    byPeer.values().forEach(members -> members.values().removeIf(condition));
+    byPeer.values().removeIf(Map::isEmpty);
+  }
+}
