@@ -81,10 +81,11 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
       defaultValue = "throughput,latency,catch-up,concurrent,restart",
       description =
           "The workloads to run; concurrent and restart have no rivals, and restart has one keeper"
-              + " (default: ${DEFAULT-VALUE}). Three more have three keepers, the order topic and"
-              + " no rivals: leader-site and other-site count the round trips of an acknowledgement"
-              + " across three data centres, and idle measures what 1,000 unused topics cost a"
-              + " keeper.")
+              + " (default: ${DEFAULT-VALUE}). Four more have three keepers, the order topic and no"
+              + " rivals: leader-site and other-site count the round trips of an acknowledgement"
+              + " across three data centres, idle measures what 1,000 unused topics cost a keeper,"
+              + " and idle-consumers what a consumer of each costs in ten processes and at the"
+              + " keepers.")
   private List<String> only = new ArrayList<>();
 
   @Mixin private final DurableOptions options = new DurableOptions();

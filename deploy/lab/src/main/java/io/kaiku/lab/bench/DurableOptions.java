@@ -61,8 +61,9 @@ final class DurableOptions {
       paramLabel = "N",
       description =
           "Connect the clients to the keepers through proxies with this round trip, up to 1000. It"
-              + " does not apply to restart and idle. For leader-site and other-site it lies"
-              + " between the sites, and is 80 by default. Raise --window-mib to fill a long path.")
+              + " does not apply to restart and the idle workloads. For leader-site and other-site"
+              + " it lies between the sites, and is 80 by default. Raise --window-mib to fill a"
+              + " long path.")
   int roundTripMs;
 
   @Option(
@@ -122,11 +123,11 @@ final class DurableOptions {
   TopicSet topicsOf(DurableWorkload workload) {
     return workload.hasRivals()
         ? new TopicSet(topics, deduplicationS)
-        : new TopicSet(workload == DurableWorkload.IDLE ? DurableWorkload.IDLE_TOPICS : 1, 0);
+        : new TopicSet(workload.isIdle() ? DurableWorkload.IDLE_TOPICS : 1, 0);
   }
 
   int roundTripMsOf(DurableWorkload workload) {
-    if (workload == DurableWorkload.RESTART || workload == DurableWorkload.IDLE) {
+    if (workload == DurableWorkload.RESTART || workload.isIdle()) {
       return 0;
     }
     return workload.hasSites() && roundTripMs == 0

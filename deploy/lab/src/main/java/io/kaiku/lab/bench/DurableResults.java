@@ -23,14 +23,15 @@ import java.util.stream.Collectors;
 final class DurableResults {
   /** The figures that have a {@link #target}. */
   private static final Set<Metric> RATED =
-      Set.of(BusWorkload.RATE, BusWorkload.P99, DurableWorkload.CATCH_UP_RATE);
+      Set.of(BusWorkload.RATE, BusWorkload.P50, BusWorkload.P99, DurableWorkload.CATCH_UP_RATE);
 
   private static final Map<Metric, Double> MAXIMUMS =
       Map.ofEntries(
-          Map.entry(DurableWorkload.LEADER_TRIPS, 1.6),
-          Map.entry(DurableWorkload.LEADER_QUIET_TRIPS, 1.6),
-          Map.entry(DurableWorkload.OTHER_TRIPS, 2.6),
-          Map.entry(DurableWorkload.OTHER_QUIET_TRIPS, 2.6),
+          Map.entry(DurableWorkload.LEADER_TRIPS, 1.3),
+          Map.entry(DurableWorkload.LEADER_QUIET_TRIPS, 1.3),
+          Map.entry(DurableWorkload.OTHER_TRIPS, 2.35),
+          Map.entry(DurableWorkload.OTHER_QUIET_TRIPS, 2.35),
+          Map.entry(DurableWorkload.CONSUMER_CORES, 0.2),
           Map.entry(DurableWorkload.IDLE_CPU, 2.0),
           Map.entry(DurableWorkload.IDLE_TRAFFIC, 5_000.0));
 
@@ -56,10 +57,14 @@ final class DurableResults {
 
   /** Returns the least ratio to the rival with a label. */
   static double target(Metric metric, int copies, String rival) {
-    if (!metric.equals(BusWorkload.RATE)) {
-      return 1;
+    boolean isKafka = rival.equals(DurableSystem.KAFKA.label());
+    if (metric.equals(BusWorkload.P50) || (metric.equals(BusWorkload.P99) && copies == 1)) {
+      return 0.4;
     }
-    return copies > 1 && rival.equals(DurableSystem.KAFKA.label()) ? 0.9 : 1.2;
+    if (copies > 1 && isKafka && !metric.equals(BusWorkload.P99)) {
+      return metric.equals(BusWorkload.RATE) ? 0.75 : 0.8;
+    }
+    return 1;
   }
 
   /** Chooses the order of Kaiku that is compared with the rivals. */

@@ -44,6 +44,8 @@ final class DurableRun implements AutoCloseable {
   /** A store is filled in steps, because a worker's response has a timeout. */
   private static final int FILL_STEP_S = 60;
 
+  private static final int WOKEN_CONSUMERS = 10;
+
   private final Setup setup;
   private final DurableOptions options;
   private final int warmUpS;
@@ -51,6 +53,7 @@ final class DurableRun implements AutoCloseable {
   private final Path directory;
   private final RivalCluster rivals = new RivalCluster();
   private final List<WorkerProcess> keepers = new ArrayList<>();
+  private final List<WorkerProcess> consumers = new ArrayList<>();
   private final TopicSet topics;
   private final int roundTripMs;
 
@@ -114,6 +117,7 @@ final class DurableRun implements AutoCloseable {
           case OTHER_SITE ->
               run.roundTrips(DurableWorkload.OTHER_TRIPS, DurableWorkload.OTHER_QUIET_TRIPS);
           case IDLE -> run.idle();
+          case IDLE_CONSUMERS -> run.idleConsumers();
         }
       }
       if (run.verified < run.published) {
@@ -138,7 +142,13 @@ final class DurableRun implements AutoCloseable {
     if (workloads.contains(DurableWorkload.CONCURRENT)) {
       publisher.execute("use-keys");
     }
-    published = publisher.execute("open").path("events").asLong();
+    if (!workloads.contains(DurableWorkload.IDLE_CONSUMERS)) {
+      openTopics(topics.count());
+    }
+  }
+
+  private void openTopics(int count) {
+    published = publisher().execute("open " + count).path("events").asLong();
   }
 
   /** A client can learn a keeper's own address, and a direct connection would have no delay. */
@@ -257,7 +267,12 @@ final class DurableRun implements AutoCloseable {
   private void latency() {
     var unusedFast = pace(WARM_UP_RATE, warmUpS * 1_000L * 2 / 3);
     var unusedSlow = pace(DurableWorkload.LIVE_RATE, warmUpS * 1_000L / 3);
+    long publishedBefore = published;
+    double cpuBefore = cpuSeconds();
     SampleSeries micros = pace(DurableWorkload.LIVE_RATE, options.seconds * 1_000L);
+    figures.put(
+        DurableWorkload.LATENCY_CPU,
+        (cpuSeconds() - cpuBefore) * 1e6 / (double) (published - publishedBefore));
     figures.put(BusWorkload.P50, micros.percentile(50));
     figures.put(BusWorkload.P99, micros.percentile(99));
   }
@@ -294,6 +309,33 @@ final class DurableRun implements AutoCloseable {
       figures.merge(DurableWorkload.IDLE_TRAFFIC, sent / options.seconds, Math::max);
     }
     figures.put(DurableWorkload.IDLE_HEAP, retainedMiB());
+  }
+
+  /** Each topic has one consumer, and some in each process must then handle an event. */
+  private void idleConsumers() throws IOException {
+
+    for (int index = 0; index < DurableWorkload.CONSUMER_PROCESSES; index++) {
+      consumers.add(startClient("consumer" + (index + 1), SMALL_HEAP));
+      consumers
+          .getLast()
+          .execute("subscribe-share " + index + ' ' + DurableWorkload.CONSUMER_PROCESSES);
+    }
+    pause(warmUpS * 1_000L);
+    double keepersBefore = cpuSecondsOf(keepers);
+    double consumersBefore = cpuSecondsOf(consumers);
+    pause(options.seconds * 1_000L);
+    double keeperCores = (cpuSecondsOf(keepers) - keepersBefore) / options.seconds;
+    figures.put(
+        DurableWorkload.CONSUMER_CORES,
+        keeperCores + (cpuSecondsOf(consumers) - consumersBefore) / options.seconds);
+    figures.put(DurableWorkload.CONSUMER_KEEPER_CORES, keeperCores);
+    openTopics(WOKEN_CONSUMERS * consumers.size());
+    consumers.forEach(consumer -> read(consumer, WOKEN_CONSUMERS));
+    verified = published;
+  }
+
+  private static double cpuSecondsOf(List<WorkerProcess> processes) {
+    return processes.stream().mapToDouble(WorkerProcess::cpuSeconds).sum();
   }
 
   private static double bytesSent(WorkerProcess keeper) {
@@ -387,9 +429,7 @@ final class DurableRun implements AutoCloseable {
   }
 
   private double cpuSeconds() {
-    return publisher().cpuSeconds()
-        + rivals.cpuSeconds()
-        + keepers.stream().mapToDouble(WorkerProcess::cpuSeconds).sum();
+    return publisher().cpuSeconds() + rivals.cpuSeconds() + cpuSecondsOf(keepers);
   }
 
   private WorkerProcess publisher() {
@@ -401,6 +441,7 @@ final class DurableRun implements AutoCloseable {
     if (publisher != null) {
       publisher.close();
     }
+    consumers.forEach(WorkerProcess::close);
     keepers.forEach(WorkerProcess::close);
     rivals.close();
     FileTrees.delete(directory);

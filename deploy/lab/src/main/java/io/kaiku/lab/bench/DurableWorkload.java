@@ -14,7 +14,8 @@ enum DurableWorkload {
   RESTART,
   LEADER_SITE,
   OTHER_SITE,
-  IDLE;
+  IDLE,
+  IDLE_CONSUMERS;
 
   /** The events a second whose latency is measured, and of the live traffic during a catch-up. */
   static final int LIVE_RATE = 1_000;
@@ -26,8 +27,11 @@ enum DurableWorkload {
   static final int SITES_ROUND_TRIP_MS = 80;
 
   static final int IDLE_TOPICS = 1_000;
+  static final int CONSUMER_PROCESSES = 10;
 
   static final Metric RATE_CPU = new Metric("cpuMicrosPerEvent", "CPU µs/event", false);
+  static final Metric LATENCY_CPU =
+      new Metric("latencyCpuMicrosPerEvent", "CPU µs/event at 1000/s", false);
   static final Metric CATCH_UP_RATE = new Metric("catchUpMiBPerSecond", "catch-up MiB/s", true);
   static final Metric CATCH_UP_CPU =
       new Metric("catchUpCpuMicrosPerEvent", "catch-up CPU µs/event", false);
@@ -52,6 +56,15 @@ enum DurableWorkload {
   static final Metric IDLE_CPU = new Metric("idleCpuPercent", "idle % of a core", false);
   static final Metric IDLE_TRAFFIC = new Metric("idleBytesPerSecond", "idle bytes/s sent", false);
   static final Metric IDLE_HEAP = new Metric("idleHeapMiB", "idle heap MiB", false);
+
+  static final Metric CONSUMER_CORES =
+      new Metric("idleConsumerCores", "cores, idle consumers", false);
+  static final Metric CONSUMER_KEEPER_CORES =
+      new Metric("idleConsumerKeeperCores", "cores of their keepers", false);
+
+  boolean isIdle() {
+    return this == IDLE || this == IDLE_CONSUMERS;
+  }
 
   /**
    * Returns whether the rivals run it too. Such workloads share their servers, and each other one

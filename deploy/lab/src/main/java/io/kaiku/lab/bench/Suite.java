@@ -251,7 +251,11 @@ final class Suite {
         WITH_ZENOH,
         repeated(45, 1),
         List.of(
-            new Row("bus-everyday-cpu", title + "CPU per event", micros(BusWorkload.CPU), AS_FAST),
+            new Row(
+                "bus-everyday-cpu",
+                title + "CPU per event",
+                micros(BusWorkload.CPU),
+                Target.ratio(0.9)),
             new Row("bus-everyday-p50", title + "p50", micros(BusWorkload.P50), AS_FAST),
             new Row(
                 "bus-everyday-p99", title + "p99", micros(BusWorkload.P99), Target.ratio(0.5))));
@@ -295,6 +299,11 @@ final class Suite {
                 "Stored events, " + title,
                 perSecond(BusWorkload.RATE),
                 durableTarget(copies, BusWorkload.RATE)),
+            new Row(
+                name + "-p50",
+                "Acknowledgement p50, " + title,
+                micros(BusWorkload.P50),
+                durableTarget(copies, BusWorkload.P50)),
             new Row(
                 name + "-p99",
                 "Acknowledgement p99, " + title,

@@ -40,7 +40,7 @@ class DurableBenchmarkTest {
             .hasSizeGreaterThanOrEqualTo(7)
             .allMatch(value -> value.asDouble() > 0);
       }
-      assertThat(figures.findValues("target")).hasSize(3);
+      assertThat(figures.findValues("target")).hasSize(4);
       assertThat(data).isEmptyDirectory();
     }
   }

@@ -20,7 +20,7 @@ class DurableResultsTest {
 
   @Test
   void comparesWithTheBestRivalThatSyncsAndHasAsManyCopies() {
-    add(DurableSystem.KAIKU, true, 1, 2_399, 500);
+    add(DurableSystem.KAIKU, true, 1, 1_999, 500);
     add(DurableSystem.NATS, true, 1, 1_000, 1_000);
     add(DurableSystem.KAFKA, true, 1, 2_000, 4_000);
     add(DurableSystem.KAFKA, false, 1, 9_000, 100);
@@ -30,12 +30,12 @@ class DurableResultsTest {
         .anyMatch(
             line ->
                 line.matches(
-                    "1 copy +events/s +2,399 +1,000 +2,000 +9,000  1.19 \\(1.2 NOT met\\)"))
-        .anyMatch(line -> line.matches("1 copy +p99 µs .* 2.00 \\(1.0 met\\)"))
+                    "1 copy +events/s +1,999 +1,000 +2,000 +9,000  0.99 \\(1.0 NOT met\\)"))
+        .anyMatch(line -> line.matches("1 copy +p99 µs .* 2.00 \\(0.4 met\\)"))
         .anyMatch(line -> line.matches("3 copies +events/s +- +9,000 +- +-"));
     assertThat(results.lines().getFirst()).contains("kafka-default");
     assertThat(results.json().json())
-        .contains("\"kafka-default\":9000.0,\"ratio\":1.19,\"target\":1.2,\"met\":false");
+        .contains("\"kafka-default\":9000.0,\"ratio\":0.99,\"target\":1.0,\"met\":false");
   }
 
   @Test
@@ -52,14 +52,14 @@ class DurableResultsTest {
 
   @Test
   void threeCopiesMustMeetTheTargetOfEachRival() {
-    add(DurableSystem.KAIKU, true, 3, 1_000, 1);
+    add(DurableSystem.KAIKU, true, 3, 800, 1);
     add(DurableSystem.KAIKU_PUBLISHER, true, 3, 5_000, 1);
     add(DurableSystem.NATS, true, 3, 900, 1);
     add(DurableSystem.KAFKA, true, 3, 1_000, 1);
 
     assertThat(results.lines())
-        .anyMatch(line -> line.endsWith("1.00 (0.9 met); to nats 1.11 (1.2 NOT met)"));
-    assertThat(results.json().json()).contains("\"target\":0.9,\"met\":false");
+        .anyMatch(line -> line.endsWith("0.80 (0.75 met); to nats 0.88 (1.0 NOT met)"));
+    assertThat(results.json().json()).contains("\"target\":0.75,\"met\":false");
   }
 
   @Test

@@ -58,9 +58,9 @@ public final class AcknowledgedLoad {
     return published;
   }
 
-  /** Publishes one event to each topic, and awaits their acknowledgement. */
-  void openTopics() throws InterruptedException {
-    for (int i = 0; i < sequences.length; i++) {
+  /** Publishes one event to each of the next topics, and awaits their acknowledgement. */
+  void openTopics(long count) throws InterruptedException {
+    for (long i = 0; i < count; i++) {
       publish(1, () -> {});
     }
     drain();

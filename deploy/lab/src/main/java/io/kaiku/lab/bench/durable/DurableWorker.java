@@ -106,7 +106,7 @@ public final class DurableWorker {
                 client::publish, topics.count(), Math.toIntExact(number.applyAsLong(0)));
       }
       case "open" -> {
-        load().openTopics();
+        load().openTopics(number.applyAsLong(0));
         return published();
       }
       case "flood" -> {
@@ -129,6 +129,8 @@ public final class DurableWorker {
         awaitRead = readBack::await;
         client.subscribe("reader" + ProcessHandle.current().pid(), readBack);
       }
+      case "subscribe-share" ->
+          subscribe(Math.toIntExact(number.applyAsLong(0)), Math.toIntExact(number.applyAsLong(1)));
       case "use-keys" -> ((KaikuLog) client).useKeys();
       case "subscribe-by-key" -> {
         var readBack = new KeyedReadBack(number.applyAsLong(1));
@@ -156,6 +158,12 @@ public final class DurableWorker {
           throw new IllegalArgumentException("unknown worker command '" + words.getFirst() + "'");
     }
     return JsonFields.event("done");
+  }
+
+  private void subscribe(int share, int shares) {
+    var readBack = new ReadBack(topics.count(), 0);
+    awaitRead = readBack::await;
+    ((KaikuLog) client).subscribeToShare(share, shares, readBack);
   }
 
   private JsonFields flood(long maxEvents, long maxSeconds) throws InterruptedException {

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 
 /** An event bus with durable topics, which it may also keep. */
 final class KaikuLog implements LogClient {
@@ -132,19 +133,30 @@ final class KaikuLog implements LogClient {
 
   /** Subscribes with a handler that runs for several keys at a time. */
   void subscribe(String name, int concurrency, Handler handler) {
-    createTopics();
-    for (int i = 0; i < topics.size(); i++) {
-      int topic = i;
-      var unused =
-          topics
-              .get(topic)
-              .consumer(name)
-              .concurrency(concurrency)
-              .start(
-                  message -> {
-                    Bytes payload = message.value();
-                    handler.on(topic, payload.array(), payload.offset(), payload.size());
-                  });
+    for (int topic = 0; topic < topicSet.count(); topic++) {
+      var unused = consume(topic, name, concurrency, handler);
     }
+  }
+
+  /** Subscribes to some topics, and waits until the subscriptions exist. */
+  void subscribeToShare(int share, int shares, Handler handler) {
+    IntStream.range(0, topicSet.count())
+        .filter(topic -> topic % shares == share)
+        .mapToObj(topic -> consume(topic, "idle", 1, handler))
+        .toList()
+        .forEach(ready -> CommandFutures.await(ready, "subscribing", CATALOGUE_TIMEOUT_S));
+  }
+
+  private CompletionStage<?> consume(int topic, String name, int concurrency, Handler handler) {
+    return bus.topic(TopicSet.nameOf(topic), Codec.bytes())
+        .durable()
+        .consumer(name)
+        .concurrency(concurrency)
+        .start(
+            message -> {
+              Bytes payload = message.value();
+              handler.on(topic, payload.array(), payload.offset(), payload.size());
+            })
+        .ready();
   }
 }

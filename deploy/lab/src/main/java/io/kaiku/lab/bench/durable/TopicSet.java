@@ -12,7 +12,11 @@ import java.util.stream.IntStream;
  */
 public record TopicSet(int count, int deduplicationS) {
   public List<String> names() {
-    return IntStream.range(0, count).mapToObj(index -> "bench" + index).toList();
+    return IntStream.range(0, count).mapToObj(TopicSet::nameOf).toList();
+  }
+
+  static String nameOf(int index) {
+    return "bench" + index;
   }
 
   public boolean hasIds() {

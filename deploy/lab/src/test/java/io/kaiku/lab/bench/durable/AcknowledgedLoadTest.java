@@ -52,7 +52,7 @@ class AcknowledgedLoadTest {
             4,
             512);
 
-    load.openTopics();
+    load.openTopics(4);
     load.flood(512, () -> false);
 
     assertThat(events).containsOnly(129);
