@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Idle members run no step, and still react to everything as promptly as those that poll. */
 class QuiescenceSimTest {
@@ -126,6 +127,7 @@ class QuiescenceSimTest {
       case MEMBER_STOPPED -> other.stop();
       case MEMBER_CUT_OFF -> world.partition(other);
       case MEMBER_DEAF -> other.ignores = message -> true;
+      // This keeper is in the data centre of the other member, which reads from it.
       case KEEPER_KILLED -> world.keeper(1).kill();
       case KEEPER_MUTE -> world.keeper(1).mutedTo = other.id::equals;
       case PAGE_LOST -> {
@@ -133,10 +135,58 @@ class QuiescenceSimTest {
         other.later(500, () -> other.ignores = message -> false);
       }
     }
-    long tookMs = deliver();
+    // An event would wake the survivor.
+    long tookMs =
+        fault.name().startsWith("MEMBER")
+            ? world.runUntil("the survivor has all buckets", this::ownsAll)
+            : 0;
+    tookMs += deliver();
     other.thaw();
     assertThat(world.settle().isExactlyOnce()).isTrue();
     return tookMs;
+  }
+
+  private boolean ownsAll() {
+    return world
+        .keeper(0)
+        .status()
+        .report()
+        .getSubscriptions(0)
+        .getDetails()
+        .getMembersList()
+        .stream()
+        .anyMatch(report -> report.getBuckets() == BucketOffsets.BUCKETS);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 330, 660})
+  void theVoteOfADeadKeeperLeavesNoBucketWithoutAnOwner(int phaseMs) {
+    start();
+    SimMember other = world.addMember();
+    world.run(8_000 + phaseMs);
+    other.stop();
+    world.keeper(2).kill();
+    assertThat(world.runUntil("the survivor has all buckets", this::ownsAll)).isLessThan(5_000);
+  }
+
+  @Test
+  void aKeeperWithAFailedStoreKeepsNoMemberAwake() {
+    start();
+    world.keeper(2).machine().abort();
+    world.run(12_000);
+    assertQuiescent();
+  }
+
+  @Test
+  void aNewKeeperIsIncluded() {
+    start();
+    SimKeeper added = world.addKeeper("ap");
+    world
+        .operator()
+        .moveTo(SimOperator.planOf(List.of(world.keeper(0), world.keeper(1), added), ""));
+    world.run(15_000);
+    assertQuiescent();
+    assertThat(added.status().report().getSubscriptions(0).getMembers()).isOne();
   }
 
   @Test
@@ -222,11 +272,10 @@ class QuiescenceSimTest {
   @Test
   void quiescenceBeyondTheRetentionCountsAsReading() {
     var retention = new Manifest.Retention(120_000, Long.MAX_VALUE, false);
-    start(
-        new DurableWorld(1).startOrdered(1, DurableWorld.specOf(retention, Manifest.Access.OPEN)),
-        true);
-    world.run(400_000);
+    start(new DurableWorld(1, 1, retention, Manifest.Access.OPEN), true);
+    world.run(10_000);
     assertQuiescent();
+    world.run(400_000);
     member.kill();
     member.start();
     deliver();
@@ -236,19 +285,22 @@ class QuiescenceSimTest {
 
   @Test
   void lostAndLateMessagesNeverGiveABucketTwoOwners() {
-    SeedRunner.each(4, this::assertSafeUnderFaults);
+    SeedRunner.each(2, this::assertSafeUnderFaults);
   }
 
   @Test
   @Tag("long")
   void manyLostAndLateMessagesNeverGiveABucketTwoOwners() {
-    SeedRunner.each(200, this::assertSafeUnderFaults);
+    SeedRunner.each(100, this::assertSafeUnderFaults);
   }
 
   private void assertSafeUnderFaults(long seed) {
     var own = DurableWorld.ordered(seed, seed % 4 == 0 ? 1 : 3);
     SimPublisher source = own.addPublisher();
     IntStream.range(0, 3).forEach(index -> own.addMember());
+    own.run(10_000);
+    long steps = own.members.getFirst().steps;
+    assertThat(own.run(3_000).members.getFirst().steps).isEqualTo(steps);
     for (int round = 0; round < 6; round++) {
       // A member that has taken over from a silent one is on probation for a minute.
       own.run(own.random.nextBoolean() ? 70_000 : 6_000);

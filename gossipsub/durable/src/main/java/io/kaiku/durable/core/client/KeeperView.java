@@ -389,6 +389,11 @@ public final class KeeperView {
     return keepers().stream().filter(keeper -> isReachable(keeper, nowMs)).toList();
   }
 
+  /** Returns the keepers that are {@linkplain #isInService in service}. */
+  public List<PeerId> inService(long nowMs) {
+    return keepers().stream().filter(keeper -> isInService(keeper, nowMs)).toList();
+  }
+
   /** Returns why a reachable keeper refuses this peer's batches, or null. */
   public @Nullable Refusal refusalOf(PeerId keeper, long nowMs) {
     return isReachable(keeper, nowMs) ? descriptionOf(keeper).refusal() : null;
@@ -440,8 +445,7 @@ public final class KeeperView {
 
   /** Returns a keeper to read from: one in this data centre if possible, and then the fastest. */
   public @Nullable PeerId nearest(long nowMs) {
-    return reachable(nowMs).stream()
-        .filter(keeper -> isInService(keeper, nowMs))
+    return inService(nowMs).stream()
         .min(Comparator.comparing(this::isRemote).thenComparingLong(this::roundTripMs))
         .orElse(null);
   }

@@ -5,7 +5,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Renew;
 import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -19,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,11 +40,17 @@ public final class CoalescedHeartbeat {
   /**
    * What a member needs from its keepers.
    *
-   * @param accepting the keepers that have sent {@link Quiesced}; the others were unreachable
+   * @param accepting the keepers that have sent {@link Quiesced}
+   * @param absent the keepers whose return wakes it
    * @param primary the keeper at which its read waits, or null
    * @param untilMs when it is woken at the latest
    */
-  record Terms(Manifest manifest, Set<PeerId> accepting, @Nullable PeerId primary, long untilMs) {}
+  record Terms(
+      List<PeerId> accepting,
+      List<PeerId> absent,
+      int majority,
+      @Nullable PeerId primary,
+      long untilMs) {}
 
   /**
    * What one keeper has done for a member.
@@ -113,11 +119,11 @@ public final class CoalescedHeartbeat {
 
     void enter(Terms terms, long nowMs) {
       synchronized (CoalescedHeartbeat.this) {
-        majority = terms.manifest.majority();
+        majority = terms.majority;
         sinceMs = nowMs;
         untilMs = terms.untilMs;
         votes =
-            terms.manifest.keepers().keySet().stream()
+            Stream.concat(terms.accepting.stream(), terms.absent.stream())
                 .map(keeper -> new Vote(this, links.computeIfAbsent(keeper, Link::new), terms))
                 .toList();
         slots.add(this);

@@ -7,10 +7,13 @@ import io.kaiku.durable.core.rpc.FailureState.Retry;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -146,6 +149,11 @@ final class KeeperVotes {
         .filter(vote -> isRecent(vote, nowMs))
         .forEach(vote -> members.addAll(vote.members));
     return members;
+  }
+
+  /** Returns whether some keepers each report exactly these members, so no other vote matters. */
+  boolean areUnanimous(Collection<PeerId> keepers, Set<Long> members) {
+    return voters(vote -> members.equals(new HashSet<>(vote.members))).containsAll(keepers);
   }
 
   /**

@@ -12,7 +12,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Outbox;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -23,18 +23,18 @@ import org.jspecify.annotations.Nullable;
  * CoalescedHeartbeat}.
  *
  * <p>The member offers that during a <em>series</em> of heartbeats that only renew the same leases.
- * It becomes quiescent once all reachable keepers have accepted any heartbeat of the series, so
- * slow keepers can shed their load too. Its read keeps waiting, so the next event has no extra
- * delay.
+ * It becomes quiescent once all working keepers have accepted any heartbeat of the series, so slow
+ * keepers can shed their load too. Its read keeps waiting, so the next event has no extra delay.
  */
 final class Quiescence {
   /** Releases before 1.2 never accept. */
   private static final Backoff OFFERS = new Backoff(1_000, 30_000);
 
-  /**
-   * A member wakes after up to twice this time, to forget old streams and to compare the clocks.
-   */
-  private static final long MIN_PERIOD_MS = 1_800_000;
+  /** A member wakes within this time, to forget old streams and to compare the clocks. */
+  private static final long MAX_PERIOD_MS = 3_600_000;
+
+  /** The same while a keeper responds but is of no use, because nothing reports its recovery. */
+  private static final long DEGRADED_PERIOD_MS = 120_000;
 
   private final KeeperView view;
   private final KeeperVotes votes;
@@ -43,11 +43,12 @@ final class Quiescence {
   private final CoalescedHeartbeat.Slot slot;
   private @Nullable Series series;
   private boolean isQuiescent;
+  private List<PeerId> absent = List.of();
 
   private static final class Series {
     final long firstRequest;
     final List<Claim> claims;
-    final Set<PeerId> accepting = new HashSet<>();
+    final Set<PeerId> accepting = new LinkedHashSet<>();
     long offerDueMs = Long.MIN_VALUE;
     int offers;
 
@@ -74,12 +75,12 @@ final class Quiescence {
     return isQuiescent;
   }
 
-  /** Follows each heartbeat that the member sends while it has work. */
+  /** Ends the series, because the member has sent a heartbeat while it has work. */
   void onBusyHeartbeat() {
     series = null;
   }
 
-  /** Follows each other heartbeat. */
+  /** Begins or continues a series, and makes an offer if one is due. */
   void onIdleHeartbeat(String name, long request, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (series == null || !series.claims.equals(leases.claims())) {
       series = new Series(request, leases.claims());
@@ -87,7 +88,7 @@ final class Quiescence {
       series.offerDueMs = nowMs + OFFERS.delayMs(series.offers++);
       // The keepers report only the changes that follow the offer.
       view.refresh(nowMs, out);
-      for (PeerId keeper : view.reachable(nowMs)) {
+      for (PeerId keeper : view.inService(nowMs)) {
         if (!series.accepting.contains(keeper)) {
           out.send(
               keeper,
@@ -114,23 +115,48 @@ final class Quiescence {
     }
   }
 
-  /** Returns whether enough keepers have accepted. */
-  boolean isAgreed(long nowMs) {
+  /**
+   * Returns whether enough keepers have accepted.
+   *
+   * @param members those from which the share was computed. The expiry of a silent keeper's vote
+   *     would wake no member, so it must not change them.
+   */
+  boolean isAgreed(Set<Long> members, long nowMs) {
     return series != null
         && !series.accepting.isEmpty()
         && view.isMajority(series.accepting)
-        && series.accepting.containsAll(view.reachable(nowMs))
+        && series.accepting.containsAll(view.inService(nowMs))
+        && votes.areUnanimous(series.accepting, members)
         && series.claims.equals(leases.claims())
         && reader.isQuiet(nowMs);
   }
 
   /** Makes a member quiescent that has no work, once that {@link #isAgreed}. */
   void enter(long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    long untilMs = nowMs + MIN_PERIOD_MS + Math.floorMod(view.client, MIN_PERIOD_MS);
+    Set<PeerId> accepting = Objects.requireNonNull(series).accepting;
+    absent =
+        view.keepers().stream()
+            .filter(
+                keeper ->
+                    !accepting.contains(keeper)
+                        && !view.isReachable(keeper, nowMs)
+                        && view.config.trust().denialOf(keeper) == null)
+            .toList();
+    boolean isDegraded = accepting.size() + absent.size() < view.keepers().size();
+    // After a longer period, the grant of a lagging keeper could make the subscription look
+    // abandoned.
+    long halfMs =
+        Math.max(
+            1,
+            Math.min(
+                    isDegraded ? DEGRADED_PERIOD_MS : MAX_PERIOD_MS,
+                    manifest().retention().maxAgeMs())
+                / 2);
+    long untilMs = nowMs + halfMs + Math.floorMod(view.client, halfMs);
     PeerId primary = reader.suspend(nowMs, out);
     slot.enter(
         new CoalescedHeartbeat.Terms(
-            manifest(), Objects.requireNonNull(series).accepting, primary, untilMs),
+            List.copyOf(accepting), absent, manifest().majority(), primary, untilMs),
         nowMs);
     series = null;
     isQuiescent = true;
@@ -145,7 +171,8 @@ final class Quiescence {
       case In.Do<?, ?, ?> command -> true;
       case In.PeerUp<?, ?, ?> up -> view.keepers().contains(up.peer());
       case In.PeerDown<?, ?, ?> down -> view.keepers().contains(down.peer());
-      default -> isAwaitedPage(in);
+      case In.Received<?, ?, ?> received -> absent.contains(received.from()) || isAwaitedPage(in);
+      default -> false;
     };
   }
 

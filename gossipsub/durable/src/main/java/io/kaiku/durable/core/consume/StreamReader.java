@@ -353,7 +353,7 @@ final class StreamReader {
             || (primary != null
                 && view.isInService(primary, nowMs)
                 && isCaughtUp()
-                && completeKeepers().containsAll(view.reachable(nowMs))));
+                && completeKeepers().containsAll(view.inService(nowMs))));
   }
 
   /**
@@ -381,6 +381,7 @@ final class StreamReader {
   void resume(boolean isAnswered, long nowMs) {
     sources.forEach(
         (keeper, source) -> {
+          // The keeper may have lost its right while the request was waiting.
           if (!isAnswered || view.config.trust().denialOf(keeper) != null) {
             source.request = 0;
           }

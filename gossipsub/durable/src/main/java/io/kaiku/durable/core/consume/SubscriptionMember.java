@@ -592,7 +592,10 @@ public final class SubscriptionMember
     }
     awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
     finalRequest = isFinal ? lastRequest : finalRequest;
-    if (quiescence != null && quiescence.isAgreed(nowMs) && isIdle(nowMs) && awaitsNothing()) {
+    if (quiescence != null
+        && quiescence.isAgreed(members, nowMs)
+        && isIdle(nowMs)
+        && awaitsNothing()) {
       quiescence.enter(nowMs, out);
     } else {
       reader.request(nowMs, out);

@@ -40,7 +40,9 @@ public final class KeeperHost {
   /** The time between two ticks. */
   public static final long TICK_MS = 250;
 
-  /** How long a topic is in use after a request. It exceeds the longest wait of a read. */
+  /**
+   * How long a topic is in use after a request. Only the read of a quiescent member waits longer.
+   */
   static final long ACTIVE_MS = 12_000;
 
   private static final KeeperEvent ABANDONED =

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class OrderedTopics {
 
-  static final long IDLE_TICK_MS = 20_000;
+  private static final long IDLE_TICK_MS = 20_000;
   private static final int TOPICS_PER_SYNC = 256;
 
   final KeeperHost host;

@@ -19,15 +19,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * The idle members of all topics whose heartbeats a {@link Renew} repeats. A member is renewed only
  * while its heartbeat and its read would have the same responses as before. Otherwise it is
- * declined, and sends them itself. A renewal does not count as a use of the topic, which thus needs
- * no ticks.
+ * declined, and sends them itself. A renewal does not keep an ordered topic ticking.
  */
 public final class QuiescentMembers {
-  /**
-   * The horizon of an unused topic moves in steps. With a shorter retention, one step could make a
-   * subscription look abandoned.
-   */
-  private static final long MIN_RETENTION_MS = 3 * OrderedTopics.IDLE_TICK_MS;
+  /** With a shorter retention, members would have to wake all the time. */
+  private static final long MIN_RETENTION_MS = 60_000;
 
   private static final long SWEEP_MS = 30_000;
 
