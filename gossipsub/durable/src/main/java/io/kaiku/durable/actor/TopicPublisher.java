@@ -5,6 +5,7 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.publish.DurablePublisher;
 import io.kaiku.durable.core.publish.OpenStream;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
@@ -12,6 +13,8 @@ import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -50,6 +53,10 @@ public final class TopicPublisher
   /** The events that the machine has not seen. Guarded by this. */
   private Queued queued = new Queued(new ArrayList<>(), new ArrayList<>());
 
+  /** The bytes of further events at which the actor is woken. Guarded by this. */
+  private long wakeBytes;
+
+  private long queuedBytes;
   private boolean aborted;
 
   /** Whether it has ended because it was idle. Guarded by this. */
@@ -122,10 +129,20 @@ public final class TopicPublisher
     queued.entries.add(entry);
     if (aborted) {
       abort();
-    } else if (queued.events.size() == 1) {
-      actor().execute(this::submit);
+    } else {
+      queuedBytes += Math.max(event.bytes, Batch.MAX_BYTES / Batch.MAX_EVENTS);
+      wakeAt(wakeBytes);
     }
     return true;
+  }
+
+  /** Events that would only wait in the machine stay here, which saves a wake-up for each. */
+  private synchronized void wakeAt(long bytes) {
+    wakeBytes = bytes;
+    if (queuedBytes > bytes) {
+      wakeBytes = Long.MAX_VALUE;
+      actor().execute(this::wake);
+    }
   }
 
   /**
@@ -145,34 +162,54 @@ public final class TopicPublisher
 
   private synchronized Queued takeQueued() {
     Queued taken = queued;
+    queuedBytes = 0;
     queued = new Queued(new ArrayList<>(), new ArrayList<>());
     return taken;
   }
 
-  private void submit() {
+  private DurablePublisher.@Nullable Publish submit() {
     Queued taken = takeQueued();
+    if (taken.events.isEmpty()) {
+      return null;
+    }
     long firstToken = nextToken;
     taken.events.forEach(event -> submitted.put(nextToken++, event));
     int maxBatchBytes =
         isLive
             ? pubSub.settings().router().maxMessageBytes(pubSub.publishConfig(topic))
             : Batch.MAX_BYTES;
-    command(new DurablePublisher.Publish(firstToken, taken.entries, maxBatchBytes));
+    return new DurablePublisher.Publish(firstToken, taken.entries, maxBatchBytes);
   }
 
   @Override
-  DurablePublisher createMachine(ClientConfig config, RandomGenerator random) {
-    return new DurablePublisher(
-        config,
-        pubSub.batches().author(),
-        destination.mailbox(),
-        module.suspended.take(destination),
-        random);
+  Machine<DurablePublisher.Command, DurableMessage, DurablePublisher.Timer, DurablePublisher.Event>
+      createMachine(ClientConfig config, RandomGenerator random) {
+    var machine =
+        new DurablePublisher(
+            config,
+            pubSub.batches().author(),
+            destination.mailbox(),
+            module.suspended.take(destination),
+            random);
+    return (in, nowMs, out) -> {
+      DurablePublisher.Publish events = submit();
+      if (events != null) {
+        machine.handle(new In.Do<>(events), nowMs, out);
+      }
+      if (events == null || !(in instanceof In.Do)) {
+        machine.handle(in, nowMs, out);
+      }
+      wakeAt(machine.unneededBytes());
+    };
   }
 
   @Override
   void onStart() {
-    submit();
+    wake();
+  }
+
+  private void wake() {
+    command(new DurablePublisher.Start());
   }
 
   @Override

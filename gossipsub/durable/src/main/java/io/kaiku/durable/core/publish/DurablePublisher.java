@@ -206,6 +206,17 @@ public final class DurablePublisher
     }
   }
 
+  /**
+   * Returns how many bytes of new events it does not need before its next input, because they would
+   * only wait behind others. That input comes within a tick.
+   */
+  public long unneededBytes() {
+    if (queue.isEmpty()) {
+      return 0;
+    }
+    return queuedBytes < maxBatchBytes ? maxBatchBytes - queuedBytes : Long.MAX_VALUE;
+  }
+
   private void enqueue(Publish events, long nowMs) {
     maxBatchBytes = Math.min(Batch.MAX_BYTES, events.maxBatchBytes);
     long token = events.firstToken;
