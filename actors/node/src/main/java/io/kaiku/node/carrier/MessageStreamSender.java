@@ -83,6 +83,11 @@ final class MessageStreamSender {
   /** Whether the event loop has taken a frame from the queue and not yet recorded it as sent. */
   private volatile boolean polling;
 
+  /** Whether a timer is about to request an acknowledgement; see {@link SparseAcks}. */
+  private volatile boolean isDeferring;
+
+  private volatile boolean isFinishing;
+
   /** What the peer has stated in its acknowledgements on the current substream. */
   private volatile boolean acceptsCompressed;
 
@@ -254,6 +259,7 @@ final class MessageStreamSender {
 
   private void startWriting(Substream opened) {
     FrameWriter started = new FrameWriter(opened.outbound(), this::poll);
+    isFinishing = false;
     writer = started;
     started.start(carrier.codec().preamble(opened.protocol()));
   }
@@ -319,6 +325,7 @@ final class MessageStreamSender {
 
   /** Closes the substream for writing once the queue is empty. */
   void finish() {
+    isFinishing = true;
     FrameWriter current = writer;
     if (current != null) {
       current.finish();
@@ -387,14 +394,35 @@ final class MessageStreamSender {
       if (tracker.pollRequest(false, nowMs)) {
         return ACK_REQUEST;
       }
-      next = migrating || !tracker.makeRoom() ? null : queue.poll(nowMs);
+      boolean mayWrite = !migrating && tracker.makeRoom();
+      next = mayWrite ? queue.poll(nowMs) : null;
       if (next == null) {
-        return tracker.pollRequest(true, nowMs) ? ACK_REQUEST : null;
+        return !(mayWrite && deferRequest(tracker, nowMs)) && tracker.pollRequest(true, nowMs)
+            ? ACK_REQUEST
+            : null;
       }
       Frame frame = next.frame;
       tracker.onSent(frame, frame.framed().size(), frame.confirmed() ? frame.key() : null);
     }
     return next.write(acceptsCompressed);
+  }
+
+  /** Returns whether a timer will request the acknowledgement. A circuit can end at any byte. */
+  private boolean deferRequest(AckTracker<Frame> tracker, long nowMs) {
+    long delayMs =
+        !isFinishing && carrier.codec() instanceof SparseAcks sparse && !isLimited()
+            ? tracker.deferralMs(sparse.ackIntervalMs(), nowMs)
+            : 0;
+    if (delayMs > 0 && !isDeferring) {
+      isDeferring = true;
+      host.stepLater(
+          delayMs,
+          () -> {
+            isDeferring = false;
+            wake();
+          });
+    }
+    return delayMs > 0;
   }
 
   /** Handles bytes from the peer, each of which is the response to one {@link #ACK_REQUEST}. */
@@ -424,7 +452,8 @@ final class MessageStreamSender {
 
   /** Returns whether frames are unsent or unacknowledged, and the peer is still making progress. */
   boolean isFlushing(long nowMs) {
-    boolean pending = !queue.isEmpty() || polling || withAcks(AckTracker::isWaiting, false);
+    boolean pending =
+        !queue.isEmpty() || polling || isDeferring || withAcks(AckTracker::isWaiting, false);
     return pending
         && !recovery.isIdle()
         && silenceMs(nowMs) < STALL_MS

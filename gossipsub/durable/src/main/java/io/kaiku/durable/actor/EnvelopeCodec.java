@@ -10,6 +10,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.LinkCodec;
 import io.kaiku.node.carrier.LoopAffinity;
+import io.kaiku.node.carrier.SparseAcks;
 import java.util.List;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -19,9 +20,11 @@ import org.jspecify.annotations.Nullable;
  * that a transfer does not delay leases and acknowledgements. Pulses go first, so that the polls of
  * thousands of topics do not make a member look absent.
  */
-final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity {
+final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity, SparseAcks {
   /** Requests are repeated, so an older message is of no use. */
   private static final long TTL_MS = 30_000;
+
+  private static final long ACK_INTERVAL_MS = 100;
 
   /** Knows the data centres and the settings of topics; null if nothing is compressed. */
   private final @Nullable PubSub pubSub;
@@ -34,6 +37,11 @@ final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity {
   @Override
   public boolean mayRunOn(Executor loop) {
     return true;
+  }
+
+  @Override
+  public long ackIntervalMs() {
+    return ACK_INTERVAL_MS;
   }
 
   @Override

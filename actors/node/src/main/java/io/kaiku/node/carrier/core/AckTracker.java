@@ -45,6 +45,7 @@ public final class AckTracker<F> {
   private long newBytes;
 
   private long silentSinceMs;
+  private long requestedMs = Long.MIN_VALUE;
 
   /**
    * The estimated round-trip time of an acknowledgement request on an otherwise idle substream, or
@@ -103,10 +104,21 @@ public final class AckTracker<F> {
       silentSinceMs = nowMs;
     }
     requests.add(new Request(newKeys, newFrames, newBytes, nowMs));
+    requestedMs = nowMs;
     newKeys = new ArrayList<>();
     newFrames = 0;
     newBytes = 0;
     return true;
+  }
+
+  /**
+   * Returns how long an idle sender may put off its next request, if it wants only one in each
+   * interval. That is 0 if it needs none, or if a caller awaits the acknowledgement.
+   */
+  public long deferralMs(long intervalMs, long nowMs) {
+    return newFrames == 0 || !newKeys.isEmpty() || requestedMs <= nowMs - intervalMs
+        ? 0
+        : requestedMs + intervalMs - nowMs;
   }
 
   /**

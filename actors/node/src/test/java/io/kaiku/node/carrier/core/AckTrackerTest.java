@@ -125,4 +125,17 @@ class AckTrackerTest {
     acks.onSent(0, 1, key);
     assertThat(acks.pollRequest(true, nowMs)).isTrue();
   }
+
+  @Test
+  void onlyABusySenderWithoutAWaitingCallerDefersItsRequest() {
+    acks.onSent(0, 1, null);
+    assertThat(acks.deferralMs(100, 0)).isZero();
+    assertThat(acks.pollRequest(true, 0)).isTrue();
+    assertThat(acks.deferralMs(100, 10)).isZero();
+    acks.onSent(0, 1, null);
+    assertThat(acks.deferralMs(100, 10)).isEqualTo(90);
+    assertThat(acks.deferralMs(100, 100)).isZero();
+    acks.onSent(0, 1, "awaited");
+    assertThat(acks.deferralMs(100, 10)).isZero();
+  }
 }
