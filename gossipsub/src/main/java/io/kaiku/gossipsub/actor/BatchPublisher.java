@@ -92,7 +92,8 @@ public final class BatchPublisher {
    *
    * @param optional further attributes, which are added if the topic has batches and they fit
    * @param trace whether to ask the {@link PubSub.Tracer} to trace the event's batch
-   * @return the same instance for all events of a batch; callers must not complete it
+   * @return the same instance for all events of a batch; callers must not complete it, and their
+   *     callbacks must not block
    */
   public CompletionStage<PublishResult> publish(
       String topic, Batch.Entry given, Bytes optional, long maxBlockMs, boolean trace) {
@@ -144,7 +145,8 @@ public final class BatchPublisher {
 
   /**
    * Publishes a batch that the caller has sealed with the {@link #author}. The caller must keep the
-   * order of its stream, and limit the number of batches without a result.
+   * order of its stream, and limit the number of batches without a result. Its callbacks must not
+   * block.
    */
   public CompletionStage<PublishResult> publishSealed(Batch sealed) {
     var batch = new OpenBatch();
@@ -152,7 +154,7 @@ public final class BatchPublisher {
     inFlight.put(key, batch);
     return pubSub
         .publishQueue
-        .publishBatch(sealed.message())
+        .publishBatch(sealed.message(), true)
         .thenCompose(result -> CopyPublisher.combine(result, batch.copies))
         .whenComplete((result, failure) -> inFlight.remove(key));
   }
@@ -175,7 +177,12 @@ public final class BatchPublisher {
     while (batch == null) {
       batch = writerOf(topic).addAlone(config, event, trace);
     }
-    return new SingleEvent(batch.sealed, batch.result);
+    return new SingleEvent(batch.sealed, offRouter(batch.result));
+  }
+
+  /** Returns a stage with the same result, whose callbacks may block. */
+  CompletionStage<PublishResult> offRouter(CompletionStage<PublishResult> result) {
+    return result.thenApplyAsync(same -> same, pubSub.executor);
   }
 
   /** Publishes the plain copies of a batch. Its result waits for them, unless it is complete. */
@@ -331,7 +338,8 @@ public final class BatchPublisher {
       sealer.onSealed(slot);
       long key = batch.sealed.seqnoOf(0);
       inFlight.put(key, batch);
-      CompletionStage<PublishResult> sent = pubSub.publishQueue.publishBatch(message);
+      CompletionStage<PublishResult> sent =
+          pubSub.publishQueue.publishBatch(message, batch.events == 1);
       sealedNanos = System.nanoTime();
       var unused =
           sent.thenCompose(result -> CopyPublisher.combine(result, batch.copies))

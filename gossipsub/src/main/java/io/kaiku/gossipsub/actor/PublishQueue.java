@@ -32,7 +32,8 @@ final class PublishQueue {
   private long lastToken;
   private boolean closed;
 
-  private record Request(GossipMessage message, CompletableFuture<PublishResult> result) {}
+  private record Request(
+      GossipMessage message, CompletableFuture<PublishResult> result, boolean isDirect) {}
 
   /**
    * Creates an empty queue.
@@ -49,7 +50,7 @@ final class PublishQueue {
 
   /** Queues a plain message; see {@link PubSub#publish}. */
   CompletionStage<PublishResult> publish(GossipMessage message, long maxBlockMs) {
-    var request = new Request(message, new CompletableFuture<>());
+    var request = new Request(message, new CompletableFuture<>(), false);
     PublishWindow.Waiter waiter =
         window.acquireInTurn(
             message.topic(),
@@ -75,9 +76,14 @@ final class PublishQueue {
     }
   }
 
-  /** Queues a batch, whose events have passed a window of their own. */
-  CompletionStage<PublishResult> publishBatch(GossipMessage batch) {
-    var request = new Request(batch, new CompletableFuture<>());
+  /**
+   * Queues a batch, whose events have passed a window of their own.
+   *
+   * @param isDirect whether the router itself reports a success, which saves a thread. The
+   *     callbacks must then be brief.
+   */
+  CompletionStage<PublishResult> publishBatch(GossipMessage batch, boolean isDirect) {
+    var request = new Request(batch, new CompletableFuture<>(), isDirect);
     enqueue(request);
     return request.result;
   }
@@ -142,7 +148,11 @@ final class PublishQueue {
     Request request = remove(token);
     if (request != null) {
       onEvents.accept(request.message.publishedEvents());
-      executor.execute(() -> request.result.complete(result));
+      if (request.isDirect) {
+        request.result.complete(result);
+      } else {
+        executor.execute(() -> request.result.complete(result));
+      }
     }
     return request != null;
   }

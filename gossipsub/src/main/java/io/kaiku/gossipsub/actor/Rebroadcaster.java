@@ -125,8 +125,10 @@ public final class Rebroadcaster {
       return CompletableFuture.completedFuture(
           new PublishResult(topic, Bytes.EMPTY, List.of(), List.of(), List.of()));
     }
+    BatchPublisher batches = pubSub.batches();
     CompletionStage<PublishResult> result =
-        enqueue(() -> pubSub.batches().publish(topic, event, Bytes.EMPTY, TIMEOUT_MS, false));
+        enqueue(
+            () -> batches.offRouter(batches.publish(topic, event, Bytes.EMPTY, TIMEOUT_MS, false)));
     return isSubscribed ? result.thenApply(published -> withSelf(published, false)) : result;
   }
 

@@ -6,6 +6,7 @@ import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -135,5 +136,18 @@ class PublishQueueTest {
 
     assertThat(queue.abort()).isEqualTo(1);
     assertFailed(admitted, PublishException.Stopping.class);
+  }
+
+  @Test
+  void aDirectResultStartsNoThread() {
+    List<Runnable> threads = new ArrayList<>();
+    var own = new PublishQueue(new PublishWindow(3, 65_536, threads::add), threads::add, () -> {});
+    var direct = own.publishBatch(message("a"), true);
+    var other = own.publishBatch(message("b"), false);
+    own.complete(1, RESULT, events -> {});
+    own.complete(2, RESULT, events -> {});
+    assertThat(direct).isCompletedWithValue(RESULT);
+    assertThat(other).isNotDone();
+    assertThat(threads).hasSize(1);
   }
 }

@@ -5,6 +5,7 @@ import io.kaiku.streams.internal.flow.ObservedFuture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * Completes the futures of the events that share one publish result. Thread-safe.
  *
  * <p>The futures without callbacks are completed in a loop. Each of the others is completed on a
- * thread of its own, so that a callback that blocks does not delay the other callbacks.
+ * thread of its own, so that a callback that blocks does not delay the other callbacks. The router
+ * itself completes a single event, so that also needs a thread if it can gain a callback unnoticed.
  */
 final class BatchCompletion<R> {
 
@@ -53,7 +55,7 @@ final class BatchCompletion<R> {
       outcome = new Outcome<>(value, failure);
     }
     for (EventFuture future : futures) {
-      if (future.mayHaveCallbacks()) {
+      if (future.mayHaveCallbacks() || (futures.size() == 1 && future.isExposed())) {
         ApiFutures.runCallback(future::settle);
       } else {
         future.settle();
@@ -63,6 +65,20 @@ final class BatchCompletion<R> {
   }
 
   private final class EventFuture extends ObservedFuture<R> {
+    private volatile boolean isConverted;
+
+    /** Returns whether code outside Kaiku could run when it completes. */
+    boolean isExposed() {
+      return isConverted || isWatched();
+    }
+
+    /** Stages such as {@code allOf} attach themselves to the result of this method. */
+    @Override
+    public CompletableFuture<R> toCompletableFuture() {
+      isConverted = true;
+      onObserved();
+      return this;
+    }
 
     /**
      * Completes this future if the outcome is known. A caller that attaches a callback while {@link

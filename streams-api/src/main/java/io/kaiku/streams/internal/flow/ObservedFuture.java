@@ -150,6 +150,10 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
     return observed;
   }
 
+  protected final boolean isWatched() {
+    return watcher != null;
+  }
+
   /** Returns whether completing this future may do more than wake a thread. */
   public final boolean mayHaveCallbacks() {
     // Stages such as thenCompose add a dependent without creating a stage through this future.

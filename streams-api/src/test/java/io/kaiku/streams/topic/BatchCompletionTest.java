@@ -1,0 +1,41 @@
+package io.kaiku.streams.topic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.internal.flow.ObservedFuture;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Test;
+
+class BatchCompletionTest {
+  private static BatchCompletion<String> newCompletion() {
+    return new BatchCompletion<>(new CompletableFuture<>(), failure -> {});
+  }
+
+  @Test
+  void aResultWithoutADependantIsCompletedAtOnce() {
+    BatchCompletion<String> completion = newCompletion();
+    var future = (CompletableFuture<String>) completion.newFuture();
+    completion.complete("sent", null);
+    assertThat(future.isDone()).isTrue();
+  }
+
+  @Test
+  void noCallbackOfASingleEventRunsOnTheRouter() {
+    List<BiConsumer<CompletionStage<String>, Runnable>> dependants =
+        List.of(
+            (stage, callback) -> stage.thenRun(callback),
+            (stage, callback) ->
+                CompletableFuture.completedStage("").thenCompose(none -> stage).thenRun(callback),
+            (stage, callback) -> ((ObservedFuture<String>) stage).watch(failure -> callback.run()));
+    for (var dependant : dependants) {
+      BatchCompletion<String> completion = newCompletion();
+      var thread = new CompletableFuture<Thread>();
+      dependant.accept(completion.newFuture(), () -> thread.complete(Thread.currentThread()));
+      completion.complete("sent", null);
+      assertThat(thread.join()).isNotEqualTo(Thread.currentThread());
+    }
+  }
+}
