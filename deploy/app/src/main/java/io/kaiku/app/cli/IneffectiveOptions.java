@@ -79,6 +79,7 @@ final class IneffectiveOptions {
         checkDefaultAddresses();
       }
       case "reply", "listen", "perf serve" -> checkDefaultAddresses();
+      case "bench all" -> yieldsTo("--runs|--long-warm-up", "--quick");
       case "pub" -> yieldsTo("--wait", "--durable");
       case "bridge" -> {
         needs("--skip-rejected", "--from-kafka");
