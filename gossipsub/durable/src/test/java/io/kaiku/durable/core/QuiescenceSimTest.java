@@ -178,6 +178,16 @@ class QuiescenceSimTest {
   }
 
   @Test
+  void aShortStallOfAllKeepersWakesNoMember() {
+    start();
+    long before = steps();
+    world.keepers.forEach(SimKeeper::freeze);
+    world.run(4_500).keepers.forEach(SimKeeper::thaw);
+    world.run(10_000);
+    assertThat(steps()).isEqualTo(before);
+  }
+
+  @Test
   void aNewKeeperIsIncluded() {
     start();
     SimKeeper added = world.addKeeper("ap");

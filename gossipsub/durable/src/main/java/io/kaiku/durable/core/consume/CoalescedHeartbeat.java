@@ -1,6 +1,5 @@
 package io.kaiku.durable.core.consume;
 
-import io.kaiku.durable.core.client.KeeperView;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Renew;
@@ -19,38 +18,41 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sends each keeper one {@link Renew} a second for all quiescent members of a peer, and wakes a
  * member when that is no longer enough for it. Thread-safe.
+ *
+ * <p>Waking all members at once can overload the keepers for good. A silent keeper therefore wakes
+ * none while the leases are safe, and members that a majority still renews wake a few at a time.
+ * Real news reaches a majority, so it is not delayed.
  */
 public final class CoalescedHeartbeat {
   /** The time between two calls of {@link #tick}. */
   public static final long INTERVAL_MS = 1_000;
 
-  /** How old a member's latest renewal may be at a keeper that responds, but late. */
+  /** How old a renewal may be. A member thus wakes before its leases end. */
   private static final long MAX_LAG_MS = Leases.DURATION_MS * 2 / 3;
+
+  /** The wake-ups that are not urgent are spread over about this many ticks. */
+  private static final int WAKE_TICKS = 30;
+
+  private static final int MIN_WAKES_PER_TICK = 4;
 
   private final long id;
   private final Set<Slot> slots = new LinkedHashSet<>();
   private final Map<PeerId, Link> links = new LinkedHashMap<>();
   private long lastRequest;
+  private int wakePermits = MIN_WAKES_PER_TICK;
 
   /**
    * What a member needs from its keepers.
    *
    * @param accepting the keepers that have sent {@link Quiesced}
    * @param absent the keepers whose return wakes it
-   * @param primary the keeper at which its read waits, or null
-   * @param untilMs when it is woken at the latest
+   * @param untilMs when it wakes even without news
    */
-  record Terms(
-      List<PeerId> accepting,
-      List<PeerId> absent,
-      int majority,
-      @Nullable PeerId primary,
-      long untilMs) {}
+  record Terms(List<PeerId> accepting, List<PeerId> absent, int majority, long untilMs) {}
 
   /**
    * What one keeper has done for a member.
@@ -82,14 +84,13 @@ public final class CoalescedHeartbeat {
     final Slot slot;
     final Link link;
     final boolean isAccepting;
-    final boolean isPrimary;
+    boolean isWithdrawn;
     long renewedMs = Long.MIN_VALUE;
 
     Vote(Slot slot, Link link, Terms terms) {
       this.slot = slot;
       this.link = link;
       this.isAccepting = terms.accepting.contains(link.keeper);
-      this.isPrimary = link.keeper.equals(terms.primary);
     }
 
     long heardMs() {
@@ -97,9 +98,7 @@ public final class CoalescedHeartbeat {
     }
 
     boolean counts(long nowMs) {
-      return isAccepting
-          && nowMs - heardMs() <= KeeperView.RESPONSE_MS
-          && nowMs - Math.max(renewedMs, slot.sinceMs) <= MAX_LAG_MS;
+      return isAccepting && !isWithdrawn && nowMs - Math.max(renewedMs, slot.sinceMs) <= MAX_LAG_MS;
     }
   }
 
@@ -147,20 +146,26 @@ public final class CoalescedHeartbeat {
       }
     }
 
-    private boolean isSatisfied(long nowMs) {
-      int counting = 0;
-      for (Vote vote : votes) {
-        if (vote.counts(nowMs)) {
-          counting++;
-        } else if (vote.isPrimary || (!vote.isAccepting && vote.link.heardMs > sinceMs)) {
-          return false;
-        }
+    /** Stops counting on a keeper, to which the member must send its own requests again. */
+    void withdraw(PeerId keeper, long nowMs) {
+      synchronized (CoalescedHeartbeat.this) {
+        votes.forEach(vote -> vote.isWithdrawn |= vote.link.keeper.equals(keeper));
+        wakeIfDue(nowMs);
       }
-      return counting >= majority && nowMs < untilMs;
     }
 
-    private void wake() {
-      if (slots.remove(this)) {
+    private void wakeIfDue(long nowMs) {
+      int counting = 0;
+      boolean isWanted = nowMs >= untilMs;
+      for (Vote vote : votes) {
+        counting += vote.counts(nowMs) ? 1 : 0;
+        isWanted |=
+            vote.isAccepting
+                ? !vote.counts(nowMs)
+                : (vote.isWithdrawn || vote.link.heardMs > sinceMs);
+      }
+      if ((counting < majority || (isWanted && wakePermits > 0)) && slots.remove(this)) {
+        wakePermits--;
         wakeUp.run();
       }
     }
@@ -183,14 +188,12 @@ public final class CoalescedHeartbeat {
   /** Sends the renewals. A keeper without members gets an empty one, which detects its return. */
   public synchronized void tick(
       long nowMs, BiConsumer<PeerId, Renew> sender, Consumer<PeerId> dialer) {
-    for (Slot slot : List.copyOf(slots)) {
-      if (!slot.isSatisfied(nowMs)) {
-        slot.wake();
-        continue;
-      }
+    wakePermits = Math.max(MIN_WAKES_PER_TICK, slots.size() / WAKE_TICKS);
+    List.copyOf(slots).forEach(slot -> slot.wakeIfDue(nowMs));
+    for (Slot slot : slots) {
       for (Vote vote : slot.votes) {
         vote.link.neededMs = nowMs;
-        if (vote.isAccepting) {
+        if (vote.isAccepting && !vote.isWithdrawn) {
           vote.link.due.add(vote);
         }
       }
@@ -228,17 +231,18 @@ public final class CoalescedHeartbeat {
       if (sent.request == response.request()) {
         open.remove();
         link.heardMs = nowMs;
-        count(sent, new HashSet<>(response.declined()));
+        count(sent, new HashSet<>(response.declined()), nowMs);
       }
     }
   }
 
-  private static void count(Sent sent, Set<Long> declined) {
+  private static void count(Sent sent, Set<Long> declined, long nowMs) {
     for (Vote vote : sent.votes) {
       if (!declined.contains(vote.slot.client)) {
         vote.renewedMs = Math.max(vote.renewedMs, sent.sentMs);
-      } else if (vote.slot.votes.contains(vote)) {
-        vote.slot.wake();
+      } else {
+        vote.isWithdrawn = true;
+        vote.slot.wakeIfDue(nowMs);
       }
     }
   }

@@ -153,27 +153,32 @@ final class Quiescence {
                     manifest().retention().maxAgeMs())
                 / 2);
     long untilMs = nowMs + halfMs + Math.floorMod(view.client, halfMs);
-    PeerId primary = reader.suspend(nowMs, out);
+    reader.suspend(nowMs, out);
     slot.enter(
         new CoalescedHeartbeat.Terms(
-            List.copyOf(accepting), absent, manifest().majority(), primary, untilMs),
+            List.copyOf(accepting), absent, manifest().majority(), untilMs),
         nowMs);
     series = null;
     isQuiescent = true;
   }
 
   /**
-   * Returns whether an input ends the quiescence. Late responses do not, because a keeper with news
-   * declines the next renewal.
+   * Takes an input of the quiescent member, and returns whether it must wake now. Late responses do
+   * not wake it, because a keeper with news declines the next renewal.
    */
-  boolean isEndedBy(In<?, DurableMessage, ?> in) {
-    return switch (in) {
-      case In.Do<?, ?, ?> command -> true;
-      case In.PeerUp<?, ?, ?> up -> view.keepers().contains(up.peer());
-      case In.PeerDown<?, ?, ?> down -> view.keepers().contains(down.peer());
-      case In.Received<?, ?, ?> received -> absent.contains(received.from()) || isAwaitedPage(in);
-      default -> false;
-    };
+  boolean observe(In<?, DurableMessage, ?> in, long nowMs) {
+    PeerId changed =
+        switch (in) {
+          case In.PeerUp<?, ?, ?> up -> up.peer();
+          case In.PeerDown<?, ?, ?> down -> down.peer();
+          case In.Received<?, ?, ?> received when absent.contains(received.from()) ->
+              received.from();
+          default -> null;
+        };
+    if (changed != null && view.keepers().contains(changed)) {
+      slot.withdraw(changed, nowMs);
+    }
+    return in instanceof In.Do || isAwaitedPage(in);
   }
 
   private boolean isAwaitedPage(In<?, DurableMessage, ?> in) {

@@ -364,15 +364,13 @@ final class StreamReader {
     return source == null || destination.isInactive() ? Cursor.START : source.cursor;
   }
 
-  /** Replaces all open requests with one that waits long, and returns its keeper, if it reads. */
-  @Nullable PeerId suspend(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+  /** Replaces all open requests with one that waits long, if it reads. */
+  void suspend(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     sources.values().forEach(source -> source.request = 0);
     Source source = sources.get(primary);
-    if (primary == null || source == null || destination.isInactive()) {
-      return null;
+    if (primary != null && source != null && !destination.isInactive()) {
+      request(primary, source, Read.MAX_WAIT_MS, nowMs, out);
     }
-    request(primary, source, Read.MAX_WAIT_MS, nowMs, out);
-    return primary;
   }
 
   /**

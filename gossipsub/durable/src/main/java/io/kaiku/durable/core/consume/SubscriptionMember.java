@@ -247,7 +247,7 @@ public final class SubscriptionMember
       long nowMs,
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     isTicking &= !(in instanceof In.Fired);
-    if (ended || staysQuiescent(in, nowMs)) {
+    if (ended || staysQuiescent(in, nowMs, out)) {
       return;
     }
     dispatcher.beginStep(nowMs);
@@ -269,16 +269,7 @@ public final class SubscriptionMember
       }
       case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
-      case In.PeerDown(PeerId peer) -> {
-        reader.onDisconnected(peer);
-        votes.onDisconnected(peer);
-        if (quiescence != null) {
-          quiescence.onDisconnected(peer);
-        }
-        if (view.isOrdered() && view.keepers().contains(peer)) {
-          dispatcher.position.reportAll(); // The keeper may return with a restored store.
-        }
-      }
+      case In.PeerDown(PeerId peer) -> onDisconnected(peer);
       default -> {}
     }
     if (isTick) {
@@ -306,12 +297,19 @@ public final class SubscriptionMember
     dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
   }
 
-  /** Returns whether the member ignores an input. Otherwise it ends its quiescence, if any. */
-  private boolean staysQuiescent(In<Command, DurableMessage, Tick> in, long nowMs) {
+  /** Returns whether the member is quiescent after an input. */
+  private boolean staysQuiescent(
+      In<Command, DurableMessage, Tick> in,
+      long nowMs,
+      Outbox<DurableMessage, Tick, MemberEvent> out) {
     if (quiescence == null || !quiescence.isQuiescent()) {
       return false;
     }
-    if (!quiescence.isEndedBy(in)) {
+    if (!quiescence.observe(in, nowMs)) {
+      if (in instanceof In.PeerDown(PeerId peer)) {
+        view.observe(in, nowMs, out);
+        onDisconnected(peer);
+      }
       return true;
     }
     quiescence.leave(in, nowMs);
@@ -335,6 +333,17 @@ public final class SubscriptionMember
       reader.prepare(from, page.client(), page.request(), page.batches());
     } else if (in instanceof In.Received(PeerId from, PagePart part)) {
       reader.prepare(from, part.client(), part.request(), part.batches());
+    }
+  }
+
+  private void onDisconnected(PeerId peer) {
+    reader.onDisconnected(peer);
+    votes.onDisconnected(peer);
+    if (quiescence != null) {
+      quiescence.onDisconnected(peer);
+    }
+    if (view.isOrdered() && view.keepers().contains(peer)) {
+      dispatcher.position.reportAll(); // The keeper may return with a restored store.
     }
   }
 

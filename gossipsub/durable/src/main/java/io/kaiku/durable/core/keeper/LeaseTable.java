@@ -59,7 +59,7 @@ final class LeaseTable {
     SubscriptionDetails.Load load = SubscriptionDetails.Load.UNKNOWN;
     long granted;
 
-    /** The {@link #digestOfMembers} that it has been sent. */
+    /** The {@link #digestOfOthers} that it has been sent. */
     long fellows;
 
     /** The heartbeat since which all its claims have been renewed with the same result, if any. */
@@ -186,7 +186,7 @@ final class LeaseTable {
         }
       }
     }
-    state.onVote(heartbeat, granted, digestOfMembers(nowMs));
+    state.onVote(heartbeat, granted, digestOfOthers(member, nowMs));
     return new Leases(granted, outbid, highestToken(), availableMembers(nowMs));
   }
 
@@ -200,8 +200,8 @@ final class LeaseTable {
         && member.peer.equals(from)
         && member.steadySince <= request
         && request <= member.request
-        && nowMs - member.heardMs <= MEMBER_TIMEOUT_MS
-        && member.fellows == digestOfMembers(nowMs);
+        && nowMs - member.heardMs < Leases.DURATION_MS
+        && member.fellows == digestOfOthers(client, nowMs);
   }
 
   /** Repeats the heartbeat of a member that {@link #isSteady}. */
@@ -213,12 +213,17 @@ final class LeaseTable {
     }
   }
 
-  /** Returns the sum of the random IDs of the available members. */
-  private long digestOfMembers(long nowMs) {
+  /** Returns the sum of the random IDs of the other available members. */
+  private long digestOfOthers(long client, long nowMs) {
     long sum = 0;
     for (var entry : members.entrySet()) {
       Member member = entry.getValue();
-      sum += member.available && nowMs - member.heardMs <= MEMBER_TIMEOUT_MS ? entry.getKey() : 0;
+      sum +=
+          entry.getKey() != client
+                  && member.available
+                  && nowMs - member.heardMs <= MEMBER_TIMEOUT_MS
+              ? entry.getKey()
+              : 0;
     }
     return sum;
   }

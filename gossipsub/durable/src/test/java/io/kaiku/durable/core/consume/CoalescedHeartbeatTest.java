@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class CoalescedHeartbeatTest {
   private static final PeerId KEEPER = SimPeer.numbered(0);
   private static final CoalescedHeartbeat.Terms TERMS =
-      new CoalescedHeartbeat.Terms(List.of(KEEPER), List.of(), 1, KEEPER, Long.MAX_VALUE);
+      new CoalescedHeartbeat.Terms(List.of(KEEPER), List.of(), 1, Long.MAX_VALUE);
 
   private final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(7);
   private final List<Long> woken = new ArrayList<>();
@@ -78,8 +78,23 @@ class CoalescedHeartbeatTest {
   void silenceWakesTheMembersThatHaveNotLeft() {
     enter(1);
     enter(2).leave();
-    assertThat(tick(2_000).getFirst().members()).containsExactly(1L);
-    assertThat(tick(3_000)).isEmpty();
+    assertThat(tick(6_000).getFirst().members()).containsExactly(1L);
+    assertThat(tick(7_000)).isEmpty();
     assertThat(woken).containsExactly(1L);
+  }
+
+  @Test
+  void membersWakeInTurnsWhileAMajorityRenewsThem() {
+    List<PeerId> keepers = List.of(KEEPER, SimPeer.numbered(1), SimPeer.numbered(2));
+    var slots = LongStream.range(0, 100).mapToObj(this::enter).toList();
+    slots.forEach(
+        slot -> slot.enter(new CoalescedHeartbeat.Terms(keepers, List.of(), 2, Long.MAX_VALUE), 0));
+
+    slots.forEach(slot -> slot.withdraw(keepers.getLast(), 500));
+    assertThat(woken).hasSize(4);
+    Renew request = tick(1_000).getFirst();
+    assertThat(woken).hasSize(8);
+    respond(request, 1_001, 99L);
+    assertThat(woken).hasSize(9).endsWith(99L);
   }
 }
