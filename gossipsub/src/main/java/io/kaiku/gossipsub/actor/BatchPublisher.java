@@ -182,7 +182,7 @@ public final class BatchPublisher {
 
   /** Returns a stage with the same result, whose callbacks may block. */
   CompletionStage<PublishResult> offRouter(CompletionStage<PublishResult> result) {
-    return result.thenApplyAsync(same -> same, pubSub.executor);
+    return result.whenCompleteAsync((value, failure) -> {}, pubSub.executor);
   }
 
   /** Publishes the plain copies of a batch. Its result waits for them, unless it is complete. */

@@ -55,10 +55,8 @@ final class BatchCompletion<R> {
       outcome = new Outcome<>(value, failure);
     }
     for (EventFuture future : futures) {
-      if (future.mayHaveCallbacks() || (futures.size() == 1 && future.isExposed())) {
+      if (!future.settleUnobserved(futures.size() == 1)) {
         ApiFutures.runCallback(future::settle);
-      } else {
-        future.settle();
       }
     }
     futures.clear();
@@ -67,9 +65,30 @@ final class BatchCompletion<R> {
   private final class EventFuture extends ObservedFuture<R> {
     private volatile boolean isConverted;
 
-    /** Returns whether code outside Kaiku could run when it completes. */
-    boolean isExposed() {
-      return isConverted || isWatched();
+    /**
+     * Completes this future unless code outside Kaiku could then run, and returns whether it has.
+     */
+    boolean settleUnobserved(boolean isOnRouter) {
+      if (!isOnRouter) {
+        return settleUnless(mayHaveCallbacks());
+      }
+      synchronized (BatchCompletion.this) {
+        return settleUnless(mayHaveCallbacks() || isConverted || isWatched());
+      }
+    }
+
+    private boolean settleUnless(boolean isExposed) {
+      if (!isExposed) {
+        settle();
+      }
+      return !isExposed;
+    }
+
+    @Override
+    protected void setWatcher(Consumer<@Nullable Throwable> action) {
+      synchronized (BatchCompletion.this) {
+        super.setWatcher(action);
+      }
     }
 
     /** Stages such as {@code allOf} attach themselves to the result of this method. */
@@ -86,8 +105,17 @@ final class BatchCompletion<R> {
      */
     @Override
     protected void onObserved() {
-      if (outcome != null) {
+      if (outcome != null && isPending()) {
         settle();
+      }
+    }
+
+    /**
+     * Waits for the router, which would run a callback that is attached while it completes this.
+     */
+    private boolean isPending() {
+      synchronized (BatchCompletion.this) {
+        return !isDone();
       }
     }
 

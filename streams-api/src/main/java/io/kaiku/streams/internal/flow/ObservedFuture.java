@@ -29,7 +29,7 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
    * once, usually on the completing thread, and must not block.
    */
   public final void watch(Consumer<@Nullable Throwable> action) {
-    watcher = action;
+    setWatcher(action);
     onCompleted();
   }
 
@@ -148,6 +148,10 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
   /** Returns whether a caller has attached a dependent stage or queried the result. */
   public final boolean isObserved() {
     return observed;
+  }
+
+  protected void setWatcher(Consumer<@Nullable Throwable> action) {
+    watcher = action;
   }
 
   protected final boolean isWatched() {
