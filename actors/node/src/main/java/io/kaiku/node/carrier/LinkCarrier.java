@@ -368,6 +368,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
    */
   @Override
   public void flush(Runnable flushed) {
+    links.values().forEach(MessageStreamSender::stopDeferring);
     if (links.values().stream().anyMatch(link -> link.isFlushing(nowMs()))) {
       host().stepLater(FLUSH_POLL_MS, () -> flush(flushed));
     } else {

@@ -86,6 +86,7 @@ final class MessageStreamSender {
   /** Whether a timer is about to request an acknowledgement; see {@link SparseAcks}. */
   private volatile boolean isDeferring;
 
+  /** Whether the substream is being flushed or closed, so that no request is put off. */
   private volatile boolean isFinishing;
 
   /** What the peer has stated in its acknowledgements on the current substream. */
@@ -323,6 +324,14 @@ final class MessageStreamSender {
     carrier.report(peer, keys.stream().map(CarrierEvent.Written::new).toList());
   }
 
+  /** Requests the acknowledgement that has been put off, and all later ones at once. */
+  void stopDeferring() {
+    isFinishing = true;
+    if (isDeferring) {
+      wake();
+    }
+  }
+
   /** Closes the substream for writing once the queue is empty. */
   void finish() {
     isFinishing = true;
@@ -452,8 +461,12 @@ final class MessageStreamSender {
 
   /** Returns whether frames are unsent or unacknowledged, and the peer is still making progress. */
   boolean isFlushing(long nowMs) {
+
     boolean pending =
-        !queue.isEmpty() || polling || isDeferring || withAcks(AckTracker::isWaiting, false);
+        !queue.isEmpty()
+            || polling
+            || withAcks(AckTracker::hasUnrequested, false)
+            || withAcks(AckTracker::isWaiting, false);
     return pending
         && !recovery.isIdle()
         && silenceMs(nowMs) < STALL_MS

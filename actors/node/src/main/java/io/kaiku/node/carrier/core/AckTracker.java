@@ -161,6 +161,11 @@ public final class AckTracker<F> {
     return !requests.isEmpty() || !newKeys.isEmpty();
   }
 
+  /** Returns whether frames have been sent since the last request. */
+  public boolean hasUnrequested() {
+    return newFrames > 0;
+  }
+
   /** Returns the age of the oldest outstanding request, or 0 if there is none. */
   public long oldestRequestAgeMs(long nowMs) {
     return requests.isEmpty() ? 0 : nowMs - requests.element().sentAtMs();
