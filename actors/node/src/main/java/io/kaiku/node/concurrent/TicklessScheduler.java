@@ -13,6 +13,7 @@ import org.apache.pekko.actor.AbstractScheduler;
 import org.apache.pekko.actor.Cancellable;
 import org.apache.pekko.actor.Scheduler;
 import org.apache.pekko.actor.SchedulerException;
+import org.apache.pekko.actor.SchedulerTask;
 import org.apache.pekko.event.LoggingAdapter;
 import scala.concurrent.ExecutionContext;
 import scala.concurrent.duration.FiniteDuration;
@@ -83,12 +84,15 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
     @Override
     public boolean cancel() {
       synchronized (tasks) {
-        boolean cancels = tasks.remove(this) || (periodNanos > 0 && !isCancelled);
-        if (cancels) {
-          isCancelled = true;
+        if (!tasks.remove(this) && (periodNanos == 0 || isCancelled)) {
+          return false;
         }
-        return cancels;
+        isCancelled = true;
       }
+      if (action instanceof SchedulerTask task) {
+        executor.execute(task::cancelled);
+      }
+      return true;
     }
 
     @Override
@@ -131,10 +135,21 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
   @SuppressWarnings("deprecation")
   public Cancellable schedule(
       FiniteDuration delay, FiniteDuration period, Runnable action, ExecutionContext executor) {
+    requirePositive(period);
+    return add(new Task(action, executor, period.toNanos()), delay.toNanos());
+  }
+
+  @Override
+  public Cancellable scheduleWithFixedDelay(
+      FiniteDuration delay, FiniteDuration period, Runnable action, ExecutionContext executor) {
+    requirePositive(period);
+    return super.scheduleWithFixedDelay(delay, period, action, executor);
+  }
+
+  private static void requirePositive(FiniteDuration period) {
     if (period.toNanos() <= 0) {
       throw new IllegalArgumentException("the period of a task must be positive: " + period);
     }
-    return add(new Task(action, executor, period.toNanos()), delay.toNanos());
   }
 
   @Override
