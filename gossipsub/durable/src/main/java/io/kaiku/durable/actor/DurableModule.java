@@ -76,6 +76,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final SuspendedStreams suspended = new SuspendedStreams();
   final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
   final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(new SecureRandom().nextLong());
+  final StartQueue starts = new StartQueue();
   final PublisherMetrics publisherMetrics;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.consumer.HandlerRunner;
 import java.util.NavigableMap;
@@ -30,6 +31,14 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
   /** The callers that wait for a commit, by token. Only the actor uses them. */
   private final NavigableMap<Long, CompletableFuture<Void>> commits = new TreeMap<>();
 
+  private final Runnable turn = this::onTurn;
+
+  /**
+   * Whether the member has had a command. Until its turn, only one of the application starts it.
+   */
+  private boolean hasStarted;
+
+  private long turnMs;
   private long lastToken;
   private CoalescedHeartbeat.@Nullable Slot slot;
 
@@ -87,8 +96,11 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
     var member = new SubscriptionMember(config, options, random, host.trialLock(), slot);
     HandlerRunner<MemberJob> runner = host.run(member.queue(), wakeUp);
     return (in, nowMs, out) -> {
-      member.prepare(in);
-      runner.update(() -> member.handle(in, nowMs, out));
+      hasStarted |= in instanceof In.Do;
+      if (hasStarted) {
+        member.prepare(in);
+        runner.update(() -> member.handle(in, nowMs, out));
+      }
     };
   }
 
@@ -99,14 +111,33 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
 
   @Override
   void onStart() {
-    command(new SubscriptionMember.Start());
+    turnMs = KeeperActor.monotonicMs();
+    if (module.starts.enter(turn)) {
+      beginTurn();
+    }
     if (host.isStopping()) {
       command(stopCommand());
     }
   }
 
+  private void onTurn() {
+    actor().execute(this::beginTurn);
+  }
+
+  private void beginTurn() {
+    turnMs = KeeperActor.monotonicMs();
+    schedule(StartQueue.MAX_TURN_MS, this::endTurn);
+    command(new SubscriptionMember.Start());
+  }
+
+  private void endTurn() {
+    module.starts.leave(turn);
+  }
+
   @Override
   void onInterrupted() {
+    hasStarted = false;
+    endTurn();
     if (slot != null) {
       slot.leave();
     }
@@ -119,6 +150,9 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
     if (event instanceof MemberEvent.Committed(long token)) {
       commits.headMap(token, true).values().forEach(stored -> stored.complete(null));
       commits.headMap(token, true).clear();
+    }
+    if (event instanceof MemberEvent.Ready) {
+      schedule(StartQueue.SETTLING_FACTOR * (KeeperActor.monotonicMs() - turnMs), this::endTurn);
     }
     host.onEvent(event);
   }

@@ -161,7 +161,7 @@ public final class SubscriptionMember
   /** An input from the application. */
   public sealed interface Command {}
 
-  /** Joins the subscription. It must be the first input. */
+  /** Joins the subscription, as any other first input does too. */
   public record Start() implements Command {}
 
   /**
