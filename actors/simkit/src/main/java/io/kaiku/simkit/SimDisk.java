@@ -43,6 +43,10 @@ public final class SimDisk implements Disk {
   private long bytesRead;
   private long crashAt = NEVER;
   private long failingSync = NEVER;
+  private int backgroundPolls;
+
+  /** The files that are being synced in the background, with the polls that are left. */
+  private final Map<String, Integer> syncing = new LinkedHashMap<>();
 
   /** Creates an empty disk without a limit on its size. */
   public SimDisk(RandomGenerator random) {
@@ -62,6 +66,7 @@ public final class SimDisk implements Disk {
    */
   public void crash() {
     root.crash(randomSubset());
+    syncing.clear();
     countUsed();
     mode = Mode.HEALTHY;
     crashAt = NEVER;
@@ -82,6 +87,11 @@ public final class SimDisk implements Disk {
    */
   public void failSyncAfter(long syncs) {
     failingSync = this.syncs + syncs;
+  }
+
+  /** Lets a sync in the background take effect only after this many calls of {@link #isSyncing}. */
+  public void delayBackgroundSyncs(int polls) {
+    backgroundPolls = polls;
   }
 
   public void mode(Mode mode) {
@@ -202,12 +212,29 @@ public final class SimDisk implements Disk {
 
   @Override
   public void sync(String file) throws IOException {
+    syncing.remove(file);
     beginChange();
     if (syncs++ == failingSync) {
       file(file).failSync(randomSubset());
       throw new IOException(file + ": Input/output error in sync");
     }
     file(file).sync();
+  }
+
+  @Override
+  public void startSync(String file) throws IOException {
+    if (backgroundPolls == 0 || syncing.putIfAbsent(file, backgroundPolls) != null) {
+      sync(file);
+    }
+  }
+
+  @Override
+  public boolean isSyncing(String file) throws IOException {
+    Integer left = syncing.computeIfPresent(file, (same, polls) -> polls - 1);
+    if (left != null && left < 0) {
+      sync(file);
+    }
+    return syncing.containsKey(file);
   }
 
   @Override

@@ -57,6 +57,16 @@ public interface Disk extends AutoCloseable {
    */
   default void flush(String file) throws IOException {}
 
+  /** Starts a {@link #sync} of what has been written so far. It may wait for the previous one. */
+  default void startSync(String file) throws IOException {
+    sync(file);
+  }
+
+  /** Returns whether the sync that was started is still under way, or throws its failure. */
+  default boolean isSyncing(String file) throws IOException {
+    return false;
+  }
+
   /** Makes the names in a directory durable. */
   void syncDirectory(String directory) throws IOException;
 

@@ -227,6 +227,24 @@ public final class FileDisk implements Disk {
   }
 
   @Override
+  public void startSync(String name) throws IOException {
+    file(name, true).startSync(syncThreads);
+  }
+
+  @Override
+  public boolean isSyncing(String name) throws IOException {
+    OpenFile file = files.get(name);
+    if (file == null) {
+      return false; // It was synced before it was closed.
+    }
+    if (file.isSyncing()) {
+      return true;
+    }
+    file.awaitSync();
+    return false;
+  }
+
+  @Override
   public void syncDirectory(String directory) throws IOException {
     Path path = resolve(directory);
     // Java cannot open a directory on Windows, so names depend on the journal of the file system.

@@ -86,7 +86,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   UnaryOperator<Pulse> onPulse = UnaryOperator.identity();
 
   private KeeperPeer keeper;
-  private EventStore store;
+  EventStore store;
 
   /** What its settings say about the topic. */
   enum Order {
@@ -127,6 +127,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   SimKeeper(DurableWorld world, String dataCentre) {
     super(world, dataCentre);
     this.disk = new SimDisk(world.random);
+    disk.delayBackgroundSyncs(2);
   }
 
   @Override
@@ -310,6 +311,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   void wipe() {
     kill();
     disk = new SimDisk(world.random);
+    disk.delayBackgroundSyncs(2);
     logFiles = null;
   }
 

@@ -227,7 +227,7 @@ final class Applier implements Sequencer.Output {
   void saveMark() {
     if (context.membership.isMember() && !context.mark().equals(context.membership.mark)) {
       context.membership.mark = context.mark();
-      context.system.save();
+      context.system.saveInBackground();
     }
   }
 }

@@ -507,6 +507,7 @@ public final class KeeperPeer
       } else if (!context.isStopped()) {
         context.topics.syncAll();
         applier.saveMark();
+        context.system.awaitSaved();
       }
     } finally {
       abort();

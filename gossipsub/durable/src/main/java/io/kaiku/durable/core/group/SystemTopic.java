@@ -82,9 +82,26 @@ final class SystemTopic {
 
   /** Makes the membership durable. */
   void save() {
+    write();
+    topic().syncState();
+  }
+
+  /** Saves a change of the membership that a power loss may undo. */
+  void saveInBackground() {
+    write();
+    topic().startStateSync();
+  }
+
+  private void write() {
     membership.serial++;
     topic().put(KEY, membership.encode());
-    topic().syncState();
+  }
+
+  /** Waits until what was saved in the background is durable. */
+  void awaitSaved() {
+    if (exists) {
+      topic().syncState();
+    }
   }
 
   /**

@@ -35,7 +35,6 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.PeerLink;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -89,15 +88,12 @@ public final class Keeper {
   private final WarningLog warnings;
   final ReadServer reads;
   private final QuiescentMembers quiescent;
-  private final List<Map.Entry<PeerId, DurableMessage>> afterSync = new ArrayList<>();
+  private final StateSync state;
   private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
   private long giveUpMs;
   private @Nullable KeeperStatus recentStatus;
   private long recentStatusMs;
   private boolean syncScheduled;
-
-  /** Whether the next sync of an ordered topic must make its state durable. */
-  private boolean hasChangedState;
 
   /** Why it refuses all requests, or null. */
   private @Nullable Refusal halt;
@@ -121,7 +117,9 @@ public final class Keeper {
   /** The timers of a keeper. */
   public enum Timer {
     TICK,
-    SYNC
+    SYNC,
+    /** Checks whether a sync in the background has ended. */
+    POLL
   }
 
   /**
@@ -181,6 +179,7 @@ public final class Keeper {
     this.context = context;
     this.streams = streams;
     clock = config.clock;
+    state = new StateSync(context);
     quiescent = host.quiescent;
     streams.load(saved.streams);
     lists = new KeeperAccess(context, streams, saved, config.declared);
@@ -208,6 +207,7 @@ public final class Keeper {
   void handle(In<?, Envelope, KeeperHost.Timer> in) {
     if (halt != null) {
       syncScheduled = false;
+      state.onPollFired();
       if (in instanceof In.Received(PeerId from, Envelope(String topic, DurableMessage request))) {
         refuse(from, request, halt);
       }
@@ -241,7 +241,7 @@ public final class Keeper {
     if (usedMs == 0) {
       return true;
     }
-    hasChangedState = true;
+    state.requireInBackground();
     Definition current = subscription.definition;
     return subscriptions.commit(
             new Progress(current.name(), current.generation(), usedMs, Collections.emptyMap()))
@@ -275,10 +275,17 @@ public final class Keeper {
         sync();
         return;
       }
+      case In.Fired(KeeperHost.Timer timer) when timer.timer() == Timer.POLL -> {
+        state.onPollFired();
+        if (!syncScheduled) {
+          sync();
+        }
+        return;
+      }
       case In.Fired(KeeperHost.Timer timer) -> {
         tick();
         // With nothing to make durable, a timer for each of many topics costs more than its sync.
-        if (!context.order.syncsBatches() && !syncScheduled && !hasChangedState) {
+        if (!context.order.syncsBatches() && !syncScheduled && !state.isRequired()) {
           sync();
           return;
         }
@@ -305,12 +312,15 @@ public final class Keeper {
     if (message instanceof Describe request) {
       context.order.onDescribe(from, request);
     }
-    hasChangedState |=
-        !(message instanceof Describe
-            || message instanceof Read
-            || message instanceof Quiesce
-            || message instanceof Page
-            || message instanceof PagePart);
+    if (message instanceof Heartbeat) {
+      state.requireInBackground();
+    } else if (!(message instanceof Describe
+        || message instanceof Read
+        || message instanceof Quiesce
+        || message instanceof Page
+        || message instanceof PagePart)) {
+      state.requireNow();
+    }
     Refusal refusal = requests.refusalOf(from, message);
     if (refusal != null) {
       refuse(from, message, refusal);
@@ -323,21 +333,21 @@ public final class Keeper {
       case Page page -> onPage(from, page);
       case PagePart part -> replicator.onPart(from, part);
       case Inspect request -> inspect(from, request);
-      case Intervene request -> afterSync.add(Map.entry(from, subscriptions.onIntervene(request)));
-      case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
+      case Intervene request -> state.respond(from, subscriptions.onIntervene(request));
+      case Locate request -> state.respond(from, locate(from, request));
       case Define request -> {
         subscriptions.define(request.definition());
-        afterSync.add(Map.entry(from, new Defined(request.client(), request.request(), version)));
+        state.respond(from, new Defined(request.client(), request.request(), version));
       }
       case Heartbeat request -> {
         DurableMessage response = subscriptions.onHeartbeat(from, request);
         if (response != null) {
-          afterSync.add(Map.entry(from, response));
+          state.respond(from, response);
         }
       }
       case Quiesce request -> {
         if (quiescent.add(this, from, request)) {
-          afterSync.add(Map.entry(from, new Quiesced(request.client(), request.request())));
+          state.respond(from, new Quiesced(request.client(), request.request()));
         }
       }
       default -> context.order.onMessage(from, message);
@@ -412,10 +422,21 @@ public final class Keeper {
         && replicator.onPage(from, page, changes)
         && context.manifest.isKeeper(from)) {
       context.order.onReplica(from, changes);
-      hasChangedState |= !changes.definitions().isEmpty() || !changes.progress().isEmpty();
       expiry.onReplica(page.changes().horizonMs());
+      copySubscriptions(changes);
+    }
+  }
+
+  /** Consumers commit at all keepers, so what another keeper reports is rarely new. */
+  private void copySubscriptions(ReplicaChanges changes) {
+    long before = context.changes.latest();
+    try {
       changes.definitions().forEach(subscriptions::define);
       changes.progress().forEach(subscriptions::merge);
+    } finally {
+      if (context.changes.latest() != before) {
+        state.requireNow();
+      }
     }
   }
 
@@ -481,14 +502,11 @@ public final class Keeper {
 
   private void sync() {
     syncScheduled = false;
-    hasChangedState |= lists.isUnsaved();
-    lists.save();
-    if (context.order.syncsBatches()) {
-      context.store.sync();
-    } else if (hasChangedState) {
-      context.store.syncState();
+    if (lists.isUnsaved()) {
+      state.requireNow();
     }
-    hasChangedState = false;
+    lists.save();
+    state.advance();
     for (StreamId stream : context.store.takeDamaged()) {
       context.out.emit(new KeeperEvent.Damaged(stream));
       streams.onStoreChanged(stream);
@@ -496,8 +514,7 @@ public final class Keeper {
     }
     streams.onSynced();
     context.order.onSynced();
-    afterSync.forEach(response -> context.out.send(response.getKey(), response.getValue()));
-    afterSync.clear();
+
     if (!reads.onSynced()) {
       scheduleSync();
     }

@@ -139,7 +139,7 @@ public final class KeeperHost {
                       null)));
         }
       }
-      case In.Fired(Timer timer) when timer.timer == Keeper.Timer.SYNC && keeps(timer.topic) ->
+      case In.Fired(Timer timer) when timer.timer != Keeper.Timer.TICK && keeps(timer.topic) ->
           step(timer.topic, in);
       case In.Fired(Timer timer) when byPublisher.containsKey(timer.topic) -> tick(timer.topic);
       case In.Do(var start) -> {

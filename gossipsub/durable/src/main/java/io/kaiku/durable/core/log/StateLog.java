@@ -44,6 +44,10 @@ final class StateLog {
   private long compactedAt;
 
   private boolean dirty;
+
+  /** Whether a sync has been started whose outcome is not known yet. */
+  private boolean isSyncing;
+
   private @Nullable String damagedFile;
 
   /** Recovers the state from a directory whose listing is durable. */
@@ -112,10 +116,24 @@ final class StateLog {
   }
 
   void takeUnsynced(List<String> files) {
-    if (dirty && file != null) {
+    if ((dirty || isSyncing) && file != null) {
       files.add(file.path());
       dirty = false;
+      isSyncing = false;
     }
+  }
+
+  void startSync() throws IOException {
+    if (dirty && file != null) {
+      disk.startSync(file.path());
+      dirty = false;
+      isSyncing = true;
+    }
+  }
+
+  boolean isSyncing() throws IOException {
+    isSyncing = isSyncing && file != null && disk.isSyncing(file.path());
+    return isSyncing;
   }
 
   /**
@@ -164,6 +182,7 @@ final class StateLog {
     retryCompactionAt = 0;
     compactedAt = volume.stateBytesLogged;
     dirty = false;
+    isSyncing = false;
     if (old != null) {
       disk.delete(old.path());
     }

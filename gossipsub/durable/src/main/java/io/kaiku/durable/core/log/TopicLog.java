@@ -52,6 +52,16 @@ final class TopicLog implements TopicStore {
   }
 
   @Override
+  public void startStateSync() {
+    volume().run(state::startSync);
+  }
+
+  @Override
+  public boolean isSyncingState() {
+    return volume().call(state::isSyncing);
+  }
+
+  @Override
   public void flush() {
     volume().run(batches::flush);
   }

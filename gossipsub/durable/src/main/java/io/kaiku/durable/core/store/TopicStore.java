@@ -41,6 +41,20 @@ public interface TopicStore {
   void syncState();
 
   /**
+   * Starts a {@link #syncState}. The changes so far are durable once {@link #isSyncingState} has
+   * returned false. It may wait for the previous sync, or for this one if the store cannot sync in
+   * the background.
+   */
+  default void startStateSync() {
+    syncState();
+  }
+
+  /** Returns whether the sync that was started is still under way, or throws its failure. */
+  default boolean isSyncingState() {
+    return false;
+  }
+
+  /**
    * Starts to write the unsynced batches out without waiting, so that a later sync is short. It
    * makes nothing durable, and the next sync reports a failure. A store whose unsynced writes are
    * bounded ignores it.

@@ -129,6 +129,17 @@ public abstract class EventStoreContract {
   }
 
   @Test
+  void syncsTheStateInTheBackground() throws Exception {
+    topic.put(KEY, KEY);
+    topic.startStateSync();
+    while (topic.isSyncingState()) {
+      Thread.onSpinWait();
+    }
+    crashAndReopen();
+    assertThat(topic.state()).containsOnlyKeys(KEY);
+  }
+
+  @Test
   void syncsSeveralTopicsAtOnce() throws Exception {
     List<String> names = List.of("a", "b", "c");
     for (String name : names) {
