@@ -29,7 +29,7 @@ public final class TopicReplay extends Client<Replay.Demand, Tick, Replay.Event>
   @Override
   public Replay.Event take() throws InterruptedException {
     Replay.Event event = events.take();
-    takenBytes += event instanceof Replay.Events taken ? taken.batch().encoded().size() : 0;
+    takenBytes += event instanceof Replay.Events taken ? taken.batch().size() : 0;
     if (takenBytes >= READ_AHEAD_BYTES / 8) {
       var demand = new Replay.Demand(takenBytes);
       takenBytes = 0;

@@ -213,7 +213,7 @@ public final class StoreAdmin {
   }
 
   private void advance(StoredBatch batch) {
-    doneBytes += batch.body().size();
+    doneBytes += batch.size();
     progress.accept(Math.min(1, (double) doneBytes / totalBytes));
   }
 }

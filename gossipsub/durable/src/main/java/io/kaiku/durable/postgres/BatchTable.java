@@ -60,13 +60,13 @@ final class BatchTable {
     if (oldestMs != null) {
       oldestMs = Math.min(oldestMs, batch.timeMs());
     }
-    stepCost = Math.min(MAX_STEP_COST, stepCost + ROW_COST + batch.body().size());
+    stepCost = Math.min(MAX_STEP_COST, stepCost + ROW_COST + batch.size());
     streams.add(
         new StreamTable.Summary(
             batch.stream(),
             Ranges.of(batch.first(), batch.last()),
             batch.timeMs(),
-            (long) batch.body().size() + StreamTable.ROW_BYTES));
+            (long) batch.size() + StreamTable.ROW_BYTES));
   }
 
   boolean hasWrites() {
@@ -135,7 +135,7 @@ final class BatchTable {
     Row before = rowAtOrBefore(stream, number);
     while (before != null && !(before.isIntact() && before.batch.last() < number)) {
       session.update("DELETE" + OF_STREAM + " AND first = ?", topic, key, before.batch.first());
-      bytes += before.batch.body().size() + StreamTable.ROW_BYTES;
+      bytes += before.batch.size() + StreamTable.ROW_BYTES;
       before = rowAtOrBefore(stream, number);
     }
     String next = "SELECT coalesce(min(first), ?)" + OF_STREAM + " AND first > ?";

@@ -48,8 +48,8 @@ final class PostgresTopic implements TopicStore {
   @Override
   public void append(StoredBatch batch) {
     StoreLimits.checkBatch(batch, name, held(batch.stream()));
-    batches.append(batch);
-    buffer.add(this, batch.body().size());
+    batches.append(batch.joined());
+    buffer.add(this, batch.size());
   }
 
   @Override
@@ -166,7 +166,7 @@ final class PostgresTopic implements TopicStore {
       } else {
         StoredBatch batch = read(stream, number);
         scrubUpTo = (batch == null ? number : batch.first()) - 1;
-        verified += StreamTable.ROW_BYTES + (batch == null ? 0 : batch.body().size());
+        verified += StreamTable.ROW_BYTES + (batch == null ? 0 : batch.size());
       }
     }
   }

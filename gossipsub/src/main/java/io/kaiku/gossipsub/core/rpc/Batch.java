@@ -61,6 +61,7 @@ public final class Batch {
 
   private final int largestEventBytes;
   private final int totalEventBytes;
+  private final boolean hasAttributes;
 
   /**
    * The position of a batch in its stream. Times are milliseconds of the publisher's clock, which
@@ -145,6 +146,7 @@ public final class Batch {
     this.offsets = starts.length == count + 1 ? starts : Arrays.copyOf(starts, count + 1);
     this.largestEventBytes = largest;
     this.totalEventBytes = total;
+    this.hasAttributes = !checked.isEmpty();
   }
 
   /** Returns the fields of the payload of a batch message. */
@@ -298,6 +300,11 @@ public final class Batch {
   /** Returns the sum of all {@link Entry#size}s. */
   public int totalEventBytes() {
     return totalEventBytes;
+  }
+
+  /** Returns whether any event has attributes. */
+  public boolean hasAttributes() {
+    return hasAttributes;
   }
 
   /** Returns an event, as slices of the message. */

@@ -211,8 +211,6 @@ final class BatchMerger {
   }
 
   private static long sizeOf(KeptBatch batch) {
-    return batch.encoded().size()
-        + BATCH_OVERHEAD_BYTES
-        + (long) EVENT_OVERHEAD_BYTES * batch.count();
+    return batch.size() + BATCH_OVERHEAD_BYTES + (long) EVENT_OVERHEAD_BYTES * batch.count();
   }
 }

@@ -310,7 +310,7 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
     @Override
     public void onBatch(KeptBatch batch) {
       events.add(new Events(batch, (int) (next(batch.stream()) - batch.first())));
-      demand -= batch.encoded().size();
+      demand -= batch.size();
       advance(batch.stream(), batch.last());
     }
 

@@ -628,7 +628,7 @@ final class StreamReader {
           && chain.extend(batch)
           && merger.add(batch, nowMs)) {
         progressed = true;
-        source.meter.add(batch.encoded().size(), batch.count());
+        source.meter.add(batch.size(), batch.count());
         active.addLast(batch.stream());
         if (active.size() > MAX_ACTIVE_STREAMS) {
           active.removeFirst();

@@ -271,8 +271,8 @@ final class ReadServer {
       StoredBatch batch = context.store.read(head.stream, head.number);
       if (batch != null) {
         batches.add(batch.body());
-        bytes += batch.body().size();
-        meter.add(batch.body().size(), batch.count());
+        bytes += batch.size();
+        meter.add(batch.size(), batch.count());
         addHead(heads, head.stream, batch.last() + 1, head.last);
       }
     }

@@ -46,7 +46,7 @@ final class RecordWriter {
    */
   void add(KeptBatch record, boolean isDurable) {
     unwritten.add(record);
-    unwrittenBytes += record.encoded().size();
+    unwrittenBytes += record.size();
     writeWaiting();
     if (isDurable) {
       streams.extend(record.stream(), record.last(), record.timeMs());
@@ -58,7 +58,7 @@ final class RecordWriter {
         && closePredecessor(unwritten.getFirst())
         && write(unwritten.getFirst())) {
       KeptBatch record = unwritten.remove();
-      unwrittenBytes -= record.encoded().size();
+      unwrittenBytes -= record.size();
       undurable.put(record.stream(), record.last());
     }
   }

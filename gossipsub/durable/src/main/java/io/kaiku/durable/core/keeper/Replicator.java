@@ -362,7 +362,7 @@ final class Replicator {
       if (stream == null || !replica.fetching.contains(stream.id)) {
         return false;
       }
-      replica.meter.add(batch.encoded().size(), batch.count());
+      replica.meter.add(batch.size(), batch.count());
       Ranges events = Ranges.of(batch.first(), batch.last());
       if (batch.timeMs() < context.horizonMs) {
         progressed |= !stream.gone.contains(batch.last());

@@ -159,7 +159,7 @@ final class RetryTable {
         last = context.store.read(event.stream(), event.number());
         if (last != null) {
           batches.add(last.body());
-          bytes += last.body().size();
+          bytes += last.size();
         }
       }
     }

@@ -81,7 +81,7 @@ final class BatchLog {
     volume.reserve.restore();
     volume.activeIndexes.makeRoom();
     Segment segment = segments.get(lastNumber);
-    if (segment == null || !segment.accepts(batch.body().size(), maxSegmentBytes)) {
+    if (segment == null || !segment.accepts(batch.size(), maxSegmentBytes)) {
       segment = roll();
     }
     long before = segment.bytes();

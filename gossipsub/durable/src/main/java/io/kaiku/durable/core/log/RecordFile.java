@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -55,10 +56,18 @@ record RecordFile(Disk disk, String path, long salt) {
     return header(position, metadata, body).concat(body);
   }
 
-  private Bytes header(long position, Bytes metadata, Bytes body) {
+  private static int sizeOf(Bytes[] parts) {
+    int size = 0;
+    for (Bytes part : parts) {
+      size += part.size();
+    }
+    return size;
+  }
+
+  private Bytes header(long position, Bytes metadata, Bytes... body) {
     int header = PREFIX_BYTES + metadata.size();
     var out = ByteBuffer.allocate(header);
-    out.putInt(0).put(MAGIC).put((byte) metadata.size()).putInt(body.size());
+    out.putInt(0).put(MAGIC).put((byte) metadata.size()).putInt(sizeOf(body));
     out.putInt(crc((int) salt, position, body));
     out.put(metadata.asByteBuffer());
     out.putInt(0, crc((int) (salt >> 32), position, Bytes.wrap(out.array(), 4, header - 4)));
@@ -69,14 +78,16 @@ record RecordFile(Disk disk, String path, long salt) {
    * Writes a record at the end of the file, and returns its size. If the disk is full, it leaves no
    * trace.
    */
-  int append(long end, Bytes metadata, Bytes body) throws IOException {
+  int append(long end, Bytes metadata, Bytes... body) throws IOException {
     Bytes header = header(end, metadata, body);
+    Bytes last = body[body.length - 1];
     try {
-      if (body.size() <= MAX_COPIED_BYTES) {
+      if (last.size() <= MAX_COPIED_BYTES) {
         disk.write(path, end, header.concat(body));
       } else {
-        disk.write(path, end, header);
-        disk.write(path, end + header.size(), body);
+        Bytes start = header.concat(Arrays.copyOf(body, body.length - 1));
+        disk.write(path, end, start);
+        disk.write(path, end + start.size(), last);
       }
     } catch (Disk.Full full) {
       if (disk.size(path) > end) {
@@ -86,7 +97,7 @@ record RecordFile(Disk disk, String path, long salt) {
       }
       throw full;
     }
-    return header.size() + body.size();
+    return header.size() + sizeOf(body);
   }
 
   /** Returns the record of a known size at a position, or null if it is damaged. */
@@ -202,10 +213,12 @@ record RecordFile(Disk disk, String path, long salt) {
     return PREFIX_BYTES + data.unsignedAt(index + 5);
   }
 
-  private static int crc(int salt, long position, Bytes data) {
+  private static int crc(int salt, long position, Bytes... parts) {
     var crc = new CRC32C();
     crc.update(ByteBuffer.allocate(12).putInt(salt).putLong(position).array());
-    crc.update(data.array(), data.offset(), data.size());
+    for (Bytes part : parts) {
+      crc.update(part.array(), part.offset(), part.size());
+    }
     return (int) crc.getValue();
   }
 }

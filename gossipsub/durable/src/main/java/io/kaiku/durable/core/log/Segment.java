@@ -76,7 +76,7 @@ final class Segment {
   void append(StoredBatch batch) throws IOException {
     Index index = Objects.requireNonNull(active);
     var header = new BatchHeader(batch.stream(), batch.first(), batch.count(), batch.timeMs());
-    int size = log().append(bytes, header.encode(), batch.body());
+    int size = log().append(bytes, header.encode(), batch.parts().toArray(Bytes[]::new));
     dirty = true;
     index.add(batch.stream(), slot(header, bytes, size));
     bytes += size;

@@ -177,6 +177,9 @@ public final class TopicTables {
   /** Remembers the IDs of a batch, and returns the bitmap of those that were known. */
   private Bytes addIds(Batch batch, long ageMs, IntPredicate isSkipped) {
     expireIds(ageMs);
+    if (!batch.hasAttributes()) {
+      return Bytes.EMPTY;
+    }
     Bytes lane =
         Bytes.wrap(
             ByteBuffer.allocate(Long.BYTES).putLong(LogStream.laneOf(batch.stream())).array());

@@ -358,19 +358,8 @@ public final class DurablePublisher
     StreamWriter writer = stream == null ? newWriter() : stream.writer();
     stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());
     while (mayAddBatch(nowMs)) {
-      List<Long> tokens = new ArrayList<>();
       LongStream.Builder deadlinesMs = LongStream.builder();
-      while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
-        Queued event = dequeue();
-        String objection = PublishChecks.objectionToDevice(view, event.entry);
-        if (objection == null) {
-          writer.add(event.entry);
-          tokens.add(event.token);
-          deadlinesMs.add(event.deadlineMs);
-        } else {
-          out.emit(new NotStored(List.of(event.token), objection, true));
-        }
-      }
+      List<Long> tokens = fill(writer, deadlinesMs, out);
       if (tokens.isEmpty()) {
         continue;
       }
@@ -384,5 +373,28 @@ public final class DurablePublisher
         sender.borrowForLatest(out);
       }
     }
+  }
+
+  /**
+   * Moves queued events into the next batch, and returns their tokens. In its caller, this loop
+   * would make the JIT compile that large method several times.
+   */
+  private List<Long> fill(
+      StreamWriter writer,
+      LongStream.Builder deadlinesMs,
+      Outbox<DurableMessage, Timer, Event> out) {
+    List<Long> tokens = new ArrayList<>();
+    while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
+      Queued event = dequeue();
+      String objection = PublishChecks.objectionToDevice(view, event.entry);
+      if (objection == null) {
+        writer.add(event.entry);
+        tokens.add(event.token);
+        deadlinesMs.add(event.deadlineMs);
+      } else {
+        out.emit(new NotStored(List.of(event.token), objection, true));
+      }
+    }
+    return tokens;
   }
 }

@@ -12,6 +12,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +33,9 @@ public final class KeptBatch {
 
   private final Batch batch;
   private final @Nullable Header header;
-  private final Bytes encoded;
+
+  /** The encoding of all that precedes the batch. */
+  private final Bytes head;
 
   /**
    * The header of a record.
@@ -56,15 +59,15 @@ public final class KeptBatch {
       Bytes duplicates,
       Bytes previous) {}
 
-  private KeptBatch(Batch batch, @Nullable Header header, Bytes encoded) {
+  private KeptBatch(Batch batch, @Nullable Header header, Bytes head) {
     this.batch = batch;
     this.header = header;
-    this.encoded = encoded;
+    this.head = head;
   }
 
   /** Returns a batch in the stream of its publisher. */
   public static KeptBatch of(Batch batch) {
-    return new KeptBatch(batch, null, batch.message().encoded());
+    return new KeptBatch(batch, null, Bytes.EMPTY);
   }
 
   /** Returns a record. */
@@ -79,10 +82,7 @@ public final class KeptBatch {
             .setUnsynced(header.unsynced)
             .setDuplicates(ProtoBytes.toByteString(header.duplicates))
             .setPrevious(ProtoBytes.toByteString(header.previous));
-    return new KeptBatch(
-        batch,
-        header,
-        PREFIX.concat(ProtoBytes.encodeDelimited(wire.build()), batch.message().encoded()));
+    return new KeptBatch(batch, header, PREFIX.concat(ProtoBytes.encodeDelimited(wire.build())));
   }
 
   /** Returns the encoded batch within either form, without decoding it. */
@@ -133,7 +133,7 @@ public final class KeptBatch {
             ValueDecoder.number(wire.getUnsynced()),
             ProtoBytes.fromByteString(wire.getDuplicates()).compact(),
             ProtoBytes.fromByteString(wire.getPrevious()));
-    return new KeptBatch(batch, header, encoded);
+    return new KeptBatch(batch, header, encoded.slice(0, headerEnd));
   }
 
   /** Returns the batch that contains an event, or null if a store has no intact one. */
@@ -165,8 +165,14 @@ public final class KeptBatch {
     return Objects.requireNonNull(header);
   }
 
+  /** Returns the encoding, for which a record copies its batch. */
   public Bytes encoded() {
-    return encoded;
+    return toStored().body();
+  }
+
+  /** Returns the size of the encoding. */
+  public int size() {
+    return head.size() + batch.message().encodedSize();
   }
 
   public StreamId stream() {
@@ -209,9 +215,7 @@ public final class KeptBatch {
    */
   public Bytes hash() {
     Bytes signature = Objects.requireNonNullElse(batch.message().signature(), Bytes.EMPTY);
-    return Sha256.of(
-            encoded.slice(0, encoded.size() - batch.message().encodedSize()).concat(signature))
-        .slice(0, HASH_BYTES);
+    return Sha256.of(head.concat(signature)).slice(0, HASH_BYTES);
   }
 
   /** Returns the acknowledgement of a record. */
@@ -221,6 +225,12 @@ public final class KeptBatch {
   }
 
   public StoredBatch toStored() {
-    return new StoredBatch(stream(), first(), count(), timeMs(), encoded);
+    Bytes signed = batch.message().encoded();
+    return new StoredBatch(
+        stream(),
+        first(),
+        count(),
+        timeMs(),
+        head.isEmpty() ? List.of(signed) : List.of(head, signed));
   }
 }

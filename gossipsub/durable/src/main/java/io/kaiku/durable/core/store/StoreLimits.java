@@ -30,7 +30,7 @@ public final class StoreLimits {
       throw new IllegalArgumentException(batch.stream() + " is not a stream of topic " + topic);
     }
     if (!isValid(batch.first(), batch.count(), batch.timeMs())
-        || batch.body().size() > StoredBatch.MAX_BYTES) {
+        || batch.size() > StoredBatch.MAX_BYTES) {
       throw new IllegalArgumentException(
           String.format(
               Locale.ROOT,
@@ -38,7 +38,7 @@ public final class StoreLimits {
               batch.first(),
               batch.count(),
               batch.timeMs(),
-              batch.body().size()));
+              batch.size()));
     }
     if (batch.first() <= held.highest()
         && !held.intersect(Ranges.of(batch.first(), batch.last())).isEmpty()) {

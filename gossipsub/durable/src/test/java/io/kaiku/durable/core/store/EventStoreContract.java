@@ -120,6 +120,18 @@ public abstract class EventStoreContract {
   }
 
   @Test
+  void joinsThePartsOfABatch() throws Exception {
+    var small = new StoredBatch(A, 1, 1, 1, List.of(KEY, Bytes.utf8("small")));
+    var large = new StoredBatch(A, 2, 1, 1, List.of(KEY, Bytes.utf8("large".repeat(10_000))));
+    topic.append(small);
+    topic.append(large);
+    assertThat(readAll(topic)).containsExactly(small.joined(), large.joined());
+    topic.sync();
+    crashAndReopen();
+    assertThat(readAll(topic)).containsExactly(small.joined(), large.joined());
+  }
+
+  @Test
   void syncsTheStateAlone() throws Exception {
     topic.append(event(A, 1));
     topic.put(KEY, KEY);
