@@ -61,6 +61,8 @@ final class LogServer implements LogStateMachine.Observer {
    */
   private static final long RETAIN_FOR_MS = 10_000;
 
+  private static final int EVICTION_BYTES = 1 << 20;
+
   final ServerFate fate;
   final InboundRpc inbound;
   final LogStateMachine machine;
@@ -88,6 +90,10 @@ final class LogServer implements LogStateMachine.Observer {
   private volatile boolean hasStarted;
   private long purgedIndex = -1;
   private Runnable stopEvictor = () -> {};
+  private volatile Runnable signalEvictor = () -> {};
+
+  /** Only the thread that applies the entries uses it. */
+  private int bytesSinceEviction;
 
   LogServer(
       LogStorage storage,
@@ -137,6 +143,7 @@ final class LogServer implements LogStateMachine.Observer {
     long closedIndex = storage.lastClosedIndex();
     server.start();
     stopEvictor = RatisInternals.adoptEvictor(division.getRaftLog());
+    signalEvictor = RatisInternals.evictorSignal(division.getRaftLog());
     RatisInternals.allowEviction(division.getRaftLog(), closedIndex);
     division.getRaftLog().updateCommitIndex(storage.watermark.bound().committed(), 0, false);
     inbound.open();
@@ -324,6 +331,22 @@ final class LogServer implements LogStateMachine.Observer {
               isKnown ? RaftIds.voterOf(id.toByteString()).peer() : null, info.getCurrentTerm());
     }
     events.announce(leader, fate::isStopped);
+  }
+
+  @Override
+  public void onDelivered(int bytes) {
+    bytesSinceEviction += bytes;
+    if (bytesSinceEviction >= EVICTION_BYTES) {
+      bytesSinceEviction = 0;
+      signalEvictor.run();
+    }
+  }
+
+  @Override
+  public void onNewSegment() throws IOException {
+    if (FastChecksum.IS_USABLE) {
+      RatisInternals.useFastChecksum(division.getRaftLog());
+    }
   }
 
   @Override

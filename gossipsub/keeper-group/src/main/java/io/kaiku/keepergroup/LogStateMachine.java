@@ -37,6 +37,12 @@ final class LogStateMachine extends BaseStateMachine {
     void onRoleChanged();
 
     void onApplied();
+
+    /** Reports an entry with data, before {@link #onApplied}. */
+    void onDelivered(int bytes);
+
+    /** Runs on the thread that writes the log, before the first sync of a segment. */
+    void onNewSegment() throws IOException;
   }
 
   final ApplyBacklog backlog = new ApplyBacklog();
@@ -113,6 +119,7 @@ final class LogStateMachine extends BaseStateMachine {
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     LogEntryProto entry = transaction.getLogEntry();
     deliver(entry.getIndex(), committed(entry));
+    observer.onDelivered(entry.getStateMachineLogEntry().getLogData().size());
     notifyTermIndexUpdated(entry.getTerm(), entry.getIndex());
     return CompletableFuture.completedFuture(Message.EMPTY);
   }
@@ -147,7 +154,9 @@ final class LogStateMachine extends BaseStateMachine {
   @Override
   public CompletableFuture<Void> flush(long index) {
     try {
-      storage.beforeFlush();
+      if (storage.beforeFlush()) {
+        observer.onNewSegment();
+      }
       return CompletableFuture.completedFuture(null);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);

@@ -85,18 +85,23 @@ final class LogStorage implements Closeable {
         .orElse(-1);
   }
 
-  /** Makes the name of a new segment durable, before its entries count as synced. */
-  void beforeFlush() throws IOException {
-    if (openSegment == null || !Files.exists(openSegment)) {
-      directory.volume().sync(segments);
-      boolean isBusy = openSegment != null && System.nanoTime() - openedNanos < BUSY_NANOS;
-      SegmentFile newest = SegmentFile.list(segments).getLast();
-      openSegment = newest.path();
-      openedNanos = System.nanoTime();
-      if (isBusy && newest.isOpen()) {
-        extend(newest.path());
-      }
+  /**
+   * Makes the name of a new segment durable, before its entries count as synced. Returns whether
+   * the segment is new.
+   */
+  boolean beforeFlush() throws IOException {
+    if (openSegment != null && Files.exists(openSegment)) {
+      return false;
     }
+    directory.volume().sync(segments);
+    boolean isBusy = openSegment != null && System.nanoTime() - openedNanos < BUSY_NANOS;
+    SegmentFile newest = SegmentFile.list(segments).getLast();
+    openSegment = newest.path();
+    openedNanos = System.nanoTime();
+    if (isBusy && newest.isOpen()) {
+      extend(newest.path());
+    }
+    return true;
   }
 
   /**

@@ -8,6 +8,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIndex;
+import org.apache.ratis.util.AwaitToRun;
 
 /** Corrects the faults of Ratis for which it has no public methods. */
 final class RatisInternals {
@@ -39,6 +40,30 @@ final class RatisInternals {
       var holder = (AtomicReference<?>) read(read(log, "cacheEviction"), "daemon");
       return holder.getAndSet(null) instanceof Thread thread ? thread::interrupt : () -> {};
     } catch (ReflectiveOperationException | ClassCastException e) {
+      throw unsupported(e);
+    }
+  }
+
+  /**
+   * Returns an action that drops the closed segments which are no longer needed from the heap.
+   * Ratis does that only when it closes the next one, by which time the collector has copied them.
+   */
+  static Runnable evictorSignal(RaftLog log) throws IOException {
+    try {
+      return ((AwaitToRun) read(log, "cacheEviction"))::signal;
+    } catch (ReflectiveOperationException | ClassCastException e) {
+      throw unsupported(e);
+    }
+  }
+
+  /**
+   * Gives the open segment a {@link FastChecksum}. Only the thread that writes the log may call it.
+   */
+  static void useFastChecksum(RaftLog log) throws IOException {
+    try {
+      Object segment = read(read(log, "fileLogWorker"), "out");
+      fieldOf(segment, "checksum").set(segment, new FastChecksum());
+    } catch (ReflectiveOperationException e) {
       throw unsupported(e);
     }
   }

@@ -62,7 +62,7 @@ record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
 
   private void configureLog(RaftProperties properties) {
     RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segmentBytes));
-    RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 1);
+    RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 0);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(APPEND_BYTES + 8));
     // Ratis writes zeros ahead. That speeds up small syncs, but a larger preallocation would double
