@@ -39,6 +39,13 @@ final class FollowerLink {
    */
   private static final int MAX_NOTICES = 8;
 
+  /** Entries that follow each other within this time announce the commits of the earlier ones. */
+  private static final long STEADY_MS = 20;
+
+  // The same for large requests, which take longer to fill.
+  private static final long LARGE_STEADY_MS = 100;
+  private static final int LARGE_BYTES = 256 << 10;
+
   static final long TRANSFER_CHECK_MS = 100;
 
   /** A link may be as slow as 1 Mbit/s. */
@@ -55,6 +62,10 @@ final class FollowerLink {
   /** A heartbeat that follows the last entry sent, or null if the follower is not responding. */
   private volatile @Nullable AppendEntriesRequestProto notice;
 
+  /** Until when further entries are expected. */
+  private volatile long steadyUntilMs = Long.MIN_VALUE;
+
+  private volatile long entriesSentMs = Long.MIN_VALUE;
   private volatile boolean isBacklogged;
 
   /** The last failure, until a probe has succeeded. */
@@ -95,6 +106,10 @@ final class FollowerLink {
             .thenCompose(same -> transport.call(peer, RaftFrames.encodeAppend(same)));
     sentCommit.set(request.getLeaderCommit());
     if (request.getEntriesCount() > 0) {
+      long nowMs = nowMs();
+      long steadyMs = request.getSerializedSize() < LARGE_BYTES ? STEADY_MS : LARGE_STEADY_MS;
+      steadyUntilMs = entriesSentMs > nowMs - steadyMs ? nowMs + steadyMs : nowMs;
+      entriesSentMs = nowMs;
       notice =
           request.toBuilder()
               .clearEntries()
@@ -156,11 +171,17 @@ final class FollowerLink {
   /**
    * Sends a commit index in a heartbeat whose reply is ignored. A heartbeat of the appender would
    * take the place of the next entries in its window. Thread-safe.
+   *
+   * @return false if it leaves that to the next entries, and must be called again in case none
+   *     follow
    */
-  void announceCommit(long commitIndex) {
+  boolean announceCommit(long commitIndex) {
     AppendEntriesRequestProto heartbeat = notice;
     if (heartbeat == null) {
-      return;
+      return true;
+    }
+    if (nowMs() < steadyUntilMs) {
+      return false;
     }
     long index = Math.min(commitIndex, heartbeat.getPreviousLog().getIndex());
     if (index > sentCommit.get() && notices.tryAcquire()) {
@@ -172,6 +193,7 @@ final class FollowerLink {
                   RaftFrames.encodeAppend(heartbeat.toBuilder().setLeaderCommit(index).build()))
               .whenComplete((response, cause) -> notices.release());
     }
+    return true;
   }
 
   /** Probes the follower until it takes entries, with the header and the term of a heartbeat. */

@@ -363,7 +363,11 @@ final class LogServer implements LogStateMachine.Observer {
     // The index is read first, so a link that still runs afterwards belongs to its term or a later
     // one.
     long commitIndex = division.getRaftLog().getLastCommittedIndex();
-    rpc.followers().forEach(link -> link.announceCommit(commitIndex));
+    for (FollowerLink link : rpc.followers().toList()) {
+      if (!link.announceCommit(commitIndex)) {
+        onApplied();
+      }
+    }
   }
 
   /** Runs every {@link ServerWatchdog#CHECK_MS}. */

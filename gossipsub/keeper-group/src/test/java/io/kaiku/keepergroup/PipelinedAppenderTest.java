@@ -16,6 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.junit.jupiter.api.AfterEach;
@@ -100,6 +101,28 @@ class PipelinedAppenderTest {
     follower.awaitEntry(last);
     assertThat(follower.entries.subMap(before + 1, last).values())
         .containsExactlyElementsOf(proposed);
+  }
+
+  /** The appender's own heartbeats, which come much later, have a call ID of their own. */
+  @Test
+  void theLastCommitOfABurstIsAnnounced() {
+    List<Runnable> held = holdReplies();
+    long before = leader.appliedIndex();
+    propose(5);
+    Wait.until("five requests are in flight", () -> held.size() == 5);
+    List<Long> calls = new CopyOnWriteArrayList<>();
+    long nextCall = CallId.get();
+    follower.onResponse =
+        response -> {
+          calls.add(RaftMessages.appendReply(response).getServerReply().getCallId());
+          return CompletableFuture.completedFuture(response);
+        };
+
+    held.forEach(Runnable::run);
+
+    follower.awaitEntry(before + 5);
+    Wait.until(
+        "a notice has had its reply", () -> calls.stream().anyMatch(call -> call < nextCall));
   }
 
   @Test
