@@ -365,6 +365,11 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
+  public int preferredEntryBytes() {
+    return EntrySize.PREFERRED;
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     if (entry.size() > MAX_ENTRY_BYTES) {
       throw new IllegalArgumentException(

@@ -54,6 +54,11 @@ final class DeferredLog implements GroupLog {
   }
 
   @Override
+  public int preferredEntryBytes() {
+    return log().preferredEntryBytes();
+  }
+
+  @Override
   public void keepAlive() {
     if (opened != null) {
       opened.keepAlive();

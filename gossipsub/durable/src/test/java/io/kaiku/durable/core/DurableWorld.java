@@ -40,6 +40,7 @@ import java.util.SequencedMap;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -77,6 +78,9 @@ final class DurableWorld {
 
   /** Whether the logs lose, delay and repeat some proposals. */
   boolean disturbsProposals;
+
+  /** Receives the size of each entry that a leader proposes. */
+  IntConsumer onProposed = bytes -> {};
 
   boolean encodesMessages = true;
 

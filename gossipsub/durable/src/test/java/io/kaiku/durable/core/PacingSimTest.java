@@ -2,7 +2,11 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -75,6 +79,34 @@ class PacingSimTest {
     world.run(95);
 
     assertThat(publisher.open).isEmpty();
+  }
+
+  @Test
+  void entriesFillUpOnlyWhileCommitsAreSlowerThanThePath() {
+    var group = DurableWorld.ordered(1, 3);
+    group.net.latency((from, to, random) -> 2);
+    SimPublisher publisher = group.addPublisher();
+    publisher.store(1);
+    publisher.paddingBytes = 30_000;
+    List<Integer> sizes = new ArrayList<>();
+    group.onProposed = sizes::add;
+    publisher.store(200);
+    Runnable load =
+        () -> {
+          sizes.clear();
+          for (int ms = 0; ms < 300; ms++) {
+            publisher.publish(1);
+            group.run(1);
+          }
+          publisher.store(1);
+        };
+
+    load.run();
+    assertThat(Collections.max(sizes)).isLessThan(GroupLog.ENTRY_BYTES);
+
+    group.net.latency((from, to, random) -> 40);
+    load.run();
+    assertThat(Collections.max(sizes)).isGreaterThan(GroupLog.ENTRY_BYTES);
   }
 
   private void publishFor(SimPublisher publisher, long millis) {

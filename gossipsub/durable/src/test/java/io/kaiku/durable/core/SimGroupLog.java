@@ -146,8 +146,14 @@ final class SimGroupLog implements GroupLog {
   }
 
   @Override
+  public int preferredEntryBytes() {
+    return 4 * ENTRY_BYTES;
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     assertThat(entry.size()).isBetween(1, MAX_ENTRY_BYTES);
+    world.onProposed.accept(entry.size());
     if (!world.disturbsProposals || world.random.nextInt(4) > 0) {
       append(term, entry);
       return;

@@ -79,13 +79,13 @@ final class Founding {
   static void proposeTables(GroupContext context, Proposer proposer) {
     Bytes tables = TableRecovery.recover(context).encode();
     Bytes digest = Sha256.of(tables);
-    for (int at = 0; at < tables.size(); at += Proposer.ENTRY_BYTES) {
+    for (int at = 0; at < tables.size(); at += GroupLog.ENTRY_BYTES) {
       proposer.add(
           new LogCommand.ImportPart(
               at,
               tables.size(),
               digest,
-              tables.slice(at, Math.min(tables.size(), at + Proposer.ENTRY_BYTES))));
+              tables.slice(at, Math.min(tables.size(), at + GroupLog.ENTRY_BYTES))));
     }
   }
 }

@@ -21,6 +21,9 @@ public interface GroupLog extends AutoCloseable {
   /** The largest entry. */
   int MAX_ENTRY_BYTES = 3 << 20;
 
+  /** The size of an entry that even a small heap allocates in its young generation. */
+  int ENTRY_BYTES = 480 << 10;
+
   /** How long a keeper or its log may make no progress. */
   long STALL_MS = 6_000;
 
@@ -92,6 +95,11 @@ public interface GroupLog extends AutoCloseable {
 
   default Condition condition() {
     return Condition.NORMAL;
+  }
+
+  /** Returns the size up to which commands should share an entry. */
+  default int preferredEntryBytes() {
+    return ENTRY_BYTES;
   }
 
   /**

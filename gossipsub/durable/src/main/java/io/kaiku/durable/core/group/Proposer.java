@@ -16,8 +16,6 @@ import org.jspecify.annotations.Nullable;
  * in a fraction of an election timeout, because the log's heartbeats wait behind them.
  */
 final class Proposer {
-  /** G1 allocates larger arrays outside the young generation of a small heap. */
-  static final int ENTRY_BYTES = 480 << 10;
 
   private static final long MIN_WINDOW_BYTES = 128 << 10;
   private static final long MAX_WINDOW_BYTES = 8 << 20;
@@ -35,12 +33,16 @@ final class Proposer {
 
   private static final long MIN_PAUSE_MS = 2;
 
+  /** With fewer large entries in the window, the members would wait for each other. */
+  private static final int ENTRIES_PER_WINDOW = 3;
+
   private final GroupContext context;
   private CommandQueue queue = new CommandQueue();
   private final Deque<Sent> uncommitted = new ArrayDeque<>();
   private long uncommittedBytes;
   private long windowBytes = MIN_WINDOW_BYTES;
   private long commitMs;
+  private long leastCommitMs = TIMEOUT_MS;
   private long reign;
   private long number;
   private long ageOffsetMs;
@@ -79,6 +81,7 @@ final class Proposer {
 
     uncommittedBytes = 0;
     windowBytes = MIN_WINDOW_BYTES;
+    leastCommitMs = TIMEOUT_MS;
     generation++;
   }
 
@@ -136,9 +139,15 @@ final class Proposer {
       dropAll();
     }
 
+    int fullBytes =
+        Math.clamp(
+            windowBytes / ENTRIES_PER_WINDOW, GroupLog.ENTRY_BYTES, log.preferredEntryBytes());
     while (!queue.isEmpty() && uncommittedBytes < windowBytes) {
+      if (queue.bytes() < fullBytes && isCongested()) {
+        return 0;
+      }
       long pauseMs =
-          uncommitted.isEmpty() || queue.bytes() >= ENTRY_BYTES
+          uncommitted.isEmpty() || queue.bytes() >= GroupLog.ENTRY_BYTES
               ? 0
               : uncommitted.getLast().sentMs
                   + Math.max(MIN_PAUSE_MS, commitMs / PARTIAL_ENTRIES_PER_COMMIT)
@@ -146,12 +155,19 @@ final class Proposer {
       if (pauseMs > 0) {
         return pauseMs;
       }
-      Bytes entry = take(Math.min(ENTRY_BYTES, windowBytes)).encode();
+      Bytes entry = take(Math.min(fullBytes, windowBytes)).encode();
       uncommitted.add(new Sent(number, entry.size(), context.nowMs));
       uncommittedBytes += entry.size();
       log.propose(term, entry);
     }
     return 0;
+  }
+
+  /**
+   * Returns whether a further entry would only queue behind the others, and can as well fill up.
+   */
+  private boolean isCongested() {
+    return uncommittedBytes >= GroupLog.ENTRY_BYTES && commitMs > 2 * leastCommitMs;
   }
 
   private LogEntry take(long maxBytes) {
@@ -179,6 +195,7 @@ final class Proposer {
       return;
     }
     commitMs = context.nowMs - sent.sentMs;
+    leastCommitMs = Math.min(leastCommitMs, commitMs);
     // A window that is not used says nothing about the links.
     long growth = 2 * uncommittedBytes >= windowBytes ? sent.bytes : 0;
     windowBytes =
