@@ -167,6 +167,9 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
 
   /** Other kinds of messages can be large without having batches. */
   private static boolean isSmall(Envelope envelope) {
+    if (envelope.message() instanceof DurableMessage.Renewed response) {
+      return response.declined().isEmpty();
+    }
     if (!(envelope.message() instanceof Ack
         || envelope.message() instanceof DurableMessage.Append)) {
       return false;
