@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests {@code deploy/kaiku} in a temporary checkout, with stub scripts in place of the JDK and
@@ -210,6 +212,36 @@ class LauncherTest {
     var result = kaiku(Map.of("KAIKU_JAVA_OPTS", "-Xshare:off"), "node");
 
     assertThat(result.out()).contains("<-Xshare:off>").doesNotContain("AOTCache");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "node --keeper, KAIKU_JAVA_OPTS, -Xmx256m, true",
+    "node --keep orders, KAIKU_JAVA_OPTS, -Xmx2g, true",
+    "node, KAIKU_KEEP, orders, true",
+    "node, KAIKU_KEEPER, false, false",
+    "sub orders, KAIKU_KEEP, orders, false",
+    "node --await-group, KAIKU_JAVA_OPTS, -Xmx128m, false",
+    "node --keeper, JAVA_TOOL_OPTIONS, -XX:MaxHeapFreeRatio=40, false"
+  })
+  void aKeeperGetsARoomyHeapUnlessTheUserHasTunedIt(
+      String command, String variable, String value, boolean isRoomy) throws IOException {
+    assertThat(
+            kaiku(Map.of(variable, value), command.split(" "))
+                .out()
+                .contains("<-XX:MinHeapFreeRatio=80>"))
+        .isEqualTo(isRoomy);
+  }
+
+  @Test
+  void aKeeperInASmallContainerKeepsATightHeap() throws IOException {
+    script(
+        tools.resolve("cat"),
+        "case $1 in /sys/*) echo 536870912 ;; *) exec /bin/cat \"$@\" ;; esac");
+
+    assertThat(kaiku("node", "--keeper").out())
+        .contains("<-XX:MinHeapFreeRatio=10>")
+        .doesNotContain("G1HeapRegionSize");
   }
 
   @Test
