@@ -13,13 +13,10 @@ import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.app.perf.PerfProtocol;
 import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.topic.Buffer;
-import java.io.BufferedReader;
-import java.io.IOException;
-import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -52,7 +49,9 @@ public final class WorkerCommand implements Callable<Integer> {
       description = "The listen address.")
   private String listen = "";
 
-  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+  @SuppressWarnings("UnusedVariable") // With --json, an error is reported in JSON too.
+  @Mixin
+  private final OutputOptions outputOptions = new OutputOptions();
 
   /** The pool of dialing peers, which is created on first use. */
   private @Nullable DialerPool dialers;
@@ -61,19 +60,14 @@ public final class WorkerCommand implements Callable<Integer> {
   private @Nullable GossipMesh mesh;
 
   @Override
-  public Integer call() throws IOException {
+  public Integer call() throws Exception {
     Logging.initialize();
-    var output = outputOptions.output();
-    try (var peer = PerfPeers.listening(listen);
-        var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+    try (var peer = PerfPeers.listening(listen)) {
       PerfProtocol.serve(peer, received -> {});
       EchoRequests.serve(peer);
-      output.event(
-          JsonFields.event("ready").put("address", PerfPeers.address(peer)), () -> "ready");
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        var words = List.of(line.split(" "));
-        output.event(execute(peer, words), words::getFirst);
-      }
+      WorkerLoop.serve(
+          JsonFields.event("ready").put("address", PerfPeers.address(peer)),
+          words -> execute(peer, words));
     }
     return ExitCode.OK;
   }

@@ -3,13 +3,9 @@ package io.kaiku.lab.bench.bus;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.Logging;
 import io.kaiku.kernel.crypto.NativeCrypto;
-import io.kaiku.kernel.error.Causes;
-import java.io.BufferedReader;
+import io.kaiku.lab.bench.worker.WorkerLoop;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.List;
@@ -17,8 +13,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A publisher or subscriber process, which executes one command per line of stdin and responds with
- * one line of JSON. It exits when stdin closes.
+ * A publisher or subscriber process in a {@link WorkerLoop}.
  *
  * <p>It has its own {@code main} method, so that it runs like an application that embeds the
  * library, without the settings of the command line.
@@ -43,27 +38,25 @@ public final class BusWorker {
    * centre or an empty string.
    */
   public static void main(String[] arguments) {
-    Logging.initialize();
-    int exitCode = ExitCode.OK;
-    try {
-      var progress = new SharedProgress(Path.of(arguments[3]), Integer.parseInt(arguments[4]));
-      var credentials = new TlsCredentials(Path.of(arguments[2]));
-      var shape =
-          new LoadGenerator.Shape(
-              Integer.parseInt(arguments[5]),
-              EventContent.valueOf(arguments[6]),
-              Integer.parseInt(arguments[7]),
-              Integer.parseInt(arguments[8]));
-      List<String> topics = BusClient.topicNames(shape.topics());
-      BusClient client =
-          connect(BusSystem.valueOf(arguments[0]), arguments[1], arguments[9], credentials, topics);
-      new BusWorker(client, progress, shape).serve();
-    } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
-      String message = e instanceof CommandException ? Causes.describe(e) : e.toString();
-      respond(JsonFields.event("error").put("message", message));
-      exitCode = ExitCode.FAILED;
-    }
-    System.exit(exitCode);
+    WorkerLoop.runAndExit(() -> serve(arguments));
+  }
+
+  private static void serve(String[] arguments) throws Exception {
+    var progress = new SharedProgress(Path.of(arguments[3]), Integer.parseInt(arguments[4]));
+    var credentials = new TlsCredentials(Path.of(arguments[2]));
+    var shape =
+        new LoadGenerator.Shape(
+            Integer.parseInt(arguments[5]),
+            EventContent.valueOf(arguments[6]),
+            Integer.parseInt(arguments[7]),
+            Integer.parseInt(arguments[8]));
+    List<String> topics = BusClient.topicNames(shape.topics());
+    BusClient client =
+        connect(BusSystem.valueOf(arguments[0]), arguments[1], arguments[9], credentials, topics);
+    WorkerLoop.serve(
+        JsonFields.event("ready").put("address", client.address()),
+        new BusWorker(client, progress, shape)::execute);
+    client.close();
   }
 
   private static BusClient connect(
@@ -79,20 +72,6 @@ public final class BusWorker {
       case ZENOH -> throw new IllegalArgumentException("Zenoh has a worker of its own");
       case PEKKO -> new PekkoClient(address, credentials, topics);
     };
-  }
-
-  private void serve() throws IOException, InterruptedException {
-    respond(JsonFields.event("ready").put("address", client.address()));
-    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        respond(execute(List.of(line.split(" "))));
-      }
-    }
-    client.close();
-  }
-
-  private static void respond(JsonFields response) {
-    System.out.println(response.json());
   }
 
   private JsonFields execute(List<String> words) {

@@ -1,15 +1,10 @@
 package io.kaiku.lab.bench.cluster;
 
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.Logging;
 import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.node.config.PekkoSettings;
-import java.io.BufferedReader;
-import java.io.IOException;
-import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
@@ -20,8 +15,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
  * A process with some members of a cluster, which share an actor system and its event loops. It
- * executes one command per line of stdin, responds with one line of JSON, and exits when stdin
- * closes.
+ * runs a {@link WorkerLoop}.
  */
 public final class ClusterWorker {
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -39,25 +33,14 @@ public final class ClusterWorker {
 
   /** Runs a worker. The arguments are the numbers of members and of data centres in the cluster. */
   public static void main(String[] arguments) {
-    Logging.initialize();
-    respond(JsonFields.event("ready"));
-    int exitCode = ExitCode.OK;
-    try {
-      new ClusterWorker(Integer.parseInt(arguments[0]), Integer.parseInt(arguments[1])).serve();
-    } catch (IOException | RuntimeException e) {
-      respond(JsonFields.event("error").put("message", e.toString()));
-      exitCode = ExitCode.FAILED;
-    }
-    System.exit(exitCode);
-  }
-
-  private void serve() throws IOException {
-    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        List<String> words = List.of(line.split(" "));
-        respond(execute(words.getFirst(), words.subList(1, words.size())));
-      }
-    }
+    WorkerLoop.runAndExit(
+        () -> {
+          var worker =
+              new ClusterWorker(Integer.parseInt(arguments[0]), Integer.parseInt(arguments[1]));
+          WorkerLoop.serve(
+              JsonFields.event("ready"),
+              words -> worker.execute(words.getFirst(), words.subList(1, words.size())));
+        });
   }
 
   private JsonFields execute(String command, List<String> words) {
@@ -137,9 +120,5 @@ public final class ClusterWorker {
 
   private static List<Long> numbers(List<String> words) {
     return words.stream().map(Long::valueOf).toList();
-  }
-
-  private static void respond(JsonFields response) {
-    System.out.println(response.json());
   }
 }

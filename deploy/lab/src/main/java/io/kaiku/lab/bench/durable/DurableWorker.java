@@ -1,19 +1,13 @@
 package io.kaiku.lab.bench.durable;
 
-import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.kernel.error.Causes;
 import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.List;
@@ -25,9 +19,8 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A publisher, subscriber or keeper process, which executes one command per line of stdin and
- * responds with one line of JSON. It exits when stdin closes. Like {@code BusWorker}, it runs as an
- * application that embeds the library.
+ * A publisher, subscriber or keeper process in a {@link WorkerLoop}. Like {@code BusWorker}, it
+ * runs as an application that embeds the library.
  */
 public final class DurableWorker {
   private final LogClient client;
@@ -48,21 +41,12 @@ public final class DurableWorker {
    * of the {@link TopicSet}. Kaiku also has its settings, and a keeper its key file.
    */
   public static void main(String[] arguments) {
-    Logging.initialize();
-    int exitCode = ExitCode.OK;
-    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      var topics = new TopicSet(Integer.parseInt(arguments[4]), Integer.parseInt(arguments[5]));
-      var worker = new DurableWorker(connect(List.of(arguments), topics), topics);
-      respond(JsonFields.event("ready"));
-      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-        respond(worker.execute(List.of(line.split(" "))));
-      }
-    } catch (Exception e) {
-      String message = e instanceof CommandException ? Causes.describe(e) : e.toString();
-      respond(JsonFields.event("error").put("message", message));
-      exitCode = ExitCode.FAILED;
-    }
-    System.exit(exitCode);
+    WorkerLoop.runAndExit(
+        () -> {
+          var topics = new TopicSet(Integer.parseInt(arguments[4]), Integer.parseInt(arguments[5]));
+          var worker = new DurableWorker(connect(List.of(arguments), topics), topics);
+          WorkerLoop.serve(JsonFields.event("ready"), worker::execute);
+        });
   }
 
   private static LogClient connect(List<String> arguments, TopicSet topics)
@@ -87,10 +71,6 @@ public final class DurableWorker {
       case NATS -> new JetStreamLog(setup, topics, servers, credentials);
       case KAFKA -> new KafkaLog(setup, topics, servers, credentials);
     };
-  }
-
-  private static void respond(JsonFields response) {
-    System.out.println(response.json());
   }
 
   private JsonFields execute(List<String> words) throws Exception {

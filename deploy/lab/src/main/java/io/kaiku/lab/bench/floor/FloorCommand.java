@@ -5,6 +5,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
+import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.wire.tls.PeerCertificate;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
@@ -32,12 +33,8 @@ import io.netty.handler.codec.quic.QuicStreamType;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.BufferedReader;
-import java.io.IOException;
-import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -65,7 +62,9 @@ public final class FloorCommand implements Callable<Integer> {
   @Parameters(paramLabel = "noise|tls|quic", description = "The encryption protocol.")
   private String transport = "";
 
-  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+  @SuppressWarnings("UnusedVariable") // With --json, an error is reported in JSON too.
+  @Mixin
+  private final OutputOptions outputOptions = new OutputOptions();
 
   private final MultiThreadIoEventLoopGroup loop =
       new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
@@ -75,22 +74,18 @@ public final class FloorCommand implements Callable<Integer> {
           Identity.generate(KeyType.ED25519, new SecureRandom()), "", new SecureRandom());
 
   @Override
-  public Integer call() throws IOException, InterruptedException {
+  public Integer call() throws Exception {
     var listening = listen();
     int port = ((InetSocketAddress) listening.localAddress()).getPort();
-    outputOptions.output().event(JsonFields.event("ready").put("address", port), () -> "ready");
-    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        var words = line.split(" ");
-        var transfer = TransferBenchmarkHandler.client(Long.parseLong(words[2]));
-        var connection = connect(loopback(Integer.parseInt(words[1])), transfer);
-        long nanos = transfer.nanos().join();
-        connection.close().sync();
-        outputOptions
-            .output()
-            .event(JsonFields.event("took").put("nanos", nanos), () -> nanos + " ns");
-      }
-    }
+    WorkerLoop.serve(
+        JsonFields.event("ready").put("address", port),
+        words -> {
+          var transfer = TransferBenchmarkHandler.client(Long.parseLong(words.get(2)));
+          var connection = connect(loopback(Integer.parseInt(words.get(1))), transfer);
+          long nanos = transfer.nanos().join();
+          connection.close().sync();
+          return JsonFields.event("took").put("nanos", nanos);
+        });
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
     return ExitCode.OK;
   }

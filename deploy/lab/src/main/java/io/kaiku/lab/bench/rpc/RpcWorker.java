@@ -1,14 +1,10 @@
 package io.kaiku.lab.bench.rpc;
 
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.Logging;
 import io.kaiku.lab.bench.bus.ObserverSwitch;
 import io.kaiku.lab.bench.bus.TlsCredentials;
-import java.io.BufferedReader;
+import io.kaiku.lab.bench.worker.WorkerLoop;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.List;
@@ -31,31 +27,21 @@ public final class RpcWorker {
    * centre or an empty string.
    */
   public static void main(String[] arguments) {
-    Logging.initialize();
-    int exitCode = ExitCode.OK;
-    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      EchoService service =
-          serviceOf(
-              arguments[0], arguments[2], arguments[4], new TlsCredentials(Path.of(arguments[3])));
-      if (arguments[1].equals("server")) {
-        respond(JsonFields.event("ready").put("address", service.serve()));
-        var unused = lines.readLine();
-      } else {
-        Function<byte[], CompletionStage<byte[]>> echo = service.connect(arguments[2]);
-        respond(JsonFields.event("ready"));
-        lines
-            .lines()
-            .forEach(
-                line ->
-                    respond(
-                        run(echo, List.of(line.split(" ")))
-                            .put("onlyCircuits", service.hasOnlyCircuits())));
-      }
-    } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
-      respond(JsonFields.event("error").put("message", e.toString()));
-      exitCode = ExitCode.FAILED;
+    WorkerLoop.runAndExit(() -> serve(arguments));
+  }
+
+  private static void serve(String[] arguments) throws Exception {
+    EchoService service =
+        serviceOf(
+            arguments[0], arguments[2], arguments[4], new TlsCredentials(Path.of(arguments[3])));
+    JsonFields ready = JsonFields.event("ready");
+    if (arguments[1].equals("server")) {
+      WorkerLoop.serve(ready.put("address", service.serve()), words -> ready);
+    } else {
+      Function<byte[], CompletionStage<byte[]>> echo = service.connect(arguments[2]);
+      WorkerLoop.serve(
+          ready, words -> run(echo, words).put("onlyCircuits", service.hasOnlyCircuits()));
     }
-    System.exit(exitCode);
   }
 
   private static EchoService serviceOf(
@@ -83,9 +69,5 @@ public final class RpcWorker {
         .put("callsPerSecond", Math.round(result.callsPerSecond()))
         .put("p50Micros", result.p50Micros())
         .put("p99Micros", result.p99Micros());
-  }
-
-  private static void respond(JsonFields response) {
-    System.out.println(response.json());
   }
 }
