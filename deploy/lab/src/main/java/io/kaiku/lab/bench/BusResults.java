@@ -67,7 +67,7 @@ final class BusResults {
     } else {
       table.addFailure(workload, system.label(), describe(workload, system, outcome));
     }
-    if (!table.isAfterLongWarmUp() || table.hasFailed(workload, system.label())) {
+    if (!table.isAfterLongWarmUp()) {
       outcomes
           .computeIfAbsent(workload, key -> new LinkedHashMap<>())
           .computeIfAbsent(system, key -> new ArrayList<>())

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /**
  * The values of a benchmark's runs, by workload, metric and system. A system that fails a workload
- * in any run has no figures for it.
+ * in any run has no median for it. A failure after the long warm-up removes only that figure.
  *
  * @param <W> the type of the workloads
  */
@@ -75,8 +75,12 @@ final class Measurements<W> implements Figures {
   }
 
   void addFailure(W workload, String system, String description) {
-    failed.add(Map.entry(workload, system));
-    failures.add(description);
+    if (isAfterLongWarmUp()) {
+      failures.add("after the long warm-up, " + description);
+    } else {
+      failed.add(Map.entry(workload, system));
+      failures.add(description);
+    }
   }
 
   boolean hasFailed(W workload, String system) {

@@ -121,6 +121,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
+    inFlight = inFlight.stream().distinct().toList();
     inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, 8_192));
     OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 500);
     OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");

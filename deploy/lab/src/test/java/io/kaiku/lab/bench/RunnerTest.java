@@ -48,4 +48,15 @@ class RunnerTest {
     assertThat(table.byContender(BusWorkload.RATE.name())).isEmpty();
     assertThat(table.byContender(BusWorkload.P50.name())).containsOnlyKeys("kaiku");
   }
+
+  @Test
+  void aFailureAfterTheLongWarmUpKeepsTheMedian() {
+    table.add("flood", "kaiku", Map.of(BusWorkload.RATE, 100.0));
+    table.beginLongWarmUp(180);
+
+    table.addFailure("flood", "kaiku", "the disk is full");
+
+    assertThat(table.row("flood", BusWorkload.RATE).median("kaiku")).hasValue(100);
+    assertThat(table.failures()).containsExactly("after the long warm-up, the disk is full");
+  }
 }
