@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -93,7 +94,7 @@ public final class PeerExchange
   private final RandomGenerator random;
   private final Verifier verifier;
   private final KnownPeers known;
-  private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
+  private final SequencedMap<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private final DialBudgets budgets = new DialBudgets(neighbours);
   private final SplitDetector splits;
 
@@ -224,6 +225,10 @@ public final class PeerExchange
                 announce(peer, neighbour, nowMs, out);
               }
             });
+        if (lastExchange < PeerExchangeConfig.EARLY_ANNOUNCEMENTS && !neighbours.isEmpty()) {
+          var newest = neighbours.lastEntry();
+          announce(newest.getKey(), newest.getValue(), nowMs, out);
+        }
         dial(nowMs, out);
         scheduleTick(out);
       }

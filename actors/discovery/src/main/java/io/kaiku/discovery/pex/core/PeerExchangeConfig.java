@@ -15,6 +15,13 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
   /** The number of entries that an announcement repeats, which renews them at the receiver. */
   static final int REPEATED_ENTRIES = 4;
 
+  /**
+   * Until it has sent this many announcements, a peer sends one in each tick. The JIT compiler thus
+   * sees requests and new substreams while it profiles the code that they share with events. It
+   * would otherwise discard that code at each of the first periodic announcements.
+   */
+  static final int EARLY_ANNOUNCEMENTS = 18;
+
   /** How long a disconnected peer is remembered after it was last advertised. */
   static final long PEER_TTL_MS = 3_600_000;
 

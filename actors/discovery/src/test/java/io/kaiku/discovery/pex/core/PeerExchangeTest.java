@@ -466,8 +466,11 @@ class PeerExchangeTest {
   }
 
   @Test
-  void announcesAgainAfterTheInterval() {
+  void announcesInEachOfItsFirstTicksAndThenAfterTheInterval() {
     connect(neighbour);
+    for (int sent = 1; sent < PeerExchangeConfig.EARLY_ANNOUNCEMENTS; sent++) {
+      assertThat(sizesAnnouncedAt(Timer.TICK)).hasSize(1);
+    }
 
     assertThat(sent(handle(new In.Fired<>(Timer.TICK)))).isEmpty();
     nowMs += 30_000;
