@@ -333,6 +333,10 @@ public final class ServiceDirectory
       from.pushing = false;
       from.missedPush |= response == null;
       from.confirmed = Math.max(from.confirmed, request.token);
+      if (response != null && !from.missedPush && differenceTo(response) == 0) {
+        from.differences = 0;
+        from.compareAtMs = nowMs + COMPARE_MS;
+      }
     } else {
       onLookupResponse(request.lookup, response);
     }
