@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.DurableException;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,6 +20,7 @@ import java.util.stream.IntStream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.pattern.Patterns;
+import org.assertj.core.util.introspection.FieldSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -73,15 +76,7 @@ class DurableActorCrashTest {
             publish.run();
             return Poll.done(results.getLast());
           });
-      ActorRef actor =
-          Poll.done(
-              Adapter.toClassic(BUSES.system())
-                  .actorSelection(
-                      "/system/kaiku-"
-                          + victim.getKey().id()
-                          + "-*/durable_topics"
-                          + victim.getValue())
-                  .resolveOne(Duration.ofMinutes(1)));
+      ActorRef actor = actorOf(victim.getKey(), victim.getValue());
       IntStream.range(0, 100).forEach(i -> publish.run());
       Poll.done(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
     }
@@ -91,6 +86,47 @@ class DurableActorCrashTest {
     Poll.until("all acknowledged events are handled", () -> handled.containsAll(acknowledged));
     assertThat(acknowledged).contains(published.get());
     assertThat(Orders.replay(keeper)).doesNotHaveDuplicates().containsAll(acknowledged);
+  }
+
+  @Test
+  void anIdleConsumerIsRenewedByItsPeerUntilItsActorEnds() {
+    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
+    EventBus shop = BUSES.start("eu", "", keeper);
+    Set<Integer> handled = ConcurrentHashMap.newKeySet();
+    Poll.done(
+        Orders.of(shop).consumer("billing").start(message -> handled.add(message.value())).ready());
+    Object heartbeat = field(PeerAccess.durableOf(shop.peer()).module(), "heartbeat");
+    Poll.until("the consumer is renewed", () -> renewedSlot(heartbeat).isPresent());
+    Poll.done(Orders.of(keeper).publish(7));
+    Poll.until("it handles an event", () -> handled.contains(7));
+    Poll.until("it is renewed again", () -> renewedSlot(heartbeat).isPresent());
+
+    Poll.done(Patterns.gracefulStop(actorOf(shop, "/member-*"), Duration.ofMinutes(1)));
+
+    assertThat(renewedSlot(heartbeat)).isEmpty();
+  }
+
+  private static Optional<?> renewedSlot(Object heartbeat) {
+    synchronized (heartbeat) {
+      return ((Set<?>) field(heartbeat, "slots"))
+          .stream()
+              .filter(
+                  slot ->
+                      (long) field(((List<?>) field(slot, "votes")).getFirst(), "renewedMs")
+                          != Long.MIN_VALUE)
+              .findAny();
+    }
+  }
+
+  private static Object field(Object owner, String name) {
+    return FieldSupport.EXTRACTION.fieldValue(name, Object.class, owner);
+  }
+
+  private static ActorRef actorOf(EventBus bus, String child) {
+    return Poll.done(
+        Adapter.toClassic(BUSES.system())
+            .actorSelection("/system/kaiku-" + bus.id() + "-*/durable_topics" + child)
+            .resolveOne(Duration.ofMinutes(1)));
   }
 
   @Test
