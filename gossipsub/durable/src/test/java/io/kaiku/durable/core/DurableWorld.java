@@ -79,6 +79,8 @@ final class DurableWorld {
   /** Whether the logs lose, delay and repeat some proposals. */
   boolean disturbsProposals;
 
+  long extraLogDelayMs;
+
   /** Receives the size of each entry that a leader proposes. */
   IntConsumer onProposed = bytes -> {};
 

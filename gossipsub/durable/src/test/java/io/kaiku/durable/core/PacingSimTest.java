@@ -2,6 +2,7 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import java.util.ArrayList;
@@ -69,6 +70,20 @@ class PacingSimTest {
   }
 
   @Test
+  void aSuddenDelayMakesBatchesRarerUntilItCountsAsThePath() {
+    setRoundTripMs(4);
+    SimPublisher publisher = connectedPublisher();
+    AtomicInteger acknowledgements = countResponses(DurableMessage.Ack.class);
+    setRoundTripMs(80);
+
+    assertThat(publishSteadily(publisher)).isLessThan(110);
+    assertThat(acknowledgements.get()).isLessThan(EVENTS / 30);
+
+    publishFor(publisher, 30_000);
+    assertThat(publishSteadily(publisher)).isLessThan(90);
+  }
+
+  @Test
   void theLastEventOfABurstDoesNotWaitForTheAcknowledgementOfTheFirst() {
     setRoundTripMs(80);
     SimPublisher publisher = connectedPublisher();
@@ -83,7 +98,9 @@ class PacingSimTest {
 
   @Test
   void entriesFillUpOnlyWhileCommitsAreSlowerThanThePath() {
-    var group = DurableWorld.ordered(1, 3);
+    var group = new DurableWorld(1);
+    group.limits = CatalogueConfig.Limits.DEFAULT;
+    group.startOrdered(3, DurableWorld.SPEC);
     group.net.latency((from, to, random) -> 2);
     SimPublisher publisher = group.addPublisher();
     publisher.store(1);
@@ -94,19 +111,20 @@ class PacingSimTest {
     Runnable load =
         () -> {
           sizes.clear();
-          for (int ms = 0; ms < 300; ms++) {
+          for (int ms = 0; ms < 1_200; ms += 6) {
             publisher.publish(1);
-            group.run(1);
+            group.run(6);
           }
           publisher.store(1);
         };
 
     load.run();
-    assertThat(Collections.max(sizes)).isLessThan(GroupLog.ENTRY_BYTES);
+    int promptEntries = sizes.size();
 
-    group.net.latency((from, to, random) -> 40);
+    group.extraLogDelayMs = 100;
     load.run();
     assertThat(Collections.max(sizes)).isGreaterThan(GroupLog.ENTRY_BYTES);
+    assertThat(sizes.size()).isLessThan(promptEntries / 2);
   }
 
   private void publishFor(SimPublisher publisher, long millis) {

@@ -376,7 +376,8 @@ final class SimGroupLog implements GroupLog {
   }
 
   private long delayMs(Voter voter) {
-    return DurableWorld.latencyMs(keeper, world.processOf(voter.peer()), world.random);
+    return DurableWorld.latencyMs(keeper, world.processOf(voter.peer()), world.random)
+        + world.extraLogDelayMs;
   }
 
   private @Nullable SimGroupLog exchangeWith(Voter voter) {

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.group;
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.PathLatency;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -41,8 +42,7 @@ final class Proposer {
   private final Deque<Sent> uncommitted = new ArrayDeque<>();
   private long uncommittedBytes;
   private long windowBytes = MIN_WINDOW_BYTES;
-  private long commitMs;
-  private long leastCommitMs = TIMEOUT_MS;
+  private final PathLatency commits = new PathLatency();
   private long reign;
   private long number;
   private long ageOffsetMs;
@@ -81,7 +81,7 @@ final class Proposer {
 
     uncommittedBytes = 0;
     windowBytes = MIN_WINDOW_BYTES;
-    leastCommitMs = TIMEOUT_MS;
+    commits.onPathChanged();
     generation++;
   }
 
@@ -150,7 +150,7 @@ final class Proposer {
           uncommitted.isEmpty() || queue.bytes() >= GroupLog.ENTRY_BYTES
               ? 0
               : uncommitted.getLast().sentMs
-                  + Math.max(MIN_PAUSE_MS, commitMs / PARTIAL_ENTRIES_PER_COMMIT)
+                  + Math.max(MIN_PAUSE_MS, commits.latestMs() / PARTIAL_ENTRIES_PER_COMMIT)
                   - context.nowMs;
       if (pauseMs > 0) {
         return pauseMs;
@@ -167,7 +167,7 @@ final class Proposer {
    * Returns whether a further entry would only queue behind the others, and can as well fill up.
    */
   private boolean isCongested() {
-    return uncommittedBytes >= GroupLog.ENTRY_BYTES && commitMs > 2 * leastCommitMs;
+    return uncommittedBytes >= GroupLog.ENTRY_BYTES && commits.excessMs() > 0;
   }
 
   private LogEntry take(long maxBytes) {
@@ -194,8 +194,8 @@ final class Proposer {
       dropAll();
       return;
     }
-    commitMs = context.nowMs - sent.sentMs;
-    leastCommitMs = Math.min(leastCommitMs, commitMs);
+    long commitMs = context.nowMs - sent.sentMs;
+    commits.add(commitMs, context.nowMs);
     // A window that is not used says nothing about the links.
     long growth = 2 * uncommittedBytes >= windowBytes ? sent.bytes : 0;
     windowBytes =

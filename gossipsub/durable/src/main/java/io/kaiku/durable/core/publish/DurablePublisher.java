@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.PathLatency;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
@@ -64,6 +65,12 @@ public final class DurablePublisher
    * Events that arrive during a sync thus share a signature and a message.
    */
   private static final long MIN_PAUSE_MS = 8;
+
+  /**
+   * While the keepers are busy, the pause grows with their delay up to this. A batch costs them
+   * nearly the same whatever its size, so further small ones would only lengthen their queues.
+   */
+  private static final long MAX_BUSY_PAUSE_MS = 50;
 
   /**
    * The unacknowledged batches beyond which further ones may be {@link InTransit}. With small
@@ -305,7 +312,11 @@ public final class DurablePublisher
   }
 
   private long pauseEndMs(StreamSender current) {
-    return sealedMs + Math.max(MIN_PAUSE_MS, current.latencyMs() / MAX_PARTIAL_BATCHES);
+    PathLatency latency = current.latency();
+    return sealedMs
+        + Math.max(
+            Math.clamp(latency.excessMs(), MIN_PAUSE_MS, MAX_BUSY_PAUSE_MS),
+            latency.latestMs() / MAX_PARTIAL_BATCHES);
   }
 
   private boolean mayAddBatch(long nowMs) {

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.publish.DurablePublisher.Timer;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.PathLatency;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -42,7 +43,7 @@ final class StreamSender {
   private int borrowedBytes;
 
   private long stable;
-  private long latencyMs;
+  private final PathLatency latency = new PathLatency();
   private long absentSinceMs = Long.MAX_VALUE;
   private boolean abandoned;
   private KeeperView.@Nullable Route route;
@@ -108,6 +109,7 @@ final class StreamSender {
     KeeperView.Route current = rule.route(nowMs);
     if (!Objects.equals(current, route)) {
       route = current;
+      latency.onPathChanged();
       windows.clear();
       for (Pending next : pending) {
         next.stores.clear();
@@ -117,9 +119,9 @@ final class StreamSender {
     return rule.receivers(route);
   }
 
-  /** Returns the time that the latest batch has taken to be stored, up to half a second. */
-  long latencyMs() {
-    return latencyMs;
+  /** Returns the times that batches have taken to be stored, each up to half a second. */
+  PathLatency latency() {
+    return latency;
   }
 
   /** Returns whether any batch of the stream has met the acknowledgement rule. */
@@ -241,7 +243,7 @@ final class StreamSender {
         && (pending.getFirst().receipt != null || rule.isMetBy(pending.getFirst().stores))) {
       Pending done = pending.remove();
       stable = done.batch.last();
-      latencyMs = Math.min(nowMs - done.sealedMs, SendWindow.PROMPT_MS);
+      latency.add(Math.min(nowMs - done.sealedMs, SendWindow.PROMPT_MS), nowMs);
       bytes -= done.batch.message().encodedSize();
       borrowedBytes -= done.borrowedBytes;
       view.config.memory().resize(borrowedBytes);
