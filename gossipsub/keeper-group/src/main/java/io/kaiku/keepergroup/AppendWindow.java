@@ -22,7 +22,7 @@ final class AppendWindow {
   static final int MAX_BYTES = 8 << 20;
 
   /** A request of this size gains nothing from waiting for more entries. */
-  private static final int FULL_BYTES = 128 << 10;
+  static final int FULL_BYTES = 128 << 10;
 
   /**
    * Each so much of the round trip allows another small request. On a short path, entries that wait

@@ -30,6 +30,10 @@ final class ApplyBacklog {
     bytes += size;
   }
 
+  synchronized long bytes() {
+    return bytes;
+  }
+
   synchronized void onApplied(long index) {
     appliedIndex = index;
     while (!entries.isEmpty() && entries.getFirst().index <= index) {

@@ -336,7 +336,9 @@ final class LogServer implements LogStateMachine.Observer {
   @Override
   public void onDelivered(int bytes) {
     bytesSinceEviction += bytes;
-    if (bytesSinceEviction >= EVICTION_BYTES) {
+    // With a backlog of a whole segment, Ratis would evict one that has yet to be applied.
+    if (bytesSinceEviction >= EVICTION_BYTES
+        && machine.backlog.bytes() < ApplyBacklog.MAX_BYTES / 2) {
       bytesSinceEviction = 0;
       signalEvictor.run();
     }

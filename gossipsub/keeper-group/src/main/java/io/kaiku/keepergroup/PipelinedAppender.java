@@ -172,6 +172,9 @@ final class PipelinedAppender extends LogAppenderBase {
       }
       entries.add(entry);
       bytes += entry.getSerializedSize();
+      if (bytes >= REQUEST_BYTES || !window.hasRoomFor(Math.max(bytes, AppendWindow.FULL_BYTES))) {
+        break; // Looking at the next entry could load a whole segment in vain.
+      }
     }
     return !entries.isEmpty() && window.hasRoomFor(bytes) && send(first, entries, previous, bytes);
   }

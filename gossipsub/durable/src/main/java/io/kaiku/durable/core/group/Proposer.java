@@ -140,8 +140,10 @@ final class Proposer {
     }
 
     int fullBytes =
-        Math.clamp(
-            windowBytes / ENTRIES_PER_WINDOW, GroupLog.ENTRY_BYTES, log.preferredEntryBytes());
+        queue.bytes() < GroupLog.ENTRY_BYTES || hasEarlierMember()
+            ? GroupLog.ENTRY_BYTES
+            : Math.clamp(
+                windowBytes / ENTRIES_PER_WINDOW, GroupLog.ENTRY_BYTES, log.preferredEntryBytes());
     while (!queue.isEmpty() && uncommittedBytes < windowBytes) {
       if (queue.bytes() < fullBytes && isCongested()) {
         return 0;
@@ -168,6 +170,15 @@ final class Proposer {
    */
   private boolean isCongested() {
     return uncommittedBytes >= GroupLog.ENTRY_BYTES && commits.excessMs() > 0;
+  }
+
+  /**
+   * A member of release 1.1 starts an election while a large entry is on its way over a slow link.
+   */
+  private boolean hasEarlierMember() {
+    return context.voters().stream()
+        .map(voter -> context.pulseOf(voter.peer()))
+        .anyMatch(pulse -> pulse != null && !pulse.servesListeners());
   }
 
   private LogEntry take(long maxBytes) {

@@ -86,7 +86,10 @@ final class SystemTopic {
     topic().syncState();
   }
 
-  /** Saves a change of the membership that a power loss may undo. */
+  /**
+   * Saves a change of the membership that a power loss may undo. It waits for the previous one, so
+   * the keeper still notices a disk that hangs.
+   */
   void saveInBackground() {
     write();
     topic().startStateSync();

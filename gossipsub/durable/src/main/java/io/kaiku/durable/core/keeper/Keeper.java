@@ -49,7 +49,8 @@ import org.jspecify.annotations.Nullable;
  * batches.
  *
  * <p>It calls its store directly, so it must run on a thread that may block. Requests only write.
- * One sync follows for all that have arrived, and only then is anything acknowledged or announced.
+ * One sync follows for all that have arrived, and only then is an event announced or a request
+ * answered (see {@link StateSync}).
  */
 public final class Keeper {
 
