@@ -33,9 +33,7 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
 
   private final Runnable turn = this::onTurn;
 
-  /**
-   * Whether the member has had a command. Until its turn, only one of the application starts it.
-   */
+  /** Whether the member has had a command. Any command starts it, even before its turn. */
   private boolean hasStarted;
 
   private long turnMs;
@@ -114,9 +112,21 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
     turnMs = KeeperActor.monotonicMs();
     if (module.starts.enter(turn)) {
       beginTurn();
+    } else {
+      schedule(2 * StartQueue.MAX_TURN_MS, this::warnIfQueued);
     }
     if (host.isStopping()) {
       command(stopCommand());
+    }
+  }
+
+  private void warnIfQueued() {
+    if (!hasStarted) {
+      host.onEvent(
+          new MemberEvent.Waiting(
+              "it is queued behind "
+                  + StartQueue.MAX_STARTING
+                  + " consumers of this peer that are still starting; check their keepers"));
     }
   }
 

@@ -34,7 +34,7 @@ public final class CoalescedHeartbeat {
   /** How old a renewal may be. A member thus wakes before its leases end. */
   private static final long MAX_LAG_MS = Leases.DURATION_MS * 2 / 3;
 
-  /** The wake-ups that are not urgent are spread over about this many ticks. */
+  /** In each tick, one in so many quiescent members may wake without an urgent reason. */
   private static final int WAKE_TICKS = 30;
 
   private static final int MIN_WAKES_PER_TICK = 4;
