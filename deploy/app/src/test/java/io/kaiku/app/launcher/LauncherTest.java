@@ -221,6 +221,10 @@ class LauncherTest {
     "node, KAIKU_KEEP, orders, true",
     "node, KAIKU_KEEPER, false, false",
     "sub orders, KAIKU_KEEP, orders, false",
+    "node --keeper, KAIKU_JAVA_OPTS, -XX:MaxRAMPercentage=10, false",
+    "node --keeper, KAIKU_JAVA_OPTS, -XX:MaxRAMPercentage=50, true",
+    "node --keeper, KAIKU_JAVA_OPTS, @options, false",
+    "node --keeper, _JAVA_OPTIONS, -Xmaxf0.4, false",
     "node --await-group, KAIKU_JAVA_OPTS, -Xmx128m, false",
     "node --keeper, JAVA_TOOL_OPTIONS, -XX:MaxHeapFreeRatio=40, false"
   })
