@@ -43,7 +43,7 @@ final class KeeperLog {
                         + topic
                         + (isOrdered ? "" : " from " + stream.author())
                         + " are damaged, and are fetched again if another keeper has them; check"
-                        + " the disk");
+                        + " the disk, unless the keeper was killed while it wrote them");
       }
       case KeeperEvent.Full(String cause) -> {
         tools.counters().count("store.full");
