@@ -232,6 +232,13 @@ class OrderedFaultsSimTest {
             }
             return !needsFounding();
           });
+      // The first keeper has started alone. Once removed, it needs settings that list the later
+      // ones.
+      SimKeeper first = world.keeper(0);
+      if (story == Story.GROWTH
+          && first.groupStatus().members().getFirst().problem().contains("has been removed")) {
+        first.restart(first.manifest);
+      }
       if (world.keepers.size() > 1) {
         operator.moveTo(SimOperator.planOf(planned, ""));
         world.keepers.stream().filter(keeper -> !planned.contains(keeper)).forEach(SimKeeper::wipe);
