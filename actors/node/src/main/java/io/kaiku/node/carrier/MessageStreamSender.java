@@ -411,7 +411,9 @@ final class MessageStreamSender {
             : null;
       }
       Frame frame = next.frame;
-      tracker.onSent(frame, frame.framed().size(), frame.confirmed() ? frame.key() : null);
+      if (!(carrier.codec() instanceof SparseAcks sparse && sparse.isExpendable(frame))) {
+        tracker.onSent(frame, frame.framed().size(), frame.confirmed() ? frame.key() : null);
+      }
     }
     return next.write(acceptsCompressed);
   }

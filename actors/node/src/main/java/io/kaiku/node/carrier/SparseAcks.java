@@ -7,4 +7,10 @@ package io.kaiku.node.carrier;
 public interface SparseAcks {
   /** Returns the least time between two requests, unless the window needs them sooner. */
   long ackIntervalMs();
+
+  /**
+   * Returns whether the protocol soon replaces a message anyway, as it does a heartbeat. Such a
+   * message is neither acknowledged nor sent again on another connection.
+   */
+  boolean isExpendable(LinkCodec.Frame frame);
 }

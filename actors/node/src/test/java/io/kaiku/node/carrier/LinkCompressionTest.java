@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Checks the negotiation and the limits of compression, against a stub connection. */
+/** Checks compression and what else needs acknowledgements, against a stub connection. */
 class LinkCompressionTest {
   private static final String PROTOCOL = ChatModule.COMPRESSED_ID;
   private static final Identity ALICE = Keys.of(1);
@@ -73,6 +73,22 @@ class LinkCompressionTest {
     actor.tell(new ChatModule.Send(ALICE.peerId(), TEXT));
 
     assertThat(remote.next()).startsWith(ack == 0 ? TEXT : "\0");
+  }
+
+  @Test
+  void anExpendableMessageRequestsNoAcknowledgement() throws InterruptedException {
+    var pair = PipedSubstream.pair(PROTOCOL, connection, connection);
+    connection.nextOpen().result().complete(pair.ours());
+    var remote = new TextStream(pair.theirs());
+    remote.skip("hello", "");
+
+    actor.tell(new ChatModule.Send(ALICE.peerId(), ChatModule.HEARTBEAT));
+    remote.skip(ChatModule.HEARTBEAT);
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "event"));
+    remote.skip("event", "");
+
+    remote.sendRaw(Bytes.wrap(new byte[2]));
+    expect("received event");
   }
 
   @Test

@@ -11,6 +11,7 @@ import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.node.carrier.LinkCarrier;
 import io.kaiku.node.carrier.LinkConfig;
+import io.kaiku.node.carrier.SparseAcks;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.MachineActor;
@@ -28,6 +29,9 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
 
   public static final String ID = "/chat/1.0.0";
   public static final String COMPRESSED_ID = "/kaiku/compressed-chat/1.0.0";
+
+  /** The text of a message that is expendable. */
+  public static final String HEARTBEAT = "heartbeat";
 
   /** A message to the actor. */
   public sealed interface Command {}
@@ -183,7 +187,17 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
     return text.substring(text.length() - 4);
   }
 
-  private final class Codec implements CompressingCodec<String> {
+  private final class Codec implements CompressingCodec<String>, SparseAcks {
+    @Override
+    public long ackIntervalMs() {
+      return 0;
+    }
+
+    @Override
+    public boolean isExpendable(Frame frame) {
+      return HEARTBEAT.equals(frame.key());
+    }
+
     @Override
     public boolean hasDataCentre() {
       return config.protocols().contains(COMPRESSED_ID);

@@ -24,6 +24,9 @@ final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity, S
   /** Requests are repeated, so an older message is of no use. */
   private static final long TTL_MS = 30_000;
 
+  /** A renewal and its response count for at most as long as a lease. */
+  private static final long RENEWAL_TTL_MS = DurableMessage.Leases.DURATION_MS;
+
   private static final long ACK_INTERVAL_MS = 100;
 
   /** Knows the data centres and the settings of topics; null if nothing is compressed. */
@@ -42,6 +45,11 @@ final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity, S
   @Override
   public long ackIntervalMs() {
     return ACK_INTERVAL_MS;
+  }
+
+  @Override
+  public boolean isExpendable(LinkCodec.Frame frame) {
+    return frame.ttlMs() <= RENEWAL_TTL_MS;
   }
 
   @Override
@@ -78,7 +86,14 @@ final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity, S
   @Override
   public LinkCodec.Frame encode(Envelope envelope, String protocol) {
     return new LinkCodec.Frame(
-        envelope.encodeDelimited(), priorityOf(envelope), TTL_MS, null, false);
+        envelope.encodeDelimited(), priorityOf(envelope), ttlMsOf(envelope), null, false);
+  }
+
+  private static long ttlMsOf(Envelope envelope) {
+    return envelope.message() instanceof DurableMessage.Renew
+            || envelope.message() instanceof DurableMessage.Renewed
+        ? RENEWAL_TTL_MS
+        : TTL_MS;
   }
 
   private static int priorityOf(Envelope envelope) {
