@@ -2,6 +2,7 @@ package io.kaiku.services.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.services.proto.Wire;
 import java.util.List;
@@ -13,23 +14,44 @@ import org.jspecify.annotations.Nullable;
  * @param lookup the protocol ID whose offers the response should have; empty for none
  * @param checksum the {@link OfferTable#checksum} of a responder; null in requests
  * @param topicsChecksum its {@link OfferTable#topicsChecksum}; also null in releases up to 1.1
+ * @param recipients the {@linkplain #tagOf tags} of neighbours to which the sender pushes its own
+ *     offer itself; empty unless the message has that offer
  */
 public record DirectoryMessage(
     List<LeasedOffer> offers,
     String lookup,
     @Nullable Long checksum,
-    @Nullable Long topicsChecksum) {
+    @Nullable Long topicsChecksum,
+    List<Long> recipients) {
   /** The size limit of a message. */
   public static final int MAX_BYTES = 256 << 10;
 
   static final int MAX_OFFERS = 512;
 
+  /** Releases up to 1.1 accept 4 KiB of unknown fields. */
+  static final int MAX_RECIPIENTS = 256;
+
   /** A signed offer, and the time until it expires. */
   public record LeasedOffer(Bytes envelope, long remainingMs) {}
 
+  /** Creates a message without recipients. */
+  public DirectoryMessage(
+      List<LeasedOffer> offers,
+      String lookup,
+      @Nullable Long checksum,
+      @Nullable Long topicsChecksum) {
+    this(offers, lookup, checksum, topicsChecksum, List.of());
+  }
+
+  /** Returns the last eight bytes of a PeerId, which belong to its key or to the hash of that. */
+  static long tagOf(PeerId peer) {
+    Bytes id = peer.bytes();
+    return id.size() < Long.BYTES ? 0 : id.beLong(id.size() - Long.BYTES);
+  }
+
   /** Returns the protobuf encoding. */
   public Bytes encode() {
-    var message = Wire.Sync.newBuilder().setLookup(lookup);
+    var message = Wire.Sync.newBuilder().setLookup(lookup).addAllRecipients(recipients);
     if (checksum != null) {
       message.setChecksum(checksum);
     }
@@ -58,7 +80,8 @@ public record DirectoryMessage(
             .toList(),
         message.getLookup(),
         message.hasChecksum() ? message.getChecksum() : null,
-        message.hasTopicsChecksum() ? message.getTopicsChecksum() : null);
+        message.hasTopicsChecksum() ? message.getTopicsChecksum() : null,
+        List.copyOf(message.getRecipientsList()));
   }
 
   private static long remainingMs(Wire.AgedOffer offer) {

@@ -34,8 +34,7 @@ final class ForwardingDelay {
    */
   long maxMs(Offer offer, int neighbours, long nowMs) {
     Entry replaced = offers.get(offer.peer());
-    boolean isRenewal = replaced != null && offer.isRenewalOf(replaced.offer);
-    if (!isRenewal
+    if (!offers.isRenewal(offer)
         && (prompt.take(Math.min(neighbours - 1, PROMPT_REQUESTS), nowMs)
             || isAmongTheFirst(offer))) {
       return 0;

@@ -37,6 +37,12 @@ final class OfferTable {
     return byPeer.get(peer);
   }
 
+  /** Returns whether an offer would replace one with the same content. */
+  boolean isRenewal(Offer offer) {
+    Entry replaced = get(offer.peer());
+    return replaced != null && offer.isRenewalOf(replaced.offer);
+  }
+
   /** Returns the entry with exactly this encoding, which need not be verified again. */
   @Nullable Entry find(Bytes envelope) {
     return byEnvelope.get(envelope);

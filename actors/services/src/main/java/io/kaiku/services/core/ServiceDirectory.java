@@ -266,7 +266,7 @@ public final class ServiceDirectory
     Offer offer =
         Offer.sign(identity, seq, dataCentre, local.addresses, local.services, local.topics);
     offers.put(new Entry(offer, nowMs + lifetimeMs));
-    flood(self, self, 0);
+    flood(self, self::equals, 0);
   }
 
   /**
@@ -314,7 +314,26 @@ public final class ServiceDirectory
 
   private void ask(Request request, List<LeasedOffer> pushed) {
     requests.put(++lastRequest, request);
-    out.ask(request.to.id, lastRequest, new DirectoryMessage(pushed, request.lookup, null, null));
+    var message = new DirectoryMessage(pushed, request.lookup, null, null, recipientsOf(pushed));
+    out.ask(request.to.id, lastRequest, message);
+  }
+
+  /**
+   * Lists the neighbours that need no forwarded copy of this peer's renewal. If a push to one of
+   * them fails, the next renewal must still reach it in time, which only a short lease ensures.
+   */
+  private List<Long> recipientsOf(List<LeasedOffer> pushed) {
+    Entry own = offers.get(self);
+    if (own == null
+        || hasLongLease(own)
+        || pushed.stream().noneMatch(leased -> leased.envelope().equals(own.offer.envelope()))) {
+      return List.of();
+    }
+    return neighbours.values().stream()
+        .filter(neighbour -> !neighbour.missedPush)
+        .limit(DirectoryMessage.MAX_RECIPIENTS)
+        .map(neighbour -> DirectoryMessage.tagOf(neighbour.id))
+        .toList();
   }
 
   /** Handles the response to a request, which is null if the request has failed. */
@@ -428,7 +447,8 @@ public final class ServiceDirectory
       }
       try {
         if (isNewer(Offer.claimedVersion(leased.envelope()))) {
-          accept(new Entry(Offer.open(leased.envelope()), nowMs + leased.remainingMs()), from);
+          var entry = new Entry(Offer.open(leased.envelope()), nowMs + leased.remainingMs());
+          accept(entry, from, message.recipients());
         }
       } catch (MalformedException e) {
         out.emit(new Ignored(from, "malformed"));
@@ -453,7 +473,7 @@ public final class ServiceDirectory
   }
 
   /** Handles an offer that is newer than the known one. */
-  private void accept(Entry entry, PeerId from) {
+  private void accept(Entry entry, PeerId from, List<Long> recipients) {
     Offer offer = entry.offer;
     if (offer.peer().equals(self)) {
       // An earlier process with this key has signed it, or it has outlived its withdrawal.
@@ -463,8 +483,14 @@ public final class ServiceDirectory
         signLocal();
       }
     } else if (makeRoom(offer)) {
+      // Only the provider may limit the spread of its offer.
+      List<Long> served =
+          offer.peer().equals(from) && offers.isRenewal(offer) ? recipients : List.of();
       // A delayed push is sent at the next tick after its time.
-      flood(offer.peer(), from, delay.maxMs(offer, neighbours.size(), nowMs) - TICK_MS);
+      flood(
+          offer.peer(),
+          peer -> peer.equals(from) || served.contains(DirectoryMessage.tagOf(peer)),
+          delay.maxMs(offer, neighbours.size(), nowMs) - TICK_MS);
       offers.put(entry);
       out.emit(new Updated(offer));
     } else {
@@ -504,10 +530,10 @@ public final class ServiceDirectory
         .findFirst();
   }
 
-  private void flood(PeerId provider, PeerId except, long delayMs) {
+  private void flood(PeerId provider, Predicate<PeerId> except, long delayMs) {
     List<PeerId> providers = List.of(provider);
     for (Neighbour neighbour : neighbours.values()) {
-      if (!neighbour.id.equals(except)) {
+      if (!except.test(neighbour.id)) {
         neighbour.enqueue(providers, nowMs + delayMs);
       }
     }
@@ -530,7 +556,7 @@ public final class ServiceDirectory
   private void shorten(Entry entry) {
     if (hasLongLease(entry)) {
       entry.expiresMs = nowMs + Leases.GRACE_MS;
-      flood(entry.offer.peer(), self, 0);
+      flood(entry.offer.peer(), self::equals, 0);
     }
   }
 

@@ -124,6 +124,42 @@ class OfferForwardingTest {
   }
 
   @Test
+  void aRenewalSkipsTheRecipientsThatItsProviderLists() {
+    know(offer(0, 1), Leases.SHORT_MS);
+
+    receiveWithAllRecipientsButOne(0, offer(0, 2));
+
+    assertThat(pushes).extracting(Push::to).containsExactly(PEERS.get(NEIGHBOURS - 1).peerId());
+  }
+
+  @Test
+  void anotherPeerCannotHoldBackARenewal() {
+    know(offer(1, 1), Leases.SHORT_MS);
+
+    receiveWithAllRecipientsButOne(0, offer(1, 2));
+
+    assertThat(pushes).hasSize(NEIGHBOURS - 1);
+  }
+
+  @Test
+  void aChangeIsForwardedDespiteItsRecipients() {
+    receiveWithAllRecipientsButOne(0, offer(0, 1));
+
+    assertThat(pushes).hasSize(NEIGHBOURS - 1);
+  }
+
+  private void receiveWithAllRecipientsButOne(int from, Bytes envelope) {
+    List<Long> recipients =
+        PEERS.subList(0, NEIGHBOURS - 1).stream()
+            .map(peer -> DirectoryMessage.tagOf(peer.peerId()))
+            .toList();
+    var offers = List.of(new LeasedOffer(envelope, Leases.SHORT_MS));
+    var message = new DirectoryMessage(offers, "", null, null, recipients);
+    handle(new In.Asked<>(PEERS.get(from).peerId(), 1, message));
+    runForSeconds(5);
+  }
+
+  @Test
   void aLateRenewalDoesNotWait() {
     know(offer(30, 1), 8_000);
 

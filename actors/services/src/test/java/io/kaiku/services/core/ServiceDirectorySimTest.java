@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -99,6 +100,40 @@ class ServiceDirectorySimTest {
     net.runForMs(2 * Leases.SHORT_MS);
     assertThat(net.stats().sent()).isEqualTo(sent);
     assertThat(views.values()).allMatch(Map::isEmpty);
+  }
+
+  @Test
+  void aRenewalInAFullMeshCostsOneRequestForEachPeer() {
+    start(14, Topology.full());
+    offer(0, Map.of(PRICES, 1));
+    net.runForMs(Leases.MIN_RENEWAL_MS / 2);
+    List<PeerId> senders = new ArrayList<>();
+    net.watch(
+        (peer, in, out, nowMs) -> {
+          if (in instanceof In.Asked(var from, long id, DirectoryMessage request)) {
+            senders.add(from);
+          }
+        });
+
+    net.runForMs(Leases.MIN_RENEWAL_MS);
+
+    assertThat(senders).hasSize(13).containsOnly(net.peer(0).id());
+  }
+
+  @Test
+  void neighboursForwardRenewalsAgainOnceTheProvidersPushHasFailed() {
+    start(3, Topology.full());
+    offer(0, Map.of(PRICES, 1));
+    // Only the provider lists recipients, and it pushes to its neighbours in the same order.
+    var pushes = new AtomicInteger();
+    net.loss(
+        (message, random) -> !message.recipients().isEmpty() && pushes.getAndIncrement() % 2 == 0);
+
+    for (long ms = 0; ms < 3 * Leases.SHORT_MS; ms += 500) {
+      net.runForMs(500);
+      assertThat(List.of(1, 2)).allMatch(index -> providersKnownTo(index) == 1);
+    }
+    assertThat(pushes).hasValueGreaterThan(12);
   }
 
   @Test

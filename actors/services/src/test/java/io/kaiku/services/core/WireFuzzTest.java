@@ -110,7 +110,8 @@ class WireFuzzTest {
                 new DirectoryMessage.LeasedOffer(Bytes.EMPTY, Leases.MAX_MS)),
             "/a",
             0L,
-            null);
+            null,
+            List.of(-1L, 7L));
 
     assertThat(Offer.open(offer.envelope())).isEqualTo(offer);
     assertThat(Offer.claimedVersion(offer.envelope()))
