@@ -154,11 +154,15 @@ public final class ServiceDirectory
     /** Whether a push has failed since the last comparison. */
     boolean missedPush;
 
+    /** From when it counts as a recipient of this peer's renewals again, after a failed push. */
+    long reliableAtMs;
+
     Neighbour(PeerId id, long confirmed, long nowMs) {
       this.id = id;
       this.confirmed = confirmed;
       this.checks = new TokenBucket(OfferTable.MAX_OFFERS, CHECKS_PER_SECOND, nowMs);
       this.compareAtMs = nowMs + COMPARE_MS;
+      this.reliableAtMs = nowMs;
     }
 
     void enqueue(Collection<PeerId> providers, long dueMs) {
@@ -330,7 +334,7 @@ public final class ServiceDirectory
       return List.of();
     }
     return neighbours.values().stream()
-        .filter(neighbour -> !neighbour.missedPush)
+        .filter(neighbour -> nowMs - neighbour.reliableAtMs >= 0)
         .limit(DirectoryMessage.MAX_RECIPIENTS)
         .map(neighbour -> DirectoryMessage.tagOf(neighbour.id))
         .toList();
@@ -350,7 +354,10 @@ public final class ServiceDirectory
       onDifference(from, response == null ? 0 : differenceTo(response));
     } else if (request.lookup.isEmpty()) {
       from.pushing = false;
-      from.missedPush |= response == null;
+      if (response == null) {
+        from.missedPush = true;
+        from.reliableAtMs = nowMs + Leases.SHORT_MS;
+      }
       from.confirmed = Math.max(from.confirmed, request.token);
       if (response != null && !from.missedPush && differenceTo(response) == 0) {
         from.differences = 0;

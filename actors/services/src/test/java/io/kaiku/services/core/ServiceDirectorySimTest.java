@@ -107,6 +107,11 @@ class ServiceDirectorySimTest {
     start(14, Topology.full());
     offer(0, Map.of(PRICES, 1));
     net.runForMs(Leases.MIN_RENEWAL_MS / 2);
+
+    assertThat(sendersOfOneRenewal()).hasSize(13).containsOnly(net.peer(0).id());
+  }
+
+  private List<PeerId> sendersOfOneRenewal() {
     List<PeerId> senders = new ArrayList<>();
     net.watch(
         (peer, in, out, nowMs) -> {
@@ -114,14 +119,12 @@ class ServiceDirectorySimTest {
             senders.add(from);
           }
         });
-
     net.runForMs(Leases.MIN_RENEWAL_MS);
-
-    assertThat(senders).hasSize(13).containsOnly(net.peer(0).id());
+    return senders;
   }
 
   @Test
-  void neighboursForwardRenewalsAgainOnceTheProvidersPushHasFailed() {
+  void neighboursForwardRenewalsWhileTheProvidersPushesFail() {
     start(3, Topology.full());
     offer(0, Map.of(PRICES, 1));
     // Only the provider lists recipients, and it pushes to its neighbours in the same order.
@@ -134,6 +137,10 @@ class ServiceDirectorySimTest {
       assertThat(List.of(1, 2)).allMatch(index -> providersKnownTo(index) == 1);
     }
     assertThat(pushes).hasValueGreaterThan(12);
+
+    net.loss((message, random) -> false);
+    net.runForMs(2 * Leases.SHORT_MS);
+    assertThat(sendersOfOneRenewal()).hasSize(2);
   }
 
   @Test
