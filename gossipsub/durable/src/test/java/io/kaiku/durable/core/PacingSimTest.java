@@ -125,6 +125,12 @@ class PacingSimTest {
     load.run();
     assertThat(Collections.max(sizes)).isGreaterThan(GroupLog.ENTRY_BYTES);
     assertThat(sizes.size()).isLessThan(promptEntries / 2);
+
+    // A silent member may run a release that cannot take large entries.
+    group.keeper(group.awaitLeader().equals(group.keeper(0)) ? 1 : 0).freeze();
+    group.run(5_000);
+    load.run();
+    assertThat(Collections.max(sizes)).isLessThanOrEqualTo(GroupLog.ENTRY_BYTES);
   }
 
   private void publishFor(SimPublisher publisher, long millis) {

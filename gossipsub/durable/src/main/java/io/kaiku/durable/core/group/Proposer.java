@@ -140,7 +140,7 @@ final class Proposer {
     }
 
     int fullBytes =
-        queue.bytes() < GroupLog.ENTRY_BYTES || hasEarlierMember()
+        queue.bytes() < GroupLog.ENTRY_BYTES || mayHaveEarlierMember()
             ? GroupLog.ENTRY_BYTES
             : Math.clamp(
                 windowBytes / ENTRIES_PER_WINDOW, GroupLog.ENTRY_BYTES, log.preferredEntryBytes());
@@ -174,11 +174,13 @@ final class Proposer {
 
   /**
    * A member of release 1.1 starts an election while a large entry is on its way over a slow link.
+   * One that is silent may run that release, and will receive these entries later.
    */
-  private boolean hasEarlierMember() {
+  private boolean mayHaveEarlierMember() {
     return context.voters().stream()
+        .filter(voter -> !voter.peer().equals(context.self))
         .map(voter -> context.pulseOf(voter.peer()))
-        .anyMatch(pulse -> pulse != null && !pulse.servesListeners());
+        .anyMatch(pulse -> pulse == null || !pulse.servesListeners());
   }
 
   private LogEntry take(long maxBytes) {
