@@ -45,7 +45,7 @@ public final class SimDisk implements Disk {
   private long failingSync = NEVER;
   private int backgroundPolls;
 
-  /** The files that are being synced in the background, with the polls that are left. */
+  /** The files that are being synced in the background, with their polls so far. */
   private final Map<String, Integer> syncing = new LinkedHashMap<>();
 
   /** Creates an empty disk without a limit on its size. */
@@ -89,7 +89,10 @@ public final class SimDisk implements Disk {
     failingSync = this.syncs + syncs;
   }
 
-  /** Lets a sync in the background take effect only after this many calls of {@link #isSyncing}. */
+  /**
+   * Lets a sync in the background take effect only after this many calls of {@link #isSyncing}. It
+   * also applies to those that are under way.
+   */
   public void delayBackgroundSyncs(int polls) {
     backgroundPolls = polls;
   }
@@ -223,15 +226,15 @@ public final class SimDisk implements Disk {
 
   @Override
   public void startSync(String file) throws IOException {
-    if (backgroundPolls == 0 || syncing.putIfAbsent(file, backgroundPolls) != null) {
+    if (backgroundPolls == 0 || syncing.putIfAbsent(file, 0) != null) {
       sync(file);
     }
   }
 
   @Override
   public boolean isSyncing(String file) throws IOException {
-    Integer left = syncing.computeIfPresent(file, (same, polls) -> polls - 1);
-    if (left != null && left < 0) {
+    Integer polls = syncing.computeIfPresent(file, (same, earlier) -> earlier + 1);
+    if (polls != null && polls > backgroundPolls) {
       sync(file);
     }
     return syncing.containsKey(file);

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class PipelinedAppenderTest {
   /** Each such entry is a request of its own. */
-  private static final String PADDING = " ".repeat(250 << 10);
+  private static final String PADDING = " ".repeat(260 << 10);
 
   private TestGroup group;
   private Member leader;

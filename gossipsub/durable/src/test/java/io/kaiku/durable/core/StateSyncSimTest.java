@@ -3,7 +3,6 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.simkit.SimDisk;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -48,6 +47,21 @@ class StateSyncSimTest {
   }
 
   @Test
+  void aCommitThatArrivesDuringASyncWaitsForTheNextOne() {
+    publisher.publish(1);
+    world.run(300);
+
+    keeper.disk.delayBackgroundSyncs(1);
+    for (int ms = 0; ms < 150 && grants == 0; ms++) {
+      world.run(1);
+    }
+    assertThat(grants).isOne();
+
+    world.run(10);
+    assertThat(grants).isGreaterThan(1);
+  }
+
+  @Test
   void eventsAreAcknowledgedMeanwhile() {
     publisher.publish(1);
     world.run(30);
@@ -57,7 +71,8 @@ class StateSyncSimTest {
 
   @Test
   void aFailedSyncGrantsNothing() {
-    keeper.disk.mode(SimDisk.Mode.READ_ONLY);
+    keeper.disk.failSyncAfter(0);
+    keeper.disk.delayBackgroundSyncs(0);
     world.run(2_000);
 
     assertThat(grants).isZero();
