@@ -33,14 +33,14 @@ public interface SecureChannel {
   void seal(List<Bytes> plaintext, ByteBuf target) throws WireException;
 
   /**
-   * Consumes ciphertext up to the end of the next record, or beyond it if that record is full. The
-   * input may be split at any point. Call this method until it returns null.
+   * Consumes ciphertext up to the end of the next record. The input may be split at any point. Call
+   * this method until it returns null.
    *
    * @param ciphertext remains owned by the caller; its reader index advances
    * @param out receives the protocol's own replies, such as a TLS KeyUpdate, which must be sent
    *     before any data that is sealed later
-   * @return the plaintext of the complete records in a new array, possibly empty; or null if all
-   *     input has been consumed and the record is incomplete
+   * @return the plaintext of one record in a new array, possibly empty; or null if all input has
+   *     been consumed and the record is incomplete
    */
   @Nullable Bytes open(ByteBuf ciphertext, List<Bytes> out) throws WireException;
 

@@ -55,9 +55,6 @@ public final class TlsProtocol implements SecurityProtocol {
 
   private static final int MAX_PLAINTEXT = 1 << 14;
 
-  /** The full records whose plaintext passes through the upper layers as one chunk. */
-  private static final int JOINED_RECORDS = 4;
-
   /** Upper bound of the bytes that a record adds to its plaintext. */
   private static final int OVERHEAD = 128;
 
@@ -75,11 +72,10 @@ public final class TlsProtocol implements SecurityProtocol {
   private @Nullable PeerCertificate certificate;
 
   /**
-   * Plaintext, shared by all connections. The engine refuses to read a record whose ciphertext is
-   * longer than the room in this buffer.
+   * Plaintext of one record, shared by all connections. The engine refuses to read a record whose
+   * ciphertext is longer than this buffer.
    */
-  private final ByteBuffer plain =
-      ByteBuffer.allocateDirect(JOINED_RECORDS * TlsRecordFramer.MAX_LENGTH);
+  private final ByteBuffer plain = ByteBuffer.allocateDirect(TlsRecordFramer.MAX_LENGTH);
 
   private final ByteBuffer sealed = ByteBuffer.allocateDirect(MAX_PLAINTEXT + 2 * OVERHEAD);
 
@@ -355,16 +351,6 @@ public final class TlsProtocol implements SecurityProtocol {
         return null;
       }
       plain.clear();
-      while (record != null
-          && decrypt(record, out) == MAX_PLAINTEXT
-          && plain.remaining() >= TlsRecordFramer.MAX_LENGTH) {
-        record = records.next(ciphertext);
-      }
-      return Bytes.copyOf(plain.flip());
-    }
-
-    /** Adds the plaintext of a record to the shared buffer, and returns its size. */
-    private int decrypt(ByteBuffer record, List<Bytes> out) throws WireException {
       try {
         SSLEngineResult result = engine.unwrap(record, plain);
         if (result.getHandshakeStatus() == HandshakeStatus.NEED_WRAP) {
@@ -374,10 +360,10 @@ public final class TlsProtocol implements SecurityProtocol {
         if (record.hasRemaining() && result.getStatus() != SSLEngineResult.Status.CLOSED) {
           throw new SSLException("the engine did not consume a record: " + result.getStatus());
         }
-        return result.bytesProduced();
       } catch (SSLException e) {
         throw failed(Fault.FORGED_RECORD, e);
       }
+      return Bytes.copyOf(plain.flip());
     }
 
     @Override

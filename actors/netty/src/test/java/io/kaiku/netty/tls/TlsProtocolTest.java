@@ -106,30 +106,6 @@ class TlsProtocolTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {1_000, 16_500, 40_000, 1 << 20})
-  void fullRecordsAreOpenedTogetherWhereverTheInputIsSplit(int piece) throws WireException {
-    var dialer = new Side(DIALER, Role.INITIATOR, Optional.empty(), YAMUX);
-    var listener = new Side(LISTENER, Role.RESPONDER, Optional.empty(), YAMUX);
-    runHandshake(dialer, listener, 100_000);
-    byte[] text = new byte[200_000];
-    new SplittableRandom(1).nextBytes(text);
-    ByteBuf sealed = Unpooled.buffer();
-    dialer.secured.channel().seal(List.of(Bytes.wrap(text)), sealed);
-
-    var received = new ArrayList<Bytes>();
-    while (sealed.isReadable()) {
-      ByteBuf in = sealed.readSlice(Math.min(piece, sealed.readableBytes()));
-      for (Bytes plain;
-          (plain = listener.secured.channel().open(in, new ArrayList<>())) != null; ) {
-        received.add(plain);
-      }
-    }
-
-    assertThat(Bytes.join(received.toArray(Bytes[]::new))).isEqualTo(Bytes.wrap(text));
-    assertThat(received.getFirst().size()).isEqualTo(Math.clamp(piece >> 14, 1, 4) << 14);
-  }
-
   @Test
   void theMuxerMayBeNegotiatedLater() throws WireException {
     var dialer = new Side(DIALER, Role.INITIATOR, Optional.empty(), "/a");
