@@ -54,6 +54,9 @@ public final class DurablePublisher
   /** The interval of probes until then, in which the keepers just stay reachable. */
   private static final long QUIET_PROBE_MS = 2_750;
 
+  /** The ticks after the last result, before the publisher becomes quiet. */
+  private static final int BUSY_TICKS = 4;
+
   /**
    * The unacknowledged batches beyond which only full ones are sealed. The others are spread over
    * the time that an acknowledgement takes, so that no event waits for a whole round trip.
@@ -96,8 +99,8 @@ public final class DurablePublisher
   private @Nullable OpenStream stream;
   private @Nullable StreamSender sender;
   private long busyMs;
-  private long probedMs;
   private boolean ticking;
+  private boolean isQuietTimerSet;
   private long sealedMs;
   private boolean isPausing;
 
@@ -119,6 +122,8 @@ public final class DurablePublisher
   /** A timer. */
   public enum Timer {
     TICK,
+    /** Replaces the ticks while nothing is in progress, because a peer can have many topics. */
+    QUIET,
     /** Ends the pause before a batch that is not full. */
     SEAL
   }
@@ -189,6 +194,12 @@ public final class DurablePublisher
         }
       }
       case In.Fired(Timer timer) when timer == Timer.SEAL -> isPausing = false;
+      case In.Fired(Timer timer) when timer == Timer.QUIET -> {
+        isQuietTimerSet = false;
+        if (!ticking) {
+          tick(nowMs, out);
+        }
+      }
       case In.Fired(Timer timer) -> tick(nowMs, out);
       case In.Received(PeerId from, Description response)
           when response.client() == view.client && view.keepers().contains(from) ->
@@ -235,16 +246,19 @@ public final class DurablePublisher
 
   private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     busyMs = queue.isEmpty() && isAcknowledged() ? busyMs : nowMs;
-    ticking = nowMs - busyMs < IDLE_MS;
-    if (!ticking) {
+    if (nowMs - busyMs >= IDLE_MS) {
+      ticking = false;
       out.emit(new Idle(stream));
       return;
     }
-    out.after(Tick.INTERVAL_MS, Timer.TICK);
-    boolean isQuiet = nowMs - busyMs >= QUIET_PROBE_MS && !view.reachable(nowMs).isEmpty();
-    if (!isQuiet || nowMs - probedMs >= QUIET_PROBE_MS) {
-      probedMs = nowMs;
-      view.tick(nowMs, out);
+    ticking = nowMs - busyMs < Tick.INTERVAL_MS * BUSY_TICKS;
+    view.tick(nowMs, out);
+    if (ticking) {
+      out.after(Tick.INTERVAL_MS, Timer.TICK);
+    } else if (!isQuietTimerSet) {
+      isQuietTimerSet = true;
+      out.after(Math.min(QUIET_PROBE_MS, busyMs + IDLE_MS - nowMs), Timer.QUIET);
+      view.refresh(nowMs, out);
     }
     if (view.manifest() != null
         && ((sender != null && sender.batches() > 0)
