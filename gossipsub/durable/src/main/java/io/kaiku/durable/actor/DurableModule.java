@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.consume.CoalescedHeartbeat;
+import io.kaiku.durable.core.consume.JoinQueue;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.manage.Intervention;
@@ -76,7 +77,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final SuspendedStreams suspended = new SuspendedStreams();
   final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
   final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(new SecureRandom().nextLong());
-  final StartQueue starts = new StartQueue();
+  final JoinQueue joins = new JoinQueue();
   final PublisherMetrics publisherMetrics;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();

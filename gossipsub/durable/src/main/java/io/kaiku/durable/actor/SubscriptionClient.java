@@ -4,11 +4,11 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.consume.BucketShares;
 import io.kaiku.durable.core.consume.CoalescedHeartbeat;
+import io.kaiku.durable.core.consume.JoinQueue;
 import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.consumer.HandlerRunner;
 import java.util.NavigableMap;
@@ -31,14 +31,9 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
   /** The callers that wait for a commit, by token. Only the actor uses them. */
   private final NavigableMap<Long, CompletableFuture<Void>> commits = new TreeMap<>();
 
-  private final Runnable turn = this::onTurn;
-
-  /** Whether the member has had a command. Any command starts it, even before its turn. */
-  private boolean hasStarted;
-
-  private long turnMs;
   private long lastToken;
   private CoalescedHeartbeat.@Nullable Slot slot;
+  private JoinQueue.@Nullable Place place;
 
   SubscriptionClient(DurableModule module, SubscriptionMember.Options options, MemberHost host) {
     super(module, host.topic, "member");
@@ -91,14 +86,12 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
       ClientConfig config, RandomGenerator random) {
     Runnable wakeUp = () -> actor().execute(() -> command(new SubscriptionMember.WakeUp()));
     slot = module.heartbeat.slotFor(config.id(), wakeUp);
-    var member = new SubscriptionMember(config, options, random, host.trialLock(), slot);
+    place = module.joins.placeFor(wakeUp);
+    var member = new SubscriptionMember(config, options, random, host.trialLock(), slot, place);
     HandlerRunner<MemberJob> runner = host.run(member.queue(), wakeUp);
     return (in, nowMs, out) -> {
-      hasStarted |= in instanceof In.Do;
-      if (hasStarted) {
-        member.prepare(in);
-        runner.update(() -> member.handle(in, nowMs, out));
-      }
+      member.prepare(in);
+      runner.update(() -> member.handle(in, nowMs, out));
     };
   }
 
@@ -109,45 +102,17 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
 
   @Override
   void onStart() {
-    turnMs = KeeperActor.monotonicMs();
-    if (module.starts.enter(turn)) {
-      beginTurn();
-    } else {
-      schedule(2 * StartQueue.MAX_TURN_MS, this::warnIfQueued);
-    }
+    command(new SubscriptionMember.Start());
     if (host.isStopping()) {
       command(stopCommand());
     }
   }
 
-  private void warnIfQueued() {
-    if (!hasStarted) {
-      host.onEvent(
-          new MemberEvent.Waiting(
-              "it is queued behind "
-                  + StartQueue.MAX_STARTING
-                  + " consumers of this peer that are still starting; check their keepers"));
-    }
-  }
-
-  private void onTurn() {
-    actor().execute(this::beginTurn);
-  }
-
-  private void beginTurn() {
-    turnMs = KeeperActor.monotonicMs();
-    schedule(StartQueue.MAX_TURN_MS, this::endTurn);
-    command(new SubscriptionMember.Start());
-  }
-
-  private void endTurn() {
-    module.starts.leave(turn);
-  }
-
   @Override
   void onInterrupted() {
-    hasStarted = false;
-    endTurn();
+    if (place != null) {
+      place.leave();
+    }
     if (slot != null) {
       slot.leave();
     }
@@ -160,9 +125,6 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
     if (event instanceof MemberEvent.Committed(long token)) {
       commits.headMap(token, true).values().forEach(stored -> stored.complete(null));
       commits.headMap(token, true).clear();
-    }
-    if (event instanceof MemberEvent.Ready) {
-      schedule(StartQueue.SETTLING_FACTOR * (KeeperActor.monotonicMs() - turnMs), this::endTurn);
     }
     host.onEvent(event);
   }

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.consume.BucketShares;
 import io.kaiku.durable.core.consume.CoalescedHeartbeat;
+import io.kaiku.durable.core.consume.JoinQueue;
 import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
@@ -73,6 +74,11 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   long mostQueuedBytes;
 
   KeyedQueue<MemberJob> queue;
+
+  /** Members share it to stand for the consumers of one peer. */
+  JoinQueue joins = new JoinQueue();
+
+  private JoinQueue.Place place;
   private long timerMs;
 
   SimMember(DurableWorld world, String dataCentre) {
@@ -87,13 +93,18 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
     timerMs = Long.MAX_VALUE;
     ClientConfig config = config();
     var shared = new CoalescedHeartbeat(config.id());
+    if (place != null) {
+      place.leave();
+    }
+    place = joins.placeFor(() -> command(new SubscriptionMember.WakeUp()));
     var member =
         new SubscriptionMember(
             config,
             options,
             random,
             TrialLock.UNSHARED,
-            shared.slotFor(config.id(), () -> command(new SubscriptionMember.WakeUp())));
+            shared.slotFor(config.id(), () -> command(new SubscriptionMember.WakeUp())),
+            place);
     queue = member.queue();
     later(config.id() % CoalescedHeartbeat.INTERVAL_MS, () -> command(RENEWAL_DUE));
     return onTopic(

@@ -49,6 +49,9 @@ abstract class SimProcess<C, T, E> {
   /** How long a message takes to transmit. */
   ToLongFunction<DurableMessage> delayMs = message -> 0;
 
+  /** How long a received message occupies it. Later ones wait for that. */
+  ToLongFunction<DurableMessage> serviceMs = message -> 0;
+
   /** Alters what it sends, to plant a bug. */
   UnaryOperator<DurableMessage> tamper = message -> message;
 
@@ -56,6 +59,7 @@ abstract class SimProcess<C, T, E> {
   private final Outbox<Envelope, T, E> effects = new Outbox<>();
   private boolean frozen;
   private int incarnation;
+  private long busyUntilMs;
 
   /** Resumes a frozen process. */
   private record Thaw() {}
@@ -239,6 +243,12 @@ abstract class SimProcess<C, T, E> {
       } else if (in instanceof In.Received(PeerId from, Envelope envelope)
           && ignores.test(envelope.message())) {
         return;
+      } else if (in instanceof In.Received(PeerId from, Envelope envelope)
+          && (busyUntilMs > nowMs || serviceMs.applyAsLong(envelope.message()) > 0)) {
+        busyUntilMs = Math.max(busyUntilMs, nowMs) + serviceMs.applyAsLong(envelope.message());
+        out.after(busyUntilMs - nowMs, new Injected(in));
+      } else if (in instanceof In.Fired(Injected served)) {
+        inbox.add((In<C, Envelope, T>) served.in);
       } else if (in instanceof In.Do(Injected injected)) {
         inbox.add((In<C, Envelope, T>) injected.in);
       } else if (!(in instanceof In.Do(Object command) && command instanceof Thaw)) {

@@ -71,6 +71,9 @@ public final class SubscriptionMember
   /** The same while earlier heartbeats lack their responses too. The grants still stay recent. */
   private static final long CONGESTED_PAUSE_MS = 2_000;
 
+  /** The time between two ticks while it waits for its turn to join. */
+  private static final long WAITING_TICK_MS = 1_000;
+
   private final Options options;
   private final KeeperView view;
   private final SubscriptionChange opening;
@@ -82,6 +85,9 @@ public final class SubscriptionMember
 
   /** Null on a small device, which has one member and paces its link itself. */
   private final @Nullable Quiescence quiescence;
+
+  /** Null on a small device too. */
+  private final @Nullable Joining joining;
 
   /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
   private final boolean isMinimal;
@@ -166,7 +172,7 @@ public final class SubscriptionMember
 
   /**
    * Lets the member act on what has happened in its queue (see {@link ProgressTracker#takeWakeUp}),
-   * or ends its quiescence.
+   * or ends its quiescence or its wait for a turn.
    */
   public record WakeUp() implements Command {}
 
@@ -208,8 +214,9 @@ public final class SubscriptionMember
       Options options,
       RandomGenerator random,
       TrialLock lock,
-      CoalescedHeartbeat.Slot slot) {
-    this(config, options, random, lock, slot, null);
+      CoalescedHeartbeat.Slot slot,
+      JoinQueue.Place place) {
+    this(config, options, random, lock, slot, place, null);
   }
 
   /**
@@ -219,7 +226,7 @@ public final class SubscriptionMember
    */
   public SubscriptionMember(
       ClientConfig config, Options options, RandomGenerator random, UnaryOperator<Read> pacer) {
-    this(config, options, random, TrialLock.UNSHARED, null, pacer);
+    this(config, options, random, TrialLock.UNSHARED, null, null, pacer);
   }
 
   private SubscriptionMember(
@@ -228,6 +235,7 @@ public final class SubscriptionMember
       RandomGenerator random,
       TrialLock lock,
       CoalescedHeartbeat.@Nullable Slot slot,
+      JoinQueue.@Nullable Place place,
       @Nullable UnaryOperator<Read> pacer) {
     this.isMinimal = pacer != null;
     this.options = options;
@@ -239,6 +247,7 @@ public final class SubscriptionMember
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
     this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
+    this.joining = place == null ? null : new Joining(view, votes, place);
   }
 
   @Override
@@ -252,7 +261,6 @@ public final class SubscriptionMember
     }
     dispatcher.beginStep(nowMs);
     dispatcher.deactivate(leases.expire(nowMs));
-    boolean isTick = !isTicking;
     view.observe(in, nowMs, out);
     switch (in) {
       case In.Do(Abandon abandon) -> {
@@ -272,29 +280,57 @@ public final class SubscriptionMember
       case In.PeerDown(PeerId peer) -> onDisconnected(peer);
       default -> {}
     }
+    boolean isTick = takeTurn(nowMs) || !isTicking;
     if (isTick) {
-      isTicking = true;
-      out.after(Tick.INTERVAL_MS, Tick.TICK);
-      view.tick(nowMs, out);
-      reader.tick(nowMs, dispatcher::forget);
-      if (dispatcher.window.tick(nowMs, reader::isCaughtUp)) {
-        reader.rewind();
-      }
-      updateStuck(nowMs, out);
-      updateShare(nowMs);
-      reportWaiting(nowMs, out);
+      tick(nowMs, out);
     }
     String conflict = reader.conflict();
     if (conflict != null) {
       end(new MemberEvent.Failed(conflict), out);
     }
-    if (definition == null) {
+    if (definition == null && !waitsForTurn()) {
       open(in, nowMs, out);
     }
-    if (definition != null && !ended) {
+    if (definition != null && !ended && !waitsForTurn()) {
       work(definition, isTick, nowMs, out);
     }
     dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
+  }
+
+  private void tick(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    if (!isTicking) {
+      isTicking = true;
+      out.after(waitsForTurn() ? WAITING_TICK_MS : Tick.INTERVAL_MS, Tick.TICK);
+    }
+    if (!waitsForTurn()) {
+      view.tick(nowMs, out);
+    }
+    reader.tick(nowMs, dispatcher::forget);
+    if (dispatcher.window.tick(nowMs, reader::isCaughtUp)) {
+      reader.rewind();
+    }
+    updateStuck(nowMs, out);
+    updateShare(nowMs);
+    reportWaiting(nowMs, out);
+  }
+
+  /** Returns whether a wait for a turn has just ended. A member that stops does not wait. */
+  private boolean takeTurn(long nowMs) {
+    boolean hasWaited = waitsForTurn();
+    if (joining != null && stopping) {
+      joining.leave();
+    } else if (joining != null) {
+      joining.update(this::hasUncommittedEvents, lastRequest + 1, nowMs);
+    }
+    return hasWaited && !waitsForTurn();
+  }
+
+  private boolean hasUncommittedEvents() {
+    return leases.owned() != 0 && (dispatcher.queue.size() > 0 || !commits.isEmpty());
+  }
+
+  private boolean waitsForTurn() {
+    return joining != null && joining.isWaiting();
   }
 
   /** Returns whether the member is quiescent after an input. */
@@ -380,9 +416,11 @@ public final class SubscriptionMember
       waitingSinceMs = nowMs;
     } else if (nowMs - waitingSinceMs >= KeeperView.PATIENCE_MS) {
       waitingSinceMs = nowMs;
-      out.emit(
-          new MemberEvent.Waiting(
-              commitProblem == null ? Diagnosis.explain(view, nowMs) : commitProblem));
+      String cause =
+          joining != null && joining.isWaiting()
+              ? joining.explainWait()
+              : Diagnosis.explain(view, nowMs);
+      out.emit(new MemberEvent.Waiting(commitProblem == null ? cause : commitProblem));
     }
   }
 
@@ -491,6 +529,9 @@ public final class SubscriptionMember
     FailureState failures =
         isCurrent && progress.failures() != null ? progress.failures() : FailureState.EMPTY;
     votes.onGrant(from, grant, isCurrent, lastRequest + 1, nowMs);
+    if (joining != null) {
+      joining.onGrant(requestMs, nowMs);
+    }
     if (votes.answered() >= awaitedRequest) {
       awaitedRequest = Long.MAX_VALUE;
       dispatcher.onCommitted();
@@ -606,6 +647,7 @@ public final class SubscriptionMember
         && isIdle(nowMs)
         && awaitsNothing()) {
       quiescence.enter(nowMs, out);
+      Objects.requireNonNull(joining).leave();
     } else {
       reader.request(nowMs, out);
     }

@@ -1,0 +1,194 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.consume.JoinQueue;
+import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
+import io.kaiku.durable.core.rpc.DurableMessage.Renew;
+import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.kernel.queue.QueuePolicy;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** A keeper can serve many more idle members than active ones, and survives when all wake. */
+class JoiningSimTest {
+  private static final int MEMBERS = 100;
+
+  /** At this cost of a request, the keeper can serve about 20 active members. */
+  private static final long SERVICE_MS = 25;
+
+  private final DurableWorld world = DurableWorld.ordered(1, 1);
+  private final SimKeeper keeper = world.keeper(0);
+  private final SimPublisher publisher = world.addPublisher();
+  private final JoinQueue joins = new JoinQueue();
+
+  private void addMembers(boolean shareQueue) {
+    for (int i = 0; i < MEMBERS; i++) {
+      var member = new SimMember(world, keeper.dataCentre);
+      member.joins = shareQueue ? joins : member.joins;
+      member.options =
+          new SubscriptionMember.Options(
+              "subscription" + i,
+              List.of(),
+              subject -> true,
+              StartPoint.atTime(0),
+              new QueuePolicy(8, 3, 100),
+              "");
+      world.members.add(member);
+      member.start();
+    }
+  }
+
+  /** The members stand for those of one peer, whose renewals would share a message. */
+  private void slowDown() {
+    keeper.serviceMs = message -> message instanceof Renew ? 0 : SERVICE_MS;
+  }
+
+  private long steps() {
+    return world.members.stream().mapToLong(member -> member.steps).sum();
+  }
+
+  private boolean becomeQuiescent() {
+    for (int round = 0; round < 30; round++) {
+      long before = steps();
+      if (world.run(5_000).members.stream().allMatch(member -> member.ready) && steps() == before) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private void startIdle(boolean shareQueue) {
+    addMembers(shareQueue);
+    assertThat(becomeQuiescent()).isTrue();
+  }
+
+  private long deliver() {
+    int expected = world.members.getFirst().handled.size() + 1;
+    publisher.publish(1);
+    return world.runUntil(
+        "all have handled the event",
+        () -> world.members.stream().allMatch(member -> member.handled.size() >= expected));
+  }
+
+  private void outage() {
+    keeper.kill();
+    world.run(40_000);
+    keeper.start();
+  }
+
+  @Test
+  void allStartAtOnce() {
+    slowDown();
+    addMembers(true);
+
+    assertThat(becomeQuiescent()).isTrue();
+  }
+
+  @Test
+  void anEventWakesAll() {
+    startIdle(true);
+    slowDown();
+
+    deliver();
+
+    assertThat(becomeQuiescent()).isTrue();
+    assertThat(world.members).allMatch(member -> member.handled.size() == 1);
+  }
+
+  @Test
+  void anOutageWakesAll() {
+    startIdle(true);
+    slowDown();
+
+    outage();
+
+    assertThat(world.members).anyMatch(member -> member.waiting.contains("queued behind"));
+    assertThat(becomeQuiescent()).isTrue();
+  }
+
+  /** It shows that the other tests have enough load. */
+  @Test
+  void withoutTheQueueTheOverloadNeverEnds() {
+    startIdle(false);
+    slowDown();
+
+    publisher.publish(1);
+
+    assertThat(becomeQuiescent()).isFalse();
+  }
+
+  @Test
+  void aKeeperWithSpareTimeIsHardlyWaitedFor() {
+    startIdle(true);
+    assertThat(deliver()).isLessThan(400);
+
+    outage();
+
+    assertThat(deliver()).isLessThan(4_000);
+  }
+
+  @Test
+  void aLongPathGetsMoreTurns() {
+    world.net.latency((from, to, random) -> 100);
+    addMembers(true);
+
+    assertThat(
+            world.runUntil(
+                "all are ready", () -> world.members.stream().allMatch(member -> member.ready)))
+        .isLessThan(6_000);
+  }
+
+  @Test
+  void aMemberWithAnEventInHandKeepsRenewing() {
+    keeper.ignores = Quiesce.class::isInstance;
+    addMembers(true);
+    SimMember busy = world.members.getLast();
+    busy.minHandlerMs = 20_000;
+    busy.maxHandlerMs = 20_001;
+    world.run(5_000);
+    publisher.publish(1);
+    world.run(2_000);
+    keeper.freeze();
+    world.run(3_500);
+    List<SimMember> senders = new ArrayList<>();
+    for (SimMember member : world.members) {
+      member.tamper =
+          message -> {
+            senders.add(member);
+            return message;
+          };
+    }
+
+    world.run(3_000);
+
+    assertThat(Set.copyOf(senders)).contains(busy).hasSize(5);
+  }
+
+  @Test
+  void membersThatTheKeeperRefusesHoldNoTurn() {
+    startIdle(true);
+    keeper.machine().abort();
+
+    world.run(40_000);
+
+    assertThat(world.members).allMatch(member -> member.waiting.contains("refuses"));
+  }
+
+  @Test
+  void aWaitingMemberStopsWithoutItsTurn() {
+    startIdle(true);
+    slowDown();
+    outage();
+    SimMember last =
+        world.members.reversed().stream()
+            .filter(member -> member.waiting.contains("queued behind"))
+            .findFirst()
+            .orElseThrow();
+
+    assertThat(last.stop()).isLessThan(5_000);
+  }
+}
