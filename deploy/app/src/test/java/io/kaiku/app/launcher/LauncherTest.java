@@ -249,6 +249,14 @@ class LauncherTest {
   }
 
   @Test
+  void aKeeperInlinesLessUnlessTheUserOverridesThat() throws IOException {
+    assertThat(kaiku(Map.of("KAIKU_JAVA_OPTS", "-XX:FreqInlineSize=325"), "node", "--keeper").out())
+        .containsSubsequence(
+            "<-XX:FreqInlineSize=80>", "<-XX:FreqInlineSize=35>", "<-XX:FreqInlineSize=325>");
+    assertThat(kaiku("node").out()).doesNotContain("MaxInlineLevel");
+  }
+
+  @Test
   void aSimulationKeepsItsOptionsUnlessTheUserChoosesACollector() throws IOException {
     assertThat(kaiku(Map.of("KAIKU_JAVA_OPTS", "-Xmx20g"), "sim").out())
         .containsSubsequence("<-XX:+UseParallelGC>", "<-XX:+UseCompactObjectHeaders>", "<-Xmx20g>");

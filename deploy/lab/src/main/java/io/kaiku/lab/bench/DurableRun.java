@@ -37,7 +37,9 @@ final class DurableRun implements AutoCloseable {
   private static final List<String> KEEPER_JVM =
       List.of(
           "-Xmx256m",
-          "-XX:FreqInlineSize=80",
+          "-XX:FreqInlineSize=35",
+          "-XX:MaxInlineLevel=5",
+          "-XX:InlineSmallCode=600",
           "-XX:MinHeapFreeRatio=80",
           "-XX:MaxHeapFreeRatio=85",
           "-XX:G1HeapRegionSize=4m",
