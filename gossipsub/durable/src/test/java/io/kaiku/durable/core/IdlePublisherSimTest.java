@@ -3,9 +3,13 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks when a publisher continues its stream after a pause. */
 class IdlePublisherSimTest {
@@ -36,6 +40,32 @@ class IdlePublisherSimTest {
     world.publishers.getFirst().publish(20);
 
     assertThat(world.run(3_000).replay(SubscriptionChange.BEGINNING)).hasSize(20);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1_500, 4_400, 30_000})
+  void aQuietPublisherSendsAtOnceAndRepeatsALostBatch(int pauseMs) {
+    var world = DurableWorld.ordered(1, 1);
+    SimPublisher publisher = world.addPublisher();
+    publisher.publish(1);
+    world.runUntil("it is stored", publisher.open::isEmpty);
+    world.run(pauseMs);
+    List<Long> sentMs = new ArrayList<>();
+    publisher.tamper =
+        message -> {
+          if (message instanceof Append) {
+            sentMs.add(world.net.nowMs());
+          }
+          return message;
+        };
+    world.keeper(0).ignores = message -> message instanceof Append && sentMs.size() < 2;
+    long startMs = world.net.nowMs();
+
+    publisher.publish(1);
+    world.run(5_000);
+
+    assertThat(sentMs).hasSize(2).startsWith(startMs);
+    assertThat(publisher.acknowledged).hasSize(2);
   }
 
   @Test

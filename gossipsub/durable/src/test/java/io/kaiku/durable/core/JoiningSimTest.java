@@ -4,10 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.consume.JoinQueue;
 import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage.Grant;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
 import io.kaiku.durable.core.rpc.DurableMessage.Renew;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.simkit.DurableHistoryChecker.Verdict;
+import io.kaiku.simkit.SeedRunner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -169,13 +175,95 @@ class JoiningSimTest {
   }
 
   @Test
-  void membersThatTheKeeperRefusesHoldNoTurn() {
+  void membersOfADeletedTopicDoNotWait() {
     startIdle(true);
-    keeper.machine().abort();
+    long version = world.operator().find(DurableWorld.TOPIC).version();
+    world.operator().perform(CatalogueRequest.delete(DurableWorld.TOPIC, version));
 
-    world.run(40_000);
+    world.run(60_000);
 
-    assertThat(world.members).allMatch(member -> member.waiting.contains("refuses"));
+    assertThat(world.members).allMatch(member -> member.waiting.contains("does not exist"));
+  }
+
+  /**
+   * Lets members that never get a response take all turns, and makes the last one wait.
+   *
+   * @param latePages takes the pages with events that are on their way to it
+   */
+  private SimMember stallWithoutTurns(List<Page> latePages) {
+    keeper.ignores = Quiesce.class::isInstance;
+    addMembers(true);
+    world.run(5_000);
+    world.members.subList(0, MEMBERS - 1).forEach(member -> member.mutedTo = peer -> true);
+    world.run(4_000);
+    SimMember last = world.members.getLast();
+    last.ignores =
+        message ->
+            message instanceof Grant
+                || (message instanceof Page page
+                    && !page.batches().isEmpty()
+                    && latePages.add(page));
+    publisher.publish(1);
+    world.run(3_000);
+    last.ignores = message -> false;
+    return last;
+  }
+
+  @Test
+  void aCommitDoesNotWaitForATurn() {
+    SimMember member = stallWithoutTurns(new ArrayList<>());
+
+    member.command(new SubscriptionMember.Commit(7));
+
+    assertThat(world.run(500).members.getLast().committedToken).isEqualTo(7);
+  }
+
+  @Test
+  void anEventThatArrivesDuringTheWaitIsCommitted() {
+    List<Page> latePages = new ArrayList<>();
+    SimMember member = stallWithoutTurns(latePages);
+    List<Heartbeat> heartbeats = new ArrayList<>();
+    member.tamper =
+        message -> {
+          if (message instanceof Heartbeat heartbeat) {
+            heartbeats.add(heartbeat);
+          }
+          return message;
+        };
+    world.run(200);
+    assertThat(heartbeats).isEmpty();
+
+    member.receive(keeper.id, latePages.getLast());
+    world.run(2_500);
+
+    assertThat(member.handled).hasSize(1);
+    assertThat(heartbeats).anyMatch(heartbeat -> !heartbeat.offsets().isEmpty());
+  }
+
+  @Test
+  void waitingNeverLosesAnEventOrGivesABucketTwoOwners() {
+    SeedRunner.each(3, JoiningSimTest::assertSafeUnderOutages);
+  }
+
+  private static void assertSafeUnderOutages(long seed) {
+    var own = DurableWorld.ordered(seed, 3);
+    SimPublisher source = own.addPublisher();
+    var shared = new JoinQueue();
+    for (int i = 0; i < 8; i++) {
+      own.addMember(member -> member.joins = shared);
+    }
+    own.run(5_000);
+    for (int round = 0; round < 4; round++) {
+      source.publish(20);
+      own.run(own.random.nextInt(300));
+      own.keepers.subList(own.random.nextInt(2), 3).forEach(SimKeeper::freeze);
+      own.run(own.random.nextInt(2_000, 25_000));
+      own.keepers.forEach(SimKeeper::thaw);
+      own.run(own.random.nextInt(8_000));
+    }
+    Verdict verdict = own.settle();
+    assertThat(verdict.lost()).isZero();
+    assertThat(verdict.fenced()).isZero();
   }
 
   @Test

@@ -219,6 +219,14 @@ public final class KeeperView {
     }
   }
 
+  /** Probes only the seeds that may have replaced the keepers, and spares the keepers. */
+  public void tickSeeds(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    seeds = config.seeds().get();
+    seeds.stream()
+        .filter(seed -> !keepers().contains(seed) && !isBystander(seed, nowMs))
+        .forEach(seed -> probe(seed, nowMs, out));
+  }
+
   private boolean needsProbe(PeerId keeper, long nowMs) {
     Contact contact = contacts.get(keeper);
     if (contact != null

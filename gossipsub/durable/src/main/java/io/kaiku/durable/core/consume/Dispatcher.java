@@ -180,9 +180,15 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
    * been called.
    */
   boolean takeNeedsCommit() {
-    boolean result = probation.step(stepMs) || needsCommit;
+    stepProbation();
+    boolean result = needsCommit;
     needsCommit = false;
     return result;
+  }
+
+  /** It must run also while the member is silent, because other members wait for its trials. */
+  void stepProbation() {
+    needsCommit |= probation.step(stepMs);
   }
 
   void onCommitted() {

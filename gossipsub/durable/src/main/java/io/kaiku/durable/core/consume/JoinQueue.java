@@ -61,6 +61,20 @@ public final class JoinQueue {
       }
     }
 
+    boolean isFor(Collection<PeerId> keepers) {
+      synchronized (JoinQueue.this) {
+        return lane != null && lane.keepers.equals(new HashSet<>(keepers));
+      }
+    }
+
+    void moveToFront() {
+      synchronized (JoinQueue.this) {
+        if (lane != null && lane.waiting.contains(this)) {
+          lane.waiting.addFirst(this);
+        }
+      }
+    }
+
     boolean hasTurn() {
       synchronized (JoinQueue.this) {
         return lane != null && lane.joining.contains(this);

@@ -26,6 +26,7 @@ final class Joining {
 
   private final KeeperView view;
   private final KeeperVotes votes;
+  private final LeaseHolder leases;
   private final JoinQueue.Place place;
   private State state = State.JOINED;
   private long firstRequest;
@@ -38,9 +39,10 @@ final class Joining {
     SETTLING
   }
 
-  Joining(KeeperView view, KeeperVotes votes, JoinQueue.Place place) {
+  Joining(KeeperView view, KeeperVotes votes, LeaseHolder leases, JoinQueue.Place place) {
     this.view = view;
     this.votes = votes;
+    this.leases = leases;
     this.place = place;
   }
 
@@ -59,23 +61,22 @@ final class Joining {
    * Enters or leaves the queue as necessary. A late grant does not end the wait, because all
    * members get theirs at about the same time.
    *
-   * @param needsLeases whether events would be repeated if its leases lapsed
+   * @param isUncommitted whether it has events in hand, or progress to commit
    */
-  void update(BooleanSupplier needsLeases, long nextRequest, long nowMs) {
-    if (state == State.JOINED && (votes.hasMajority(nowMs) || needsLeases.getAsBoolean())) {
+  void update(BooleanSupplier isUncommitted, long nextRequest, long nowMs) {
+    if (state == State.JOINED && votes.hasMajority(nowMs)) {
       return;
     }
     if (state == State.ASKING && nowMs >= endMs) {
       place.adapt(false);
     }
-    boolean isExempt = view.manifest() == null || isRefused(nowMs);
-    if (isExempt || (state != State.WAITING && nowMs >= endMs)) {
+    boolean isUrgent = isUncommitted.getAsBoolean();
+    // If its leases lapsed, another member would repeat its events.
+    boolean isExempt = (isUrgent && leases.owned() != 0) || hasOwnObstacle(nowMs);
+    if (state == State.WAITING ? isExempt || !place.isFor(view.keepers()) : hasEnded(nowMs)) {
       leave();
     }
-    if (state == State.JOINED
-        && !isExempt
-        && !votes.hasMajority(nowMs)
-        && !needsLeases.getAsBoolean()) {
+    if (state == State.JOINED && !isExempt && !votes.hasMajority(nowMs)) {
       place.enter(view.keepers());
       state = State.WAITING;
     }
@@ -83,24 +84,36 @@ final class Joining {
       state = State.ASKING;
       firstRequest = nextRequest;
       endMs = nowMs + MAX_TURN_MS;
+    } else if (state == State.WAITING && isUrgent) {
+      place.moveToFront();
     }
   }
 
-  /** Such a member would use each of its turns to the end, although the keepers respond. */
-  private boolean isRefused(long nowMs) {
-    return view.blocksMajority(
-        view.keepers().stream().filter(keeper -> refuses(keeper, nowMs)).toList());
+  private boolean hasEnded(long nowMs) {
+    return nowMs >= endMs || hasOwnObstacle(nowMs);
   }
 
-  /** A keeper grants leases also without a leader, and with a full disk. */
-  private boolean refuses(PeerId keeper, long nowMs) {
+  /**
+   * Returns whether something else than the load of the keepers holds it up. It would then use each
+   * of its turns to the end, and delay the members of other topics.
+   */
+  private boolean hasOwnObstacle(long nowMs) {
+    if (view.manifest() == null || view.rival(nowMs) != null) {
+      return true;
+    }
+    return view.keepers().stream().anyMatch(keeper -> refusesTopic(keeper, nowMs))
+        && view.blocksMajority(
+            view.keepers().stream()
+                .filter(keeper -> refusesTopic(keeper, nowMs) || !view.isInService(keeper, nowMs))
+                .toList());
+  }
+
+  private boolean refusesTopic(PeerId keeper, long nowMs) {
     Refusal refusal = view.refusalOf(keeper, nowMs);
-    return view.config.trust().denialOf(keeper) != null
+    return refusal == Refusal.NOT_KEPT
+        || refusal == Refusal.KEEPER_DENIED
         || view.hasEarlierTopic(keeper)
-        || (refusal != null
-            && refusal.concernsAllClients()
-            && refusal != Refusal.NO_LEADER
-            && refusal != Refusal.DISK_FULL);
+        || view.config.trust().denialOf(keeper) != null;
   }
 
   /** Handles a grant that the votes have recorded. */

@@ -72,7 +72,7 @@ public final class SubscriptionMember
   private static final long CONGESTED_PAUSE_MS = 2_000;
 
   /** The time between two ticks while it waits for its turn to join. */
-  private static final long WAITING_TICK_MS = 1_000;
+  private static final long WAITING_TICK_MS = 2_000;
 
   private final Options options;
   private final KeeperView view;
@@ -247,7 +247,7 @@ public final class SubscriptionMember
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
     this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
-    this.joining = place == null ? null : new Joining(view, votes, place);
+    this.joining = place == null ? null : new Joining(view, votes, leases, place);
   }
 
   @Override
@@ -288,7 +288,9 @@ public final class SubscriptionMember
     if (conflict != null) {
       end(new MemberEvent.Failed(conflict), out);
     }
-    if (definition == null && !waitsForTurn()) {
+    if (waitsForTurn()) {
+      dispatcher.stepProbation();
+    } else if (definition == null) {
       open(in, nowMs, out);
     }
     if (definition != null && !ended && !waitsForTurn()) {
@@ -302,7 +304,9 @@ public final class SubscriptionMember
       isTicking = true;
       out.after(waitsForTurn() ? WAITING_TICK_MS : Tick.INTERVAL_MS, Tick.TICK);
     }
-    if (!waitsForTurn()) {
+    if (waitsForTurn()) {
+      view.tickSeeds(nowMs, out);
+    } else {
       view.tick(nowMs, out);
     }
     reader.tick(nowMs, dispatcher::forget);
@@ -320,13 +324,13 @@ public final class SubscriptionMember
     if (joining != null && stopping) {
       joining.leave();
     } else if (joining != null) {
-      joining.update(this::hasUncommittedEvents, lastRequest + 1, nowMs);
+      joining.update(this::isUncommitted, lastRequest + 1, nowMs);
     }
     return hasWaited && !waitsForTurn();
   }
 
-  private boolean hasUncommittedEvents() {
-    return leases.owned() != 0 && (dispatcher.queue.size() > 0 || !commits.isEmpty());
+  private boolean isUncommitted() {
+    return dispatcher.queue.size() > 0 || !requestedCommits.isEmpty() || !commits.isEmpty();
   }
 
   private boolean waitsForTurn() {

@@ -62,6 +62,18 @@ class JoinQueueTest {
   }
 
   @Test
+  void anUrgentMemberGetsTheNextTurn() {
+    fill();
+    enter(KEEPERS);
+    enter(KEEPERS);
+
+    places.getLast().moveToFront();
+    places.getFirst().leave();
+
+    assertThat(woken).containsExactly(places.size() - 1);
+  }
+
+  @Test
   void membersOfOtherKeepersDoNotWait() {
     fill();
 
