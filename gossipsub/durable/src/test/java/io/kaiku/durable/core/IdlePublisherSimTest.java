@@ -43,7 +43,7 @@ class IdlePublisherSimTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1_500, 4_400, 30_000})
+  @ValueSource(ints = {3_200, 5_400, 30_000})
   void aQuietPublisherSendsAtOnceAndRepeatsALostBatch(int pauseMs) {
     var world = DurableWorld.ordered(1, 1);
     SimPublisher publisher = world.addPublisher();

@@ -54,9 +54,6 @@ public final class DurablePublisher
   /** The interval of probes until then, in which the keepers just stay reachable. */
   private static final long QUIET_PROBE_MS = 2_750;
 
-  /** The ticks after the last result, before the publisher becomes quiet. */
-  private static final int BUSY_TICKS = 4;
-
   /**
    * The unacknowledged batches beyond which only full ones are sealed. The others are spread over
    * the time that an acknowledgement takes, so that no event waits for a whole round trip.
@@ -206,7 +203,14 @@ public final class DurablePublisher
           streamRefusals.compute(from, (keeper, earlier) -> response.streamRefusal());
       case In.Received(PeerId from, Ack ack) when sender != null ->
           sender.onAck(from, ack, nowMs, out);
-      case In.PeerDown(PeerId peer) when sender != null -> sender.onDisconnected(peer);
+      case In.PeerDown(PeerId peer) -> {
+        if (sender != null) {
+          sender.onDisconnected(peer);
+        }
+        if (isQuietTimerSet && !ticking && view.reachable(nowMs).isEmpty()) {
+          tick(nowMs, out);
+        }
+      }
       default -> {}
     }
     if (sender != null && sender.isAbandoned()) {
@@ -251,7 +255,7 @@ public final class DurablePublisher
       out.emit(new Idle(stream));
       return;
     }
-    ticking = nowMs - busyMs < Tick.INTERVAL_MS * BUSY_TICKS;
+    ticking = nowMs - busyMs < QUIET_PROBE_MS || view.reachable(nowMs).isEmpty();
     view.tick(nowMs, out);
     if (ticking) {
       out.after(Tick.INTERVAL_MS, Timer.TICK);
