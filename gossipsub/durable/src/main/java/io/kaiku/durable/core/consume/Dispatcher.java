@@ -186,7 +186,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     return result;
   }
 
-  /** It must run also while the member is silent, because other members wait for its trials. */
+  /** Advances the probation. A silent member must do so too, as it may hold the trial lock. */
   void stepProbation() {
     needsCommit |= probation.step(stepMs);
   }

@@ -12,8 +12,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the members of a peer that are {@link Joining} the same keepers at a time. Keepers that
- * are down thus hold up no member of others. Thread-safe.
+ * Limits the members of a peer that are {@link Joining} at a time. Each set of keepers has its own
+ * lane, so keepers that are down delay only their own members. Thread-safe.
  */
 public final class JoinQueue {
   /** The turns at a time, at first and while the keepers are slow. */

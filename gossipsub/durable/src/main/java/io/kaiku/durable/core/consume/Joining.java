@@ -29,13 +29,21 @@ final class Joining {
   private final LeaseHolder leases;
   private final JoinQueue.Place place;
   private State state = State.JOINED;
+
+  /** The first heartbeat of the turn. The response to an earlier one does not end the turn. */
   private long firstRequest;
+
+  /** When the turn ends. */
   private long endMs;
 
   private enum State {
+    /** The member is not in the queue, and sends freely. */
     JOINED,
+    /** It is silent until it has a turn. */
     WAITING,
+    /** It has a turn, and waits for the grants of a majority. */
     ASKING,
+    /** It has those grants, and keeps the turn for a while if they were slow. */
     SETTLING
   }
 
@@ -94,8 +102,8 @@ final class Joining {
   }
 
   /**
-   * Returns whether something else than the load of the keepers holds it up. It would then use each
-   * of its turns to the end, and delay the members of other topics.
+   * Returns whether something other than the keepers' load holds it up. It would then use each of
+   * its turns to the end, and delay the members of other topics.
    */
   private boolean hasOwnObstacle(long nowMs) {
     if (view.manifest() == null || view.rival(nowMs) != null) {
