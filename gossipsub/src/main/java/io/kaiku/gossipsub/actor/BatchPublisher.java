@@ -28,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BatchPublisher {
 
+  final ResultDemand demand;
+
   private final PubSub pubSub;
   private final PeerId self;
   private final MessageAuthor author;
@@ -82,6 +84,7 @@ public final class BatchPublisher {
             ? PublishWindow.adaptive(
                 settings.maxWaiting(), settings.maxWaitingBytes(), pubSub.executor)
             : new PublishWindow(settings.maxWaiting(), settings.maxWaitingBytes(), pubSub.executor);
+    this.demand = new ResultDemand(settings, tools.clock()::nowMs);
     this.sealer = new Sealer(pubSub.executor);
     this.copies = new CopyPublisher(author, pubSub.publishQueue, pubSub.executor);
   }
@@ -180,8 +183,18 @@ public final class BatchPublisher {
     return new SingleEvent(batch.sealed, offRouter(batch.result));
   }
 
-  /** Returns a stage with the same result, whose callbacks may block. */
+  /** Records whether the application has used the result of a batch with some events. */
+  public void onResultDelivered(int events, boolean isUsed) {
+    if (isUsed) {
+      demand.onUsed();
+    } else if (events == 1) {
+      demand.onIgnored();
+    }
+  }
+
+  /** Returns a stage for a caller that uses a result. Its callbacks may block. */
   CompletionStage<PublishResult> offRouter(CompletionStage<PublishResult> result) {
+    demand.onUsed();
     return result.whenCompleteAsync((value, failure) -> {}, pubSub.executor);
   }
 
@@ -301,7 +314,7 @@ public final class BatchPublisher {
       stream.add(event);
       batch.bytes += event.size();
       batch.traceRequested |= trace;
-      if (++batch.events == 1 && sealer.onOpened(slot)) {
+      if (++batch.events == 1 && sealer.onOpened(slot, demand.isAbsent())) {
         flush();
       }
       return batch.result;

@@ -12,6 +12,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.LoopAffinity;
+import io.kaiku.node.carrier.SparseAcks;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Predicate;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * Encodes and decodes the RPCs on the streams to remote peers, using {@link RpcCodec}. Only locally
  * published messages and repairs request a send outcome.
  */
-final class RpcStreamCodec implements CompressingCodec<Rpc>, LoopAffinity {
+final class RpcStreamCodec implements CompressingCodec<Rpc>, LoopAffinity, SparseAcks {
   private final RpcCodec codec;
 
   private final PubSub pubSub;
@@ -70,6 +71,16 @@ final class RpcStreamCodec implements CompressingCodec<Rpc>, LoopAffinity {
   }
 
   @Override
+  public long ackIntervalMs() {
+    return pubSub.batches.demand.isAbsent() ? ResultDemand.ACK_INTERVAL_MS : 0;
+  }
+
+  @Override
+  public boolean isExpendable(Frame frame) {
+    return false;
+  }
+
+  @Override
   public boolean hasDataCentre() {
     return !dataCentre.isEmpty();
   }
@@ -88,11 +99,15 @@ final class RpcStreamCodec implements CompressingCodec<Rpc>, LoopAffinity {
   @Override
   public Frame encode(Rpc rpc, String protocol) {
     Priority priority = rpc.priority();
-    return new Frame(
-        rpc.framed(),
-        priority.level,
-        priority.ttlMs,
-        rpc.messageId(),
-        priority == Priority.PUBLISH || priority == Priority.REPAIR);
+    boolean confirmed = priority == Priority.PUBLISH || priority == Priority.REPAIR;
+    if (confirmed && !isSingleEvent(rpc)) {
+      pubSub.batches.demand.onUrgent();
+    }
+    return new Frame(rpc.framed(), priority.level, priority.ttlMs, rpc.messageId(), confirmed);
+  }
+
+  private static boolean isSingleEvent(Rpc rpc) {
+    GossipMessage message = rpc.singleMessage();
+    return message != null && message.isBatch() && message.publishedEvents() == 1;
   }
 }

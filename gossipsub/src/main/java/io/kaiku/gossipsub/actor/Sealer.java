@@ -21,7 +21,8 @@ final class Sealer {
   }
 
   /** Returns whether the caller must seal the new batch now. */
-  synchronized boolean onOpened(Slot<Runnable> slot) {
+  synchronized boolean onOpened(Slot<Runnable> slot, boolean areResultsDeferred) {
+    scheduler.setResultsDeferred(areResultsDeferred);
     boolean due = scheduler.onOpened(slot, System.nanoTime());
     wake(false);
     return due;
@@ -37,7 +38,7 @@ final class Sealer {
   }
 
   synchronized void onFinished(Slot<Runnable> slot) {
-    wake(scheduler.onFinished(slot));
+    wake(scheduler.onFinished(slot, System.nanoTime()));
   }
 
   synchronized boolean isIdle(Slot<Runnable> slot) {

@@ -281,7 +281,8 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
       case GossipsubEvent.Delivered delivered -> record(delivered.message().data());
       case GossipsubEvent.Ordering(var output) -> bug.apply(output).forEach(this::onOrdering);
       case GossipsubEvent.Dispatched batch when !slot.isIdle() -> sealing.onDispatched(slot);
-      case GossipsubEvent.Published result when !slot.isIdle() -> sealing.onFinished(slot);
+      case GossipsubEvent.Published result when !slot.isIdle() ->
+          sealing.onFinished(slot, nowNanos());
       case GossipsubEvent.Flushed() -> flushed = true;
       case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
       default -> {}

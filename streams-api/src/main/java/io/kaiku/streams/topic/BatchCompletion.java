@@ -23,12 +23,21 @@ final class BatchCompletion<R> {
   final CompletionStage<?> batch;
 
   private final Consumer<Throwable> onUnobservedFailure;
+  private final UseListener listener;
   private final List<EventFuture> futures = new ArrayList<>();
   private volatile @Nullable Outcome<R> outcome;
 
   private record Outcome<R>(@Nullable R value, @Nullable Throwable failure) {}
 
-  BatchCompletion(CompletionStage<?> batch, Consumer<Throwable> onUnobservedFailure) {
+  /** Learns whether the application has used the result of any event of a batch. */
+  @FunctionalInterface
+  interface UseListener {
+    void onDelivered(int events, boolean isUsed);
+  }
+
+  BatchCompletion(
+      CompletionStage<?> batch, Consumer<Throwable> onUnobservedFailure, UseListener listener) {
+    this.listener = listener;
     this.batch = batch;
     this.onUnobservedFailure = onUnobservedFailure;
   }
@@ -54,12 +63,22 @@ final class BatchCompletion<R> {
     synchronized (this) {
       outcome = new Outcome<>(value, failure);
     }
+    listener.onDelivered(futures.size(), isUsed());
     for (EventFuture future : futures) {
       if (!future.settleUnobserved(futures.size() == 1)) {
         ApiFutures.runCallback(future::settle);
       }
     }
     futures.clear();
+  }
+
+  private boolean isUsed() {
+    for (EventFuture future : futures) {
+      if (future.isExposed() || future.isObserved()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private final class EventFuture extends ObservedFuture<R> {
@@ -73,8 +92,12 @@ final class BatchCompletion<R> {
         return settleUnless(mayHaveCallbacks());
       }
       synchronized (BatchCompletion.this) {
-        return settleUnless(mayHaveCallbacks() || isConverted || isWatched());
+        return settleUnless(isExposed());
       }
+    }
+
+    boolean isExposed() {
+      return mayHaveCallbacks() || isConverted || isWatched();
     }
 
     private boolean settleUnless(boolean isExposed) {

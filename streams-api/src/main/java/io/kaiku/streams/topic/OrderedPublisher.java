@@ -107,7 +107,9 @@ public final class OrderedPublisher<R> {
 
   private CompletionStage<R> track(CompletionStage<PublishResult> batch, long startNanos) {
     Registration use = manager.registry().use(topic, true);
-    var completion = new BatchCompletion<R>(batch, topic::complain);
+    var completion =
+        new BatchCompletion<R>(
+            batch, topic::complain, manager.pubSub().batches()::onResultDelivered);
     CompletionStage<R> first = completion.newFuture();
     latest = completion;
     var unused =

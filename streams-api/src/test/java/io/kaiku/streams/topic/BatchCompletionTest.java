@@ -10,8 +10,11 @@ import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Test;
 
 class BatchCompletionTest {
-  private static BatchCompletion<String> newCompletion() {
-    return new BatchCompletion<>(new CompletableFuture<>(), failure -> {});
+  private boolean isUsed;
+
+  private BatchCompletion<String> newCompletion() {
+    return new BatchCompletion<>(
+        new CompletableFuture<>(), failure -> {}, (events, used) -> isUsed = used);
   }
 
   @Test
@@ -20,6 +23,16 @@ class BatchCompletionTest {
     var future = (CompletableFuture<String>) completion.newFuture();
     completion.complete("sent", null);
     assertThat(future.isDone()).isTrue();
+    assertThat(isUsed).isFalse();
+  }
+
+  @Test
+  void aBatchIsUsedIfAnyOfItsResultsIsPolled() {
+    BatchCompletion<String> completion = newCompletion();
+    var unused = completion.newFuture();
+    assertThat(completion.newFuture().toCompletableFuture().isDone()).isFalse();
+    completion.complete("sent", null);
+    assertThat(isUsed).isTrue();
   }
 
   @Test
@@ -36,6 +49,7 @@ class BatchCompletionTest {
       dependant.accept(completion.newFuture(), () -> thread.complete(Thread.currentThread()));
       completion.complete("sent", null);
       assertThat(thread.join()).isNotEqualTo(Thread.currentThread());
+      assertThat(isUsed).isTrue();
     }
   }
 }

@@ -1,11 +1,15 @@
 package io.kaiku.node.carrier;
 
 /**
- * Marks the {@link LinkCodec} of a protocol that has its own responses. Acknowledging each of its
- * messages would double the packets, so a busy link requests that only at an interval.
+ * Marks the {@link LinkCodec} of a protocol that does not always wait for acknowledgements.
+ * Acknowledging each message would double the packets, so a busy link requests that only at an
+ * interval.
  */
 public interface SparseAcks {
-  /** Returns the least time between two requests, unless the window needs them sooner. */
+  /**
+   * Returns the least time between two requests, unless the window needs them sooner. It is 0 while
+   * the protocol waits for the outcome of a message. Called on event loops.
+   */
   long ackIntervalMs();
 
   /**

@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>The router has not dispatched an earlier batch of the stream, as when a link is full.
- *   <li>An earlier batch has no result, and the latest was sealed less than a millisecond ago.
+ *   <li>An earlier batch has no result, and the latest was sealed less than a millisecond ago. This
+ *       does not count while results are deferred on purpose, if they would otherwise take less
+ *       than that.
  *   <li>All streams together have used up their rate of batches, and take turns. The rate is
  *       restored whenever every batch has its result, so it does not limit a peer whose callers all
  *       wait.
@@ -29,6 +31,8 @@ public final class SealScheduler<T> {
 
   private static final long LINGER_NANOS = 1_000_000;
 
+  private static final long NEAR_MEMORY_NANOS = 10_000_000_000L;
+
   /** The shared rate, as the time that each batch takes of it. */
   private static final long INTERVAL_NANOS = 200_000;
 
@@ -42,6 +46,7 @@ public final class SealScheduler<T> {
               .thenComparingLong(slot -> slot.turn));
 
   private long lastTurn;
+  private boolean areResultsDeferred;
 
   /** The batches that are being sealed or have no result. */
   private long unfinished;
@@ -62,6 +67,9 @@ public final class SealScheduler<T> {
     private long dueNanos;
     private long turn;
 
+    /** Until when the subscribers count as near, because a result has come within a millisecond. */
+    private long nearUntilNanos = Long.MIN_VALUE;
+
     public Slot(T owner) {
       this.owner = owner;
     }
@@ -70,6 +78,11 @@ public final class SealScheduler<T> {
     public boolean isIdle() {
       return unfinished == 0;
     }
+  }
+
+  /** Sets whether a missing result is due to sparse acknowledgements, and not to back-pressure. */
+  public void setResultsDeferred(boolean areDeferred) {
+    areResultsDeferred = areDeferred;
   }
 
   /** Records the first event of a batch, and returns whether the caller must seal it now. */
@@ -106,8 +119,10 @@ public final class SealScheduler<T> {
   }
 
   /** Records the result of a batch, and returns whether it can shorten {@link #waitNanos}. */
-  public boolean onFinished(Slot<T> slot) {
-    slot.unfinished--;
+  public boolean onFinished(Slot<T> slot, long nowNanos) {
+    if (--slot.unfinished == 0 && nowNanos - slot.sealedNanos < LINGER_NANOS) {
+      slot.nearUntilNanos = nowNanos + NEAR_MEMORY_NANOS;
+    }
     if (--unfinished == 0) {
       usedUntilNanos = Long.MIN_VALUE;
     }
@@ -147,7 +162,7 @@ public final class SealScheduler<T> {
     if (slot.open && slot.undispatched == 0) {
       waiting.remove(slot);
       slot.dueNanos =
-          slot.isIdle()
+          slot.isIdle() || (areResultsDeferred && slot.openedNanos < slot.nearUntilNanos)
               ? slot.openedNanos
               : Math.max(slot.openedNanos, slot.sealedNanos + LINGER_NANOS);
       waiting.add(slot);

@@ -64,7 +64,7 @@ class SealSchedulerSimTest {
           roundTripNanos.getAsLong(),
           () -> {
             long waitBefore = scheduler.waitNanos(nowNanos);
-            if (!scheduler.onFinished(slot)) {
+            if (!scheduler.onFinished(slot, nowNanos)) {
               assertThat(scheduler.waitNanos(nowNanos)).isEqualTo(waitBefore);
             }
             onResult.run();
@@ -117,6 +117,29 @@ class SealSchedulerSimTest {
     publish(topics(50), 3_000);
 
     assertThat(longestWaitNanos).isBetween(1L, MILLIS);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 50})
+  void deferredResultsDelayNoEventInADataCentre(int count) {
+    roundTripNanos = () -> 200 * MICROS;
+    List<Topic> topics = topics(count);
+    publish(topics, 1_000);
+    sealedEvents = 0;
+
+    roundTripNanos = () -> 10 * MILLIS;
+    scheduler.setResultsDeferred(true);
+    publish(topics, 3_000);
+
+    assertThat(longestWaitNanos).isZero();
+  }
+
+  @Test
+  void deferredResultsCauseNoFurtherBatchesOnALongLink() {
+    scheduler.setResultsDeferred(true);
+    publish(topics(1), 4_000);
+
+    assertThat(batches).isEqualTo(1_001);
   }
 
   @Test
@@ -190,6 +213,7 @@ class SealSchedulerSimTest {
                   if (topic.open > 0 && random.nextInt(10) == 0) {
                     topic.seal();
                   }
+                  scheduler.setResultsDeferred(random.nextInt(4) == 0);
                   topic.publish();
                 });
           }

@@ -113,10 +113,10 @@ public final class AckTracker<F> {
 
   /**
    * Returns how long an idle sender may put off its next request, if it wants only one in each
-   * interval. That is 0 if it needs none, or if a caller awaits the acknowledgement.
+   * interval. That is 0 if it needs none.
    */
   public long deferralMs(long intervalMs, long nowMs) {
-    return newFrames == 0 || !newKeys.isEmpty() || requestedMs <= nowMs - intervalMs
+    return newFrames == 0 || requestedMs <= nowMs - intervalMs || requestedMs > nowMs
         ? 0
         : requestedMs + intervalMs - nowMs;
   }

@@ -127,7 +127,7 @@ class AckTrackerTest {
   }
 
   @Test
-  void onlyABusySenderWithoutAWaitingCallerDefersItsRequest() {
+  void onlyABusySenderDefersItsRequest() {
     acks.onSent(0, 1, null);
     assertThat(acks.deferralMs(100, 0)).isZero();
     assertThat(acks.pollRequest(true, 0)).isTrue();
@@ -135,7 +135,7 @@ class AckTrackerTest {
     acks.onSent(0, 1, null);
     assertThat(acks.deferralMs(100, 10)).isEqualTo(90);
     assertThat(acks.deferralMs(100, 100)).isZero();
-    acks.onSent(0, 1, "awaited");
-    assertThat(acks.deferralMs(100, 10)).isZero();
+    assertThat(acks.deferralMs(0, 0)).isZero();
+    assertThat(acks.deferralMs(100, -1)).as("after the clock has gone back").isZero();
   }
 }
