@@ -24,7 +24,6 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
-import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -82,15 +81,13 @@ public final class SubscriptionMember
   private final LeaseHolder leases;
   private final KeeperVotes votes;
   private final MemberCommits commits;
+  private final HeartbeatSender heartbeats;
 
   /** Null on a small device, which has one member and paces its link itself. */
   private final @Nullable Quiescence quiescence;
 
   /** Null on a small device too. */
   private final @Nullable Joining joining;
-
-  /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
-  private final boolean isMinimal;
 
   /** When each recent heartbeat was sent. */
   private final NavigableMap<Long, Long> sentMs = new TreeMap<>();
@@ -121,9 +118,6 @@ public final class SubscriptionMember
 
   /** When drained buckets are released even if the position does not fit into one heartbeat. */
   private long releaseMs;
-
-  /** Counts the requests for the batches of retries, which go to the keepers in turn. */
-  private int fetches;
 
   /** Whether the last heartbeat has only renewed the leases. */
   private boolean wasIdle;
@@ -237,7 +231,6 @@ public final class SubscriptionMember
       CoalescedHeartbeat.@Nullable Slot slot,
       JoinQueue.@Nullable Place place,
       @Nullable UnaryOperator<Read> pacer) {
-    this.isMinimal = pacer != null;
     this.options = options;
     this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);
@@ -246,6 +239,7 @@ public final class SubscriptionMember
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
+    this.heartbeats = new HeartbeatSender(options, view, dispatcher, votes, leases, pacer != null);
     this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
     this.joining = place == null ? null : new Joining(view, votes, leases, place);
   }
@@ -703,43 +697,8 @@ public final class SubscriptionMember
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
     Progress full = commits.send(current, lastRequest);
     boolean isReading = hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead());
-
-    KeyedQueue<MemberJob> queue = dispatcher.queue;
-    var load =
-        new SubscriptionDetails.Load(
-            view.config.dataCentre(),
-            options.policy.concurrency(),
-            queue.running(),
-            queue.size() - queue.running(),
-            isStuck && !stopping);
-    List<PeerId> extended = votes.extended();
-    List<FailureState.Retry> wanted = dispatcher.retries.takeWanted(dispatcher.retrying(), nowMs);
-    // The keepers take turns at sending the batches of retries, because each may lack some.
-    PeerId supplier =
-        wanted.isEmpty() || extended.isEmpty()
-            ? null
-            : extended.get(Math.floorMod(fetches++, extended.size()));
-    for (PeerId keeper : view.keepers()) {
-      Progress progress = extended.contains(keeper) ? full : full.onlyOffsets();
-      FailureState failures = Objects.requireNonNullElse(progress.failures(), FailureState.EMPTY);
-      if (keeper.equals(supplier)) {
-        failures = new FailureState(failures.buckets(), List.of(), wanted, failures.resolved());
-      }
-      out.send(
-          keeper,
-          new Heartbeat(
-              view.client,
-              lastRequest,
-              options.name,
-              current.generation(),
-              isAvailable(nowMs),
-              isReading,
-              leases.claims(),
-              progress.offsets(),
-              options.role,
-              isMinimal ? null : failures,
-              load));
-    }
+    var status = new HeartbeatSender.Status(isAvailable(nowMs), isReading, isStuck && !stopping);
+    heartbeats.send(lastRequest, current, full, status, nowMs, out);
     if (quiescence != null && wasIdle && awaitsNothing()) {
       quiescence.onIdleHeartbeat(options.name, lastRequest, nowMs, out);
     } else if (quiescence != null) {
