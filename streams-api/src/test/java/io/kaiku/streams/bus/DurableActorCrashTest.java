@@ -106,6 +106,27 @@ class DurableActorCrashTest {
     assertThat(renewedSlot(heartbeat)).isEmpty();
   }
 
+  @Test
+  void aConsumerGivesUpItsTurnWhenItsActorEnds() {
+    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
+    EventBus shop = BUSES.start("eu", "", keeper);
+    Poll.done(Orders.of(shop).consumer("billing").start(message -> {}).ready());
+    Object joins = field(PeerAccess.durableOf(shop.peer()).module(), "joins");
+    Poll.until("the first turn has ended", () -> !hasTurns(joins));
+    keeper.close();
+    Poll.until("the consumer has another turn", () -> hasTurns(joins));
+
+    Poll.done(Patterns.gracefulStop(actorOf(shop, "/member-*"), Duration.ofMinutes(1)));
+
+    assertThat(hasTurns(joins)).isFalse();
+  }
+
+  private static boolean hasTurns(Object joins) {
+    synchronized (joins) {
+      return !((Map<?, ?>) field(joins, "lanes")).isEmpty();
+    }
+  }
+
   private static Optional<?> renewedSlot(Object heartbeat) {
     synchronized (heartbeat) {
       return ((Set<?>) field(heartbeat, "slots"))

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.consume.JoinQueue;
 import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
@@ -17,6 +20,7 @@ import io.kaiku.simkit.SeedRunner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 /** A keeper can serve many more idle members than active ones, and survives when all wake. */
@@ -238,6 +242,56 @@ class JoiningSimTest {
 
     assertThat(member.handled).hasSize(1);
     assertThat(heartbeats).anyMatch(heartbeat -> !heartbeat.offsets().isEmpty());
+  }
+
+  @Test
+  void aWaitingMemberProbesASeedThatMayReplaceItsKeeper() {
+    SimMember member = stallWithoutTurns(new ArrayList<>());
+    List<DurableMessage> sent = new ArrayList<>();
+    member.tamper =
+        message -> {
+          sent.add(message);
+          return message;
+        };
+
+    world.addKeeper(keeper.dataCentre);
+    world.run(5_000);
+
+    assertThat(sent).isNotEmpty().allMatch(Describe.class::isInstance);
+  }
+
+  @Test
+  void aCallThatEndsDuringTheWaitDoesNotHoldUpTheTrialsOfOthers() {
+    keeper.ignores = Quiesce.class::isInstance;
+    addMembers(true);
+    SimMember member = world.members.getLast();
+    var isCalling = new AtomicBoolean();
+    member.trialLock =
+        new TrialLock() {
+          @Override
+          public boolean tryBeginCall() {
+            isCalling.set(true);
+            return true;
+          }
+
+          @Override
+          public void endCalls() {
+            isCalling.set(false);
+          }
+        };
+    member.minHandlerMs = 12_000;
+    member.maxHandlerMs = 12_001;
+    publisher.publish(1);
+    world.run(5_000);
+    member.kill();
+    member.start();
+    world.runUntil("it handles the event on probation", isCalling::get);
+
+    keeper.freeze();
+    world.run(15_000);
+
+    assertThat(member.waiting).contains("queued behind");
+    assertThat(isCalling).isFalse();
   }
 
   @Test

@@ -78,6 +78,8 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   /** Members share it to stand for the consumers of one peer. */
   JoinQueue joins = new JoinQueue();
 
+  TrialLock trialLock = TrialLock.UNSHARED;
+
   private JoinQueue.Place place;
   private long timerMs;
 
@@ -102,7 +104,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
             config,
             options,
             random,
-            TrialLock.UNSHARED,
+            trialLock,
             shared.slotFor(config.id(), () -> command(new SubscriptionMember.WakeUp())),
             place);
     queue = member.queue();
