@@ -11,8 +11,11 @@ import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -25,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** More calls than permits, over a TCP connection whose responses are delayed. */
+/** Calls over a TCP connection whose responses are delayed. */
 class DistantCallsTest {
   private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "distant");
   private static final int PERMITS = 128;
@@ -39,6 +42,26 @@ class DistantCallsTest {
   @Test
   void callsThatTheServerCannotQueueWaitAtTheCaller() {
     assertThat(multiplexedCalls("", "max-buffered-bytes = 1MiB", 1)).isPositive();
+  }
+
+  @Test
+  void aCallWaitsForNeighboursThatAreSlowToNameAResponder() {
+    try (EventBus server = start("");
+        EventBus caller = start("")) {
+      var link = new AtomicReference<>(CompletableFuture.completedFuture(true));
+      var sent = new KamonCounters(caller.peer().id());
+      Poll.done(caller.peer().connect(delayed(server, link::get)));
+      link.set(new CompletableFuture<>());
+      topic(server).respond(Request::value);
+
+      CompletableFuture<String> call =
+          topic(caller).request("late", Duration.ofMinutes(1)).toCompletableFuture();
+      Poll.until(
+          "the caller asks again", () -> call.isDone() || sent.since("call.lookup_repeated") > 0);
+      link.get().complete(true);
+
+      assertThat(Poll.done(call)).isEqualTo("late");
+    }
   }
 
   @Tag("long")
@@ -69,7 +92,8 @@ class DistantCallsTest {
                 turns.acquire();
                 return request.value();
               });
-      Poll.done(caller.peer().connect(delayed(server)));
+      Poll.done(
+          caller.peer().connect(delayed(server, () -> CompletableFuture.completedStage(true))));
       RequestTopic<String, String> topic = topic(caller);
       Poll.done(topic.ready());
       var environment = PeerAccess.servicesOf(caller.peer()).environment();
@@ -109,7 +133,8 @@ class DistantCallsTest {
     return builder.startBlocking();
   }
 
-  private static Multiaddr delayed(EventBus server) {
+  /** Returns the address of a proxy that also holds back responses until a stage has completed. */
+  private static Multiaddr delayed(EventBus server, Supplier<CompletionStage<?>> released) {
     int port = server.peer().addresses().getFirst().port(Protocol.TCP).orElseThrow();
     Tcp tcp = Tcp.get(SYSTEM);
     Tcp.ServerBinding proxy =
@@ -123,7 +148,9 @@ class DistantCallsTest {
                                   tcp.outgoingConnection("127.0.0.1", port)
                                       .delay(
                                           Duration.ofMillis(30),
-                                          DelayOverflowStrategy.backpressure()),
+                                          DelayOverflowStrategy.backpressure())
+                                      .mapAsync(
+                                          1, bytes -> released.get().thenApply(done -> bytes)),
                                   SYSTEM);
                         }))
                 .run(SYSTEM));

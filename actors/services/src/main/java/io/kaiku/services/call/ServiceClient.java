@@ -43,6 +43,12 @@ public final class ServiceClient {
   /** How long the answer of the neighbours that there is no provider stays valid. */
   private static final long LOOKUP_VALID_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+  /**
+   * How often the neighbours are asked, for a second each time, while they do not answer. That
+   * outlasts the directory's timeout for one request.
+   */
+  private static final int MAX_LOOKUPS = 8;
+
   final CallEnvironment environment;
   final CallLimits limits;
 
@@ -86,7 +92,7 @@ public final class ServiceClient {
    * @throws CallFailure if there are none
    */
   public List<PeerId> discover(CallRequest request) throws CallFailure {
-    lookUp(request.deadline());
+    lookUpUntilAnswered(request);
     List<PeerId> found = providers(request, true).stream().map(Provider::peer).toList();
     if (found.isEmpty()) {
       throw CallFailure.noResponders(whyNone(request));
@@ -178,7 +184,7 @@ public final class ServiceClient {
         return null;
       } else {
         lookedUp = true;
-        lookUp(request.deadline());
+        lookUpUntilAnswered(request);
       }
     }
   }
@@ -211,7 +217,7 @@ public final class ServiceClient {
                     + refusal.description()
                     + "; give unrelated services different names, and incompatible versions"
                     + " different major versions");
-    lookUp(request.deadline());
+    var unused = lookUp(request.deadline());
   }
 
   /** Returns an idle channel to a replica, or a new one. Nothing has been sent if this fails. */
@@ -308,15 +314,35 @@ public final class ServiceClient {
         : "no peer offers " + protocol;
   }
 
-  /** Waits until the peer has a neighbour to ask or expects none, and then asks its neighbours. */
-  private void lookUp(Deadline deadline) throws CallFailure {
+  /** Silence is no proof that nobody offers the service: the neighbours may be busy or distant. */
+  private void lookUpUntilAnswered(CallRequest request) throws CallFailure {
+    for (int asked = 1;
+        !lookUp(request.deadline())
+            && asked < MAX_LOOKUPS
+            && !request.deadline().hasPassed()
+            && providers(request, true).isEmpty();
+        asked++) {
+      environment.counters().count("call.lookup_repeated");
+    }
+  }
+
+  /**
+   * Waits until the peer has a neighbour to ask or expects none, and then asks its neighbours.
+   *
+   * @return whether they have answered
+   */
+  private boolean lookUp(Deadline deadline) throws CallFailure {
     var unusedJoin = deadline.await(environment.bootstrapped().get());
-    if (System.nanoTime() - lookedUpNanos >= LOOKUP_VALID_NANOS) {
-      var unused =
-          deadline.await(
-              environment.directory().lookUp(environment.peer(), claim).toCompletableFuture());
+    if (System.nanoTime() - lookedUpNanos < LOOKUP_VALID_NANOS) {
+      return true;
+    }
+    CompletableFuture<Boolean> lookup =
+        environment.directory().lookUp(environment.peer(), claim).toCompletableFuture();
+    boolean answered = deadline.await(lookup) && lookup.resultNow();
+    if (answered) {
       lookedUpNanos = System.nanoTime();
     }
+    return answered;
   }
 
   /**
