@@ -239,6 +239,21 @@ public final class MetricNames {
    */
   public static final String KEEPER_UNDER_REPLICATED = "kaiku.keeper.under.replicated";
 
+  /**
+   * Gauge of the events of a keeper's site that another site of a replicated topic has not
+   * confirmed; tags {@code peer, topic, site}. Only the leader's is above zero.
+   */
+  public static final String SITE_LAG = "kaiku.site.lag";
+
+  /** Gauge of the age of the oldest of those events; tags {@code peer, topic, site}. */
+  public static final String SITE_OLDEST_AGE = "kaiku.site.oldest.age";
+
+  /**
+   * Gauge that is 1 if a leader cannot import from another site, or their definitions of the topic
+   * differ; tags {@code peer, topic, site}.
+   */
+  public static final String SITE_PROBLEM = "kaiku.site.problem";
+
   /** Gauge that is 1 if a keeper has recently heard from all others; tags {@code peer, topic}. */
   public static final String KEEPER_UP_TO_DATE = "kaiku.keeper.up.to.date";
 

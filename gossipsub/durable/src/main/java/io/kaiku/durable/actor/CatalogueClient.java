@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.manage.GroupOperations;
+import io.kaiku.durable.core.manage.SiteOperations;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
@@ -16,6 +17,7 @@ import java.util.SequencedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /**
@@ -55,15 +57,17 @@ public final class CatalogueClient {
    * Creates a topic unless it exists. The result is empty if it is ordered by publisher.
    *
    * @param definition is applied to the defaults of the keepers, with the access lists of this peer
+   * @param sites empty unless the topic is replicated
    */
   public CompletableFuture<Optional<TopicEntry>> declare(
-      String name, UnaryOperator<TopicSpec> definition) {
+      String name, UnaryOperator<TopicSpec> definition, List<String> sites) {
     TopicSpec own = ownDefaults(name);
+    Function<Optional<TopicSpec>, TopicSpec> spec =
+        defaults ->
+            withQuota(name, definition.apply(defaults.orElse(own).withAccess(own.access())));
     return run(
         name,
-        CatalogueOperations.declare(
-            defaults ->
-                withQuota(name, definition.apply(defaults.orElse(own).withAccess(own.access())))),
+        sites.isEmpty() ? CatalogueOperations.declare(spec) : SiteOperations.declare(spec, sites),
         entry -> module.known.add(name));
   }
 
@@ -76,11 +80,33 @@ public final class CatalogueClient {
     return run(Envelope.GROUP, CatalogueOperations.list(), module.known::replace);
   }
 
-  public CompletableFuture<TopicEntry> change(String name, UnaryOperator<TopicSpec> change) {
-    return run(
-        name,
-        CatalogueOperations.change(spec -> withQuota(name, change.apply(spec))),
-        entry -> module.known.add(name));
+  /** Changes a topic in all its sites; see {@link CatalogueOperations#change}. */
+  public CompletableFuture<TopicEntry> change(
+      String name, UnaryOperator<TopicEntry> change, boolean isForced, Consumer<String> progress) {
+    UnaryOperator<TopicEntry> complete =
+        entry -> {
+          TopicEntry wanted = change.apply(entry);
+          return wanted.with(withQuota(name, wanted.spec()));
+        };
+    return start(
+        new CatalogueCall<>(
+            module,
+            name,
+            CatalogueOperations.change(complete, isForced),
+            progress,
+            entry -> module.known.add(name)));
+  }
+
+  /**
+   * Deletes the copy that one site has of a replicated topic. The result tells whether it existed.
+   */
+  public CompletableFuture<Boolean> deleteInSite(String name, String site) {
+    return follow(name, SiteOperations.delete(site), text -> {});
+  }
+
+  /** Lets a new or restored site take events without waiting for the other sites. */
+  public CompletableFuture<TopicEntry> resume(String name, String site) {
+    return follow(name, SiteOperations.resume(site), text -> {});
   }
 
   /** Deletes a topic. The result tells whether it existed. */

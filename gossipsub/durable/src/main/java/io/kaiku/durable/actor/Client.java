@@ -6,17 +6,20 @@ import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Tools;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** A publisher, a reader or a request of one durable topic. */
-abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
+abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E>
+    implements KeeperFinder.Listener {
   final DurableModule module;
   final String topic;
 
@@ -41,8 +44,20 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
     return module.finder.locate(topic, context);
   }
 
-  /** Handles the report of a keeper of the topic. */
-  void onEnforcement(PeerId keeper, Enforcement enforcement) {
+  @Override
+  public String siteAmong(List<String> sites) {
+    return module.sites.siteAmong(topic, sites);
+  }
+
+  @Override
+  public void onManifest(Manifest manifest, Tools tools) {
+    if (this instanceof TopicPublisher || this instanceof SubscriptionClient) {
+      module.sites.onManifest(topic, manifest, tools);
+    }
+  }
+
+  @Override
+  public void onEnforcement(PeerId keeper, Enforcement enforcement) {
     module.known.add(topic);
     module.lists().onEnforcement(topic, keeper, enforcement);
   }
@@ -73,7 +88,7 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
                 Mailbox.isPostbox(topic)
                     ? new MailboxCipher(context.self().identity(), topic).signedKey()
                     : Bytes.EMPTY,
-            module.finder.trustFor(topic, this::onEnforcement, context.tools()),
+            module.finder.trustFor(topic, this, context.tools()),
             memory);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);

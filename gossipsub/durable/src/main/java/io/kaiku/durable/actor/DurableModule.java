@@ -71,6 +71,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   final String dataCentre;
   final KeeperFinder finder;
+  final UsedSites sites;
   final CatalogueMirror mirror;
   final MemberRights memberRights;
   final KnownTopics known = new KnownTopics(this);
@@ -124,6 +125,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     /** Returns those peers, and the ones whose credential may yet show the permission. */
     Map<PeerId, List<Multiaddr>> possibleProvidersOf(Claim claim);
 
+    /** Returns the peers of a data centre that make a claim and have its permission. */
+    List<PeerId> providersIn(String dataCentre, Claim claim);
+
     /** Returns why the remaining peers that make a claim are ignored. */
     List<Denial> denialsOf(Claim claim);
 
@@ -138,12 +142,13 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.self = self;
     this.publisherMetrics = new PublisherMetrics(self);
     this.dataCentre = dataCentre;
+    this.sites = new UsedSites(settings.site, dataCentre);
     this.kept = settings.keptBy(self);
     this.lists = new TopicLists(settings, kept);
     this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
     this.mirror = new CatalogueMirror(lists, kept);
     this.memberRights = new MemberRights(self, lists, mirror);
-    this.setup = new KeeperSetup(settings, self, dataCentre, lists, memberRights);
+    this.setup = new KeeperSetup(settings, self, dataCentre, lists, memberRights, this::isRemote);
   }
 
   /**
@@ -152,6 +157,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    */
   public void compressLike(GossipsubModule gossipsub) {
     this.gossipsub = gossipsub;
+  }
+
+  /** Returns whether a connected peer has named another data centre than that of this peer. */
+  private boolean isRemote(PeerId peer, ProtocolContext context) {
+    GossipsubModule live = gossipsub;
+    return live != null && live.pubSub(context).remoteDataCentreOf(peer) != null;
   }
 
   /** Returns what the keepers announce that have a topic in their settings. */

@@ -6,6 +6,7 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.error.Spelling;
@@ -30,6 +31,10 @@ public final class DurableSettings {
   final StoreSettings store;
   final Optional<Path> groupLog;
   final CatalogueSettings catalogue;
+
+  /** The site of this peer for replicated topics, or an empty string for its data centre. */
+  final String site;
+
   final ManifestSettings defaults;
 
   private final Map<String, Manifest.Access> inheritedLists = new TreeMap<>();
@@ -49,6 +54,11 @@ public final class DurableSettings {
     store = StoreSettings.parse(durable, dataDirectory);
     groupLog = StoreSettings.groupLogOf(durable, dataDirectory);
     catalogue = CatalogueSettings.parse(durable.getConfig("catalogue"));
+    site = durable.getString("site");
+    String objection = site.isEmpty() ? null : TopicSite.objectionTo(List.of(site));
+    if (objection != null) {
+      throw new IllegalArgumentException("kaiku.durable.site is invalid: " + objection);
+    }
     keep = durable.getStringList("keep");
     keep.forEach(DurableSettings::checkName);
     defaults = ManifestSettings.parse("kaiku.durable.topic", defaultTopic);

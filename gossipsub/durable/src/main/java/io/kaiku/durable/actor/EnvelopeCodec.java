@@ -100,6 +100,9 @@ final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity, S
     if (envelope.message() instanceof DurableMessage.Announce) {
       return 0;
     }
-    return envelope.batches().isEmpty() ? 1 : 2;
+    // The parts of a session must not overtake each other.
+    return envelope.batches().isEmpty() && !(envelope.message() instanceof DurableMessage.Supply)
+        ? 1
+        : 2;
   }
 }

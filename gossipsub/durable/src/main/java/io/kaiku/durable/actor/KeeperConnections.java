@@ -14,8 +14,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a keeper connected to the other keepers of its topics and its group, and warns of peers
- * that keep one of its topics independently.
+ * Keeps a keeper connected to the other keepers of its topics, its group and its other sites, and
+ * warns of peers that keep one of its topics independently.
  */
 final class KeeperConnections {
   private final KeeperFinder finder;
@@ -39,6 +39,7 @@ final class KeeperConnections {
     if (roster != null) {
       members.addAll(roster.plan().keepers().keySet());
     }
+    members.addAll(keeper.suppliers());
     members.remove(context.localPeer());
     releaseExcept(members);
     for (PeerId member : members) {
@@ -70,6 +71,7 @@ final class KeeperConnections {
 
   private boolean isRival(PeerId other, Manifest manifest) {
     return !manifest.isKeeper(other)
+        && !manifest.site().isReplicated()
         && !(manifest.isOrdered() && (listed.contains(other) || protections.containsKey(other)));
   }
 

@@ -29,7 +29,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -139,7 +138,10 @@ final class KeeperFinder {
     return Stream.concat(first.stream(), second.stream()).distinct().toList();
   }
 
-  /** Dials another member of this keeper's group, unless it is connected. */
+  /**
+   * Dials another member of this keeper's group, or a keeper of another site, unless it is
+   * connected.
+   */
   void reconnect(PeerId member, ProtocolContext context) {
     if (isAbsent(member, context) && takeTurn(member, MEMBER_REDIAL_NANOS)) {
       // The member has signed the addresses in its announcement.
@@ -158,6 +160,14 @@ final class KeeperFinder {
       introduce(member, announced, Provenance.IDENTIFY, context);
       redial(member, addresses, context);
     }
+  }
+
+  /** Returns the peers of a data centre that may keep a replicated topic. */
+  List<PeerId> keepersIn(String dataCentre, String topic) {
+    return announcements.providersIn(dataCentre, DurableModule.ORDERING_KEEPER).stream()
+        .filter(keeper -> !isBarred(topic, keeper))
+        .limit(MAX_CATALOGUE_KEEPERS)
+        .toList();
   }
 
   boolean knowsOrderingKeeper() {
@@ -200,18 +210,29 @@ final class KeeperFinder {
         || lists.of(topic).names(keeper);
   }
 
-  KeeperTrust trustFor(String topic, BiConsumer<PeerId, Enforcement> reports, Tools tools) {
-    return new Trust(topic, reports, tools);
+  KeeperTrust trustFor(String topic, Listener client, Tools tools) {
+    return new Trust(topic, client, tools);
+  }
+
+  /** What a client does with the reports of its keepers. */
+  interface Listener {
+    void onEnforcement(PeerId keeper, Enforcement enforcement);
+
+    default void onManifest(Manifest manifest, Tools tools) {}
+
+    default @Nullable String siteAmong(List<String> sites) {
+      return null;
+    }
   }
 
   private final class Trust implements KeeperTrust {
     private final String topic;
-    private final BiConsumer<PeerId, Enforcement> reports;
+    private final Listener client;
     private final Tools tools;
 
-    Trust(String topic, BiConsumer<PeerId, Enforcement> reports, Tools tools) {
+    Trust(String topic, Listener client, Tools tools) {
       this.tools = tools;
-      this.reports = reports;
+      this.client = client;
       this.topic = topic;
     }
 
@@ -328,7 +349,17 @@ final class KeeperFinder {
 
     @Override
     public void onEnforcement(PeerId keeper, Enforcement enforcement) {
-      reports.accept(keeper, enforcement);
+      client.onEnforcement(keeper, enforcement);
+    }
+
+    @Override
+    public void onManifest(Manifest manifest) {
+      client.onManifest(manifest, tools);
+    }
+
+    @Override
+    public @Nullable String siteAmong(List<String> sites) {
+      return client.siteAmong(sites);
     }
 
     @Override

@@ -42,6 +42,7 @@ final class KeeperMetrics {
 
   private final String topic;
   private final TopicGauges gauges;
+  private final SiteGauges sites;
   private final Counters acknowledged;
   private final Counters duplicates;
 
@@ -72,6 +73,7 @@ final class KeeperMetrics {
     this.topic = topic;
     this.retention = retention;
     this.gauges = new TopicGauges(self, topic, isSparse);
+    this.sites = new SiteGauges(gauges);
     this.acknowledged = gauges.counter(MetricNames.KEEPER_ACKNOWLEDGED);
     this.duplicates = gauges.counter(MetricNames.KEEPER_DUPLICATES);
     acknowledged.count(topic, 0);
@@ -140,6 +142,7 @@ final class KeeperMetrics {
     report = sample.report();
     refusal = sample.refusal();
     backlogs = current;
+    sites.update(sample.report().getSitesList());
     List<Limit.Usage> used = sample.usage();
     if (!used.isEmpty()) {
       // A manager can remove a limit.
@@ -204,7 +207,7 @@ final class KeeperMetrics {
     gauges.addTrouble(MetricNames.SUBSCRIPTION_STALLED, tags, () -> backlog.get().stalled ? 1 : 0);
   }
 
-  private static long ageS(long timeMs) {
+  static long ageS(long timeMs) {
     return timeMs == 0 ? 0 : Math.max(0, System.currentTimeMillis() - timeMs) / 1_000;
   }
 

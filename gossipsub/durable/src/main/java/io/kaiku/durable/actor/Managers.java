@@ -105,7 +105,7 @@ final class Managers {
 
   private static boolean namesTopic(CatalogueRequest request) {
     return switch (request.kind()) {
-      case FIND, DECLARE, CHANGE, DELETE, CONVERT -> true;
+      case FIND, DECLARE, CHANGE, DELETE, CONVERT, REPLICATE, RESUME -> true;
       default -> false;
     };
   }

@@ -46,6 +46,7 @@ final class StatusSum {
           BinaryOperator.maxBy(
               Comparator.comparingDouble(each -> (double) each.used() / each.max())));
     }
+    sum.addAllSites(report.getSitesList());
     if (!Mailbox.isPostbox(topic)) {
       sum.addAllSubscriptions(report.getSubscriptionsList());
     }

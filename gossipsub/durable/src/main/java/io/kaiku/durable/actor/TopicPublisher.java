@@ -268,7 +268,7 @@ public final class TopicPublisher
   }
 
   @Override
-  void onEnforcement(PeerId keeper, Enforcement enforcement) {
+  public void onEnforcement(PeerId keeper, Enforcement enforcement) {
     super.onEnforcement(keeper, enforcement);
     long nowMs = KeeperActor.monotonicMs();
     restrictingMs.values().removeIf(reportedMs -> nowMs - reportedMs > REPORT_MS);

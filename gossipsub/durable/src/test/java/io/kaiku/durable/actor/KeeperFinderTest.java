@@ -51,6 +51,11 @@ class KeeperFinderTest {
     }
 
     @Override
+    public List<PeerId> providersIn(String dataCentre, Claim claim) {
+      return List.of();
+    }
+
+    @Override
     public List<Denial> denialsOf(Claim claim) {
       return List.of();
     }

@@ -28,6 +28,7 @@ import io.kaiku.simkit.DurableHistoryChecker;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SimNetwork;
+import io.kaiku.simkit.SiteHistoryChecker;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -59,6 +60,7 @@ final class DurableWorld {
   final SimNetwork<Object, Envelope, Object, Object> net;
   final RandomGenerator random;
   final DurableHistoryChecker checker = new DurableHistoryChecker();
+  final SiteHistoryChecker siteChecker = new SiteHistoryChecker();
   final List<SimProcess<?, ?, ?>> processes = new ArrayList<>();
   final List<SimKeeper> keepers = new ArrayList<>();
   final List<SimPublisher> publishers = new ArrayList<>();
@@ -85,6 +87,9 @@ final class DurableWorld {
   IntConsumer onProposed = bytes -> {};
 
   boolean encodesMessages = true;
+
+  /** Whether the topic's events are passed to the checker of sites. */
+  boolean hasSites;
 
   private final Map<String, DurableHistoryChecker> otherCheckers = new HashMap<>();
   private @Nullable SimOperator operator;

@@ -17,7 +17,10 @@ import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -91,6 +94,27 @@ class MessageFuzzTest {
   @Tag("long")
   void manyMutatedMessagesOfOrderedTopicsCrashNoMachine() {
     SeedRunner.each(60, MessageFuzzTest::fuzzGroup);
+  }
+
+  @Test
+  void mutatedMessagesBetweenSitesCrashNoMachine() {
+    SeedRunner.each(3, MessageFuzzTest::fuzzSites);
+  }
+
+  @Test
+  @Tag("long")
+  void manyMutatedMessagesBetweenSitesCrashNoMachine() {
+    SeedRunner.each(100, MessageFuzzTest::fuzzSites);
+  }
+
+  private static void fuzzSites(long seed) {
+    SiteWorld sites = SiteWorld.of(seed, 1, 1, 1);
+    sites.sites.keySet().forEach(sites::addPublisher);
+    sites.addMember("ap", "index", OriginFilter.ALL);
+    sites.cut("eu", "ap");
+    Set<Class<?>> kinds = mutateSome(sites.world);
+    sites.world.publishFor(15_000);
+    assertThat(kinds).contains(Pull.class, Supply.class);
   }
 
   private static void fuzzGroup(long seed) {

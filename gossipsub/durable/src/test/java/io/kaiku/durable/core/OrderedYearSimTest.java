@@ -144,7 +144,7 @@ class OrderedYearSimTest {
     assertThat(weeks.getLast().positions).isEqualTo(SUBSCRIPTIONS);
   }
 
-  private static void assertFlat(List<Sizes> weeks, ToLongFunction<Sizes> size, long tolerance) {
+  static <S> void assertFlat(List<S> weeks, ToLongFunction<S> size, long tolerance) {
     long early = weeks.stream().limit(weeks.size() / 2).mapToLong(size).max().orElseThrow();
     assertThat(weeks)
         .allMatch(
@@ -225,7 +225,7 @@ class OrderedYearSimTest {
   }
 
   /** The serial collector removes all garbage only in every fourth full collection. */
-  private static long retainedHeapBytes() {
+  static long retainedHeapBytes() {
     MemoryMXBean memory = ManagementFactory.getMemoryMXBean();
     long bytes = Long.MAX_VALUE;
     for (int i = 0; i < 4; i++) {

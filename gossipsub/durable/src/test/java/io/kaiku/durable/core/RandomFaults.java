@@ -4,6 +4,7 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.simkit.Loss;
 import io.kaiku.simkit.SimDisk;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 final class RandomFaults {
   /** Whether the clock of a keeper may jump. */
   boolean movesKeeperClock = true;
+
+  /** The processes that are neither disturbed nor started again. */
+  Predicate<SimProcess<?, ?, ?>> spared = process -> false;
 
   private final DurableWorld world;
   private final RandomGenerator random;
@@ -38,6 +42,9 @@ final class RandomFaults {
     SimKeeper keeper =
         world.leader().filter(leader -> random.nextBoolean()).orElse(world.any(world.keepers));
     SimProcess<?, ?, ?> process = random.nextBoolean() ? keeper : world.any(world.processes);
+    if (spared.test(process)) {
+      return;
+    }
     switch (random.nextInt(23)) {
       case 0 -> process.kill();
       case 1 -> keeper.cutPower();
@@ -131,8 +138,10 @@ final class RandomFaults {
     for (SimProcess<?, ?, ?> process : world.processes) {
       process.mutedTo = peer -> false;
       process.clockErrorMs = random.nextBoolean() ? 0 : process.clockErrorMs;
-      process.thaw();
-      start(process);
+      if (!spared.test(process)) {
+        process.thaw();
+        start(process);
+      }
     }
   }
 

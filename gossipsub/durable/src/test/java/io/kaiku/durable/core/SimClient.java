@@ -27,7 +27,16 @@ final class SimClient<C, T, E> extends SimProcess<C, T, E> {
       String topic,
       BiFunction<ClientConfig, RandomGenerator, Machine<C, DurableMessage, T, E>> factory,
       C command) {
-    super(world, "eu");
+    this(world, "eu", topic, factory, command);
+  }
+
+  SimClient(
+      DurableWorld world,
+      String dataCentre,
+      String topic,
+      BiFunction<ClientConfig, RandomGenerator, Machine<C, DurableMessage, T, E>> factory,
+      C command) {
+    super(world, dataCentre);
     this.topic = topic;
     this.factory = factory;
     this.command = command;

@@ -108,7 +108,22 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
 
     @Override
     public boolean mayManage(PeerId peer, CatalogueRequest request) {
-      return peer.equals(world.operator().id);
+      return peer.equals(world.operator().id)
+          || world.processes.stream()
+              .anyMatch(other -> other instanceof SimClient && other.id.equals(peer));
+    }
+
+    @Override
+    public List<PeerId> keepersIn(String site, String name) {
+      return world.keepers.stream()
+          .filter(other -> other.dataCentre.equals(site))
+          .map(other -> other.id)
+          .toList();
+    }
+
+    @Override
+    public boolean isRemote(PeerId peer) {
+      return !world.processOf(peer).dataCentre.equals(dataCentre);
     }
 
     @Override

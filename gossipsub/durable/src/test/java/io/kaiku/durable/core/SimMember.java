@@ -255,5 +255,8 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
     EventRef place = job.event().ref();
     checker().read(log.getLast(), place.stream().toString(), place.offset());
     checker().completed(log.getLast(), job.key());
+    if (world.hasSites) {
+      world.siteChecker.known(log.getLast(), dataCentre);
+    }
   }
 }

@@ -208,10 +208,33 @@ abstract class SimProcess<C, T, E> {
         message ->
             switch (message) {
               case Describe request ->
-                  new Describe(request.client(), request.sentMs(), request.version(), false);
+                  new Describe(request.client(), request.sentMs(), request.version(), false, false);
               case DurableMessage.Append request ->
                   new DurableMessage.Append(
                       request.epoch(), request.stable(), request.batches(), false);
+              default -> message;
+            };
+  }
+
+  /** Introduces itself and reads as release 1.1 does. */
+  void actAsReleaseWithoutSites() {
+    tamper =
+        message ->
+            switch (message) {
+              case Describe request ->
+                  new Describe(request.client(), request.sentMs(), request.version(), true, false);
+              case DurableMessage.Read read ->
+                  new DurableMessage.Read(
+                      read.client(),
+                      read.request(),
+                      read.version(),
+                      read.replica(),
+                      read.cursor(),
+                      read.wants(),
+                      read.waitMs(),
+                      read.extraBytes(),
+                      true,
+                      false);
               default -> message;
             };
   }

@@ -131,6 +131,9 @@ final class SimPublisher
 
   private void send(EventAttributes attributes) {
     open.add(published);
+    if (world.hasSites) {
+      world.siteChecker.published(new Event(name(), published), dataCentre);
+    }
     Bytes payload = Bytes.utf8(name() + " " + published + " " + "x".repeat(paddingBytes));
     command(
         new DurablePublisher.Publish(
@@ -160,12 +163,16 @@ final class SimPublisher
           acknowledged.add(eventAt(batch, at));
           checker()
               .acknowledged(acknowledged.getLast(), receipt.offsetOf(at), receipt.isDuplicate(at));
+          if (world.hasSites && !receipt.isDuplicate(at)) {
+            world.siteChecker.known(acknowledged.getLast(), dataCentre);
+          }
         }
       }
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) -> {
         close(tokens);
         notStored.add(cause);
         tokens.forEach(token -> checker().refused(new Event(name(), token)));
+        tokens.forEach(token -> world.siteChecker.refused(new Event(name(), token)));
       }
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) -> {
         close(tokens);

@@ -3,12 +3,14 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Enforcement;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -103,10 +105,23 @@ public record ClientConfig(
       return false;
     }
 
+    /** Returns the site that the client uses if a topic has these, or null for its data centre. */
+    default @Nullable String siteAmong(List<String> sites) {
+      return null;
+    }
+
+    /** Receives the manifest of the keepers that the client uses, whenever it changes. */
+    default void onManifest(Manifest manifest) {}
+
     /** Receives the report of an accepted keeper. */
     default void onEnforcement(PeerId keeper, Enforcement enforcement) {}
 
     /** Reports that the only keeper of an ordered topic has returned with a store that lacks it. */
     default void onStoreLost(PeerId keeper) {}
+  }
+
+  /** Returns the site whose keepers a new client uses if the topic has some sites. */
+  public String siteAmong(List<String> sites) {
+    return Objects.requireNonNullElse(trust.siteAmong(sites), dataCentre);
   }
 }

@@ -41,6 +41,10 @@ public record Diagnosis(
           + view.keepers()
           + "; stop one of them, or list all keepers in one manifest";
     }
+    String sites = view.explainSites();
+    if (sites != null) {
+      return sites;
+    }
     if (view.isAbsent(nowMs)) {
       String denied = view.config.trust().explainDenied();
       return "the topic "

@@ -17,6 +17,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -71,6 +72,10 @@ public final class KeeperView {
   /** The keepers that have not responded to their latest probe. */
   private final Map<PeerId, OpenProbes> unanswered = new HashMap<>();
 
+  /** The seeds that keep the topic for other sites, and the sites that they have last named. */
+  private final Set<PeerId> elsewhere = new HashSet<>();
+
+  private List<String> sites = List.of();
   private List<PeerId> seeds = List.of();
   private Authorizer authorizer = Authorizer.LISTS_ONLY;
   private @Nullable Manifest manifest;
@@ -209,6 +214,7 @@ public final class KeeperView {
     if (nowMs >= probeDueMs) {
       seeds = config.seeds().get();
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
+      elsewhere.retainAll(seeds);
 
       Set<PeerId> targets = new LinkedHashSet<>(keepers());
       seeds.stream().filter(seed -> !isBystander(seed, nowMs)).forEach(targets::add);
@@ -239,6 +245,9 @@ public final class KeeperView {
   }
 
   private boolean isBystander(PeerId seed, long nowMs) {
+    if (elsewhere.contains(seed)) {
+      return nearest(nowMs) != null;
+    }
     return descriptionOf(seed).refusal() == Refusal.NOT_KEPT
         && nowMs - contactOf(seed).heardMs < BYSTANDER_PROBE_MS
         && nearest(nowMs) != null
@@ -286,8 +295,61 @@ public final class KeeperView {
 
     } else if (in instanceof In.Received<?, ?, ?> received
         && received.message() instanceof Description response) {
-      onDescription(received.from(), response, nowMs, out);
+      onDescription(received.from(), ownPartOf(received.from(), response), nowMs, out);
     }
+  }
+
+  /** Removes the manifest of another site, whose topic has other offsets and subscriptions. */
+  private Description ownPartOf(PeerId from, Description response) {
+    Manifest offered = response.manifest();
+    if (offered == null || !isOtherSite(offered) || !seeds.contains(from)) {
+      elsewhere.remove(from);
+      return response;
+    }
+    elsewhere.add(from);
+    sites = offered.site().all();
+    return new Description(
+        response.client(),
+        response.sentMs(),
+        null,
+        response.clockMs(),
+        response.store(),
+        Refusal.OTHER_SITE,
+        null,
+        null,
+        null);
+  }
+
+  /**
+   * A client stays with its keepers when their topic gets sites, because a move breaks its order.
+   */
+  private boolean isOtherSite(Manifest offered) {
+    if (!offered.site().isReplicated()
+        || (manifest != null && manifest.topicId() == offered.topicId())) {
+      return false;
+    }
+    String used = manifest == null ? "" : manifest.siteName();
+    return !offered
+        .site()
+        .name()
+        .equals(used.isEmpty() ? config.siteAmong(offered.site().all()) : used);
+  }
+
+  /** Returns why it has found keepers only in other sites, or null. */
+  @Nullable String explainSites() {
+    if (manifest != null || elsewhere.isEmpty()) {
+      return null;
+    }
+    String site = config.siteAmong(sites);
+    return sites.contains(site)
+        ? "no keeper of the site "
+            + site
+            + " responds with the topic, and those of its other sites are not used"
+        : "the topic is kept in the sites "
+            + String.join(", ", sites)
+            + ", but this peer is in "
+            + (site.isEmpty() ? "no data centre" : site)
+            + "; make one of them its data centre, or name it in kaiku.durable.site";
   }
 
   /** Stops using a keeper as soon as it has lost its right, without waiting for a probe. */
@@ -342,6 +404,7 @@ public final class KeeperView {
     if (offered != null
         && (manifest == null || offered.version() > manifest.version() || isReplacedBy(offered))) {
       manifest = offered;
+      config.trust().onManifest(offered);
       keepers().stream()
           .filter(keeper -> !contacts.containsKey(keeper))
           .forEach(keeper -> probe(keeper, nowMs, out));

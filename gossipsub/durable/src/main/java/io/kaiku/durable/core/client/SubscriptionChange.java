@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -10,6 +11,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.Response;
 import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -71,9 +73,15 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
    *
    * @param options for {@link Kind#OPEN}, the {@linkplain Definition.Options text} that the
    *     subscription gets, also if it exists with the same subjects; empty to change nothing
+   * @param origins for {@link Kind#OPEN}, those that the subscription gets; it must not have others
    */
   public record Request(
-      Kind kind, String name, List<String> subjects, StartPoint start, String options) {
+      Kind kind,
+      String name,
+      List<String> subjects,
+      StartPoint start,
+      String options,
+      OriginFilter origins) {
     /** Checks the limits of the messages. */
     public Request {
       if (name.isEmpty()
@@ -91,6 +99,12 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
         throw new IllegalArgumentException(
             "the options of a subscription exceed " + Definition.MAX_OPTIONS_BYTES + " bytes");
       }
+    }
+
+    /** Creates a request that states no origins. */
+    public Request(
+        Kind kind, String name, List<String> subjects, StartPoint start, String options) {
+      this(kind, name, subjects, start, options, OriginFilter.UNSTATED);
     }
 
     /** Creates a request without options. */
@@ -227,19 +241,41 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     }
     if ((given.kind == Kind.OPEN || given.kind == Kind.FIND) && existing != null) {
       Definition.Options known = existing.options();
-      if (given.options.isEmpty()
-          || given.options.equals(known.text())
+      if (known.origins().isStated()
+          && given.origins.isStated()
+          && !known.origins().equals(given.origins)) {
+        return new RequestEvent.Failed<>(
+            Outcome.REFUSED,
+            "the subscription "
+                + given.name
+                + " handles the events of "
+                + known.origins()
+                + ", and not those of "
+                + given.origins
+                + "; use the same origins, or another name");
+      }
+      String text = given.options.isEmpty() ? known.text() : given.options;
+      OriginFilter origins = known.origins().isStated() ? known.origins() : given.origins;
+      if ((text.equals(known.text()) && origins.equals(known.origins()))
           || !given.subjects.equals(existing.subjects())) {
         return new RequestEvent.Done<>(existing);
       }
       if (phase == Phase.CHECK) {
-        definition = existing.with(new Definition.Options(known.revision() + 1, given.options));
+        definition = existing.with(new Definition.Options(known.revision() + 1, text, origins));
       }
       return null;
     }
     if (given.kind != Kind.OPEN && existing == null) {
       return new RequestEvent.Failed<>(
           Outcome.NOT_FOUND, "the subscription " + given.name + " does not exist");
+    }
+    if (existing == null && needsOrigins() && !given.origins.isStated()) {
+      return new RequestEvent.Failed<>(
+          Outcome.REFUSED,
+          "the topic is replicated, so the new subscription "
+              + given.name
+              + " must state its origins: all, if each site needs every event; own, if each event"
+              + " must be handled in only one site; or the name of a site");
     }
     if (phase == Phase.CHECK) {
       var generation =
@@ -261,9 +297,15 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     return null;
   }
 
+  /** Dead letters stay in their site. */
+  private boolean needsOrigins() {
+    return Objects.requireNonNull(view.manifest()).site().isReplicated()
+        && !DeadLetterRecord.isDeadLetters(view.config.topic());
+  }
+
   private static Definition.Options optionsOf(Request given, @Nullable Definition existing) {
     if (existing == null) {
-      return new Definition.Options(0, given.options);
+      return new Definition.Options(0, given.options, given.origins);
     }
     return given.kind == Kind.DELETE ? Definition.Options.NONE : existing.options();
   }

@@ -5,11 +5,15 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Lineage;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.ProgressTracker;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Connects a member to its {@link KeyedQueue}: it queues the events of the member's buckets, and
@@ -28,6 +32,8 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
 
   private final Predicate<String> filter;
   private final Probation probation;
+  private final KeeperView view;
+  private OriginFilter origins = OriginFilter.UNSTATED;
 
   /** The active buckets whose new owner has not been committed. */
   private long unconfirmed;
@@ -41,6 +47,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   private boolean isWoken;
 
   Dispatcher(SubscriptionMember.Options options, KeeperView view, TrialLock lock) {
+    this.view = view;
     this.filter = options.filter();
     this.queue = new KeyedQueue<>(options.policy(), this);
     this.position = new MemberPosition(queue);
@@ -70,7 +77,8 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   }
 
   /** Starts a generation, and discards all of the previous one. */
-  void reset(Map<StreamId, Long> start) {
+  void reset(Map<StreamId, Long> start, OriginFilter handled) {
+    origins = handled;
     deactivate(-1);
     position.reset(start);
     attempts.reset();
@@ -240,7 +248,22 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   @Override
   public void onBatch(KeptBatch batch) {
     window.onBatch();
-    position.onBatch(batch, window.reading(), filter, this::add);
+    Lineage lineage = batch.lineage();
+    long missed = lineage == null ? 0 : lineage.missed(origins);
+    if (missed > 0) {
+      position.onGap(batch, missed, window.reading(), this::add);
+    }
+    position.onBatch(
+        batch, window.reading(), handles(lineage) ? filter : subject -> false, this::add);
+  }
+
+  /** An event without a lineage was published in the site of the keepers that have it. */
+  private boolean handles(@Nullable Lineage lineage) {
+    if (lineage != null) {
+      return origins.admits(lineage.place().site(), lineage.home());
+    }
+    String named = origins.site();
+    return named == null || named.equals(Objects.requireNonNull(view.manifest()).siteName());
   }
 
   @Override

@@ -24,6 +24,10 @@ public final class MemberJob extends Job<MemberJob> {
 
   long queuedMs;
   private long token;
+
+  /** For the notice of events that were never imported, their number, and otherwise 0. */
+  private long unimported;
+
   private long expiredMs;
 
   private final @Nullable StoredEvent event;
@@ -47,6 +51,13 @@ public final class MemberJob extends Job<MemberJob> {
     this.letter = null;
   }
 
+  /** Returns the notice of events of other sites that would have preceded an event. */
+  static MemberJob gapBefore(StreamId stream, long number, long missed, int bucket) {
+    var notice = new MemberJob(stream, number, number, bucket);
+    notice.unimported = missed;
+    return notice;
+  }
+
   @Override
   public boolean isNotice() {
     return event == null;
@@ -64,7 +75,7 @@ public final class MemberJob extends Job<MemberJob> {
 
   /** Returns the number of events that a notice reports. It includes all subjects and buckets. */
   public long missed() {
-    return last - first + 1;
+    return unimported > 0 ? unimported : last - first + 1;
   }
 
   /** Sets the {@link #token} and the {@link #expiredMs} of an attempt that is about to start. */
@@ -96,6 +107,9 @@ public final class MemberJob extends Job<MemberJob> {
           + " of partition "
           + KafkaPartition.indexOf(stream)
           + (key().isEmpty() ? "" : " with the key " + key());
+    }
+    if (unimported > 0) {
+      return unimported + " events of other sites before offset " + ref().offset();
     }
     return isNotice()
         ? missed()

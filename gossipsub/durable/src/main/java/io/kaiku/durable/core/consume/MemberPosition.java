@@ -220,6 +220,22 @@ final class MemberPosition {
     return link(new MemberJob(stream, first, last, bucket), cursor);
   }
 
+  /**
+   * Makes the notice of events that this site has never imported. They have no numbers here, so it
+   * shares the number and the bucket of the first event of the next record.
+   */
+  void onGap(KeptBatch next, long missed, long reading, Consumer<MemberJob> jobs) {
+    long number = next.first();
+    String key = EventAttributes.decode(next.entry(0).attributes()).key();
+    int bucket = BucketOffsets.bucketOf(key, number);
+    Cursor cursor = cursorOf(next.stream());
+    if (BucketOffsets.contains(reading, bucket)
+        && number > cursor.read[bucket]
+        && !finishedIn(next.stream()).isFinished(bucket, number)) {
+      jobs.accept(link(MemberJob.gapBefore(next.stream(), number, missed, bucket), cursor));
+    }
+  }
+
   private Cursor cursorOf(StreamId stream) {
     if (!stream.equals(lastOrderedStream) && LogStream.termOf(stream) > 0) {
       // A keeper can begin a stream because its store has gone back to an older copy. The term then

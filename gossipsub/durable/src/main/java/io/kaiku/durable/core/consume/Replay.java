@@ -13,8 +13,10 @@ import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -97,6 +99,9 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
    * that expired before the replay found its start are not reported.
    */
   public record Missed(StreamId stream, long first, long last) implements Event {}
+
+  /** Events of other sites that had expired before this site could import them. */
+  public record NotImported(long count) implements Event {}
 
   /** The replay has ended, after all events that were stable when it began. */
   public record Completed() implements Event {}
@@ -309,6 +314,12 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
 
     @Override
     public void onBatch(KeptBatch batch) {
+      Lineage lineage = batch.lineage();
+      if (lineage != null
+          && next(batch.stream()) == batch.first()
+          && lineage.missed(OriginFilter.ALL) > 0) {
+        events.add(new NotImported(lineage.missed(OriginFilter.ALL)));
+      }
       events.add(new Events(batch, (int) (next(batch.stream()) - batch.first())));
       demand -= batch.size();
       advance(batch.stream(), batch.last());

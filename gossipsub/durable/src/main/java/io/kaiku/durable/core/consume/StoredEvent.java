@@ -2,6 +2,7 @@ package io.kaiku.durable.core.consume;
 
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 
@@ -19,18 +20,36 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
    *
    * @param place where the topic keeps the first event
    * @param service see {@link Batch#service}
+   * @param site where it was published; empty unless the topic was replicated when it was stored
+   * @param siteTimeMs when that site stored it, or 0 without a site
    */
   public record Origin(
-      StreamId stream, long first, long firstSeqno, long timeMs, EventRef place, String service) {
+      StreamId stream,
+      long first,
+      long firstSeqno,
+      long timeMs,
+      EventRef place,
+      String service,
+      String site,
+      long siteTimeMs) {
+    /** Creates the origin of a batch in a topic that is not replicated. */
+    public Origin(
+        StreamId stream, long first, long firstSeqno, long timeMs, EventRef place, String service) {
+      this(stream, first, firstSeqno, timeMs, place, service, "", 0);
+    }
+
     public static Origin of(KeptBatch kept) {
       Batch batch = kept.signed();
+      Lineage lineage = kept.lineage();
       return new Origin(
           batch.stream(),
           batch.first(),
           batch.seqnoOf(0),
           kept.timeMs(),
           new EventRef(kept.stream(), kept.first()),
-          batch.service());
+          batch.service(),
+          lineage == null ? "" : lineage.place().site(),
+          lineage == null ? 0 : lineage.place().timeMs());
     }
   }
 

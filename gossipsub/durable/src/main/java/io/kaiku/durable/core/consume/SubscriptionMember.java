@@ -22,6 +22,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.id.PeerId;
@@ -145,6 +146,7 @@ public final class SubscriptionMember
    * @param start where the subscription starts if this member creates it; see {@link
    *     SubscriptionChange.Request}
    * @param role see {@link Heartbeat}; a long one is cut
+   * @param origins all members must state the same, or none
    */
   public record Options(
       String name,
@@ -152,9 +154,21 @@ public final class SubscriptionMember
       Predicate<String> filter,
       StartPoint start,
       QueuePolicy policy,
-      String role) {
+      String role,
+      OriginFilter origins) {
     public Options {
       role = role.substring(0, Math.min(role.length(), Heartbeat.MAX_ROLE_CHARS));
+    }
+
+    /** Creates the options of a member that takes the origins of its subscription. */
+    public Options(
+        String name,
+        List<String> subjects,
+        Predicate<String> filter,
+        StartPoint start,
+        QueuePolicy policy,
+        String role) {
+      this(name, subjects, filter, start, policy, role, OriginFilter.UNSTATED);
     }
   }
 
@@ -428,7 +442,12 @@ public final class SubscriptionMember
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     var request =
         new SubscriptionChange.Request(
-            SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start);
+            SubscriptionChange.Kind.OPEN,
+            options.name,
+            options.subjects,
+            options.start,
+            "",
+            options.origins);
     RequestEvent<Definition> result = stopping ? null : opening.step(request, in, nowMs, out);
     if (stopping) {
       end(new MemberEvent.Stopped(), out);
@@ -446,7 +465,8 @@ public final class SubscriptionMember
 
   private void adopt(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
     definition = next;
-    dispatcher.reset(next.start());
+    OriginFilter stored = next.options().origins();
+    dispatcher.reset(next.start(), stored.isStated() ? stored : options.origins);
     commits.reset();
     leaving = leases.owned();
     leases.release(leases.claimed() & ~leaving);
@@ -462,6 +482,17 @@ public final class SubscriptionMember
                   + ", but this member by "
                   + options.subjects
                   + "; use the same ones, or another name"),
+          out);
+    } else if (stored.isStated() && options.origins.isStated() && !stored.equals(options.origins)) {
+      end(
+          new MemberEvent.Failed(
+              "the subscription "
+                  + options.name
+                  + " handles the events of "
+                  + stored
+                  + ", and not those of "
+                  + options.origins
+                  + "; use the same origins, or another name"),
           out);
     }
   }

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,7 @@ final class Applier implements Sequencer.Output {
 
   private final GroupContext context;
   private final BiConsumer<Batch, Ruling> results;
+  private final Consumer<KeptBatch> observer;
   private final List<Bytes> imported = new ArrayList<>();
 
   /** The records of the last entry, until the store has that entry's catalogue. */
@@ -45,7 +47,8 @@ final class Applier implements Sequencer.Output {
 
   private boolean isBlocked;
 
-  Applier(GroupContext context, BiConsumer<Batch, Ruling> results) {
+  Applier(GroupContext context, BiConsumer<Batch, Ruling> results, Consumer<KeptBatch> observer) {
+    this.observer = observer;
     this.context = context;
     this.results = results;
   }
@@ -133,6 +136,7 @@ final class Applier implements Sequencer.Output {
   @Override
   public void onRecord(KeptBatch record, long lost) {
     records.add(record);
+    observer.accept(record);
     context.checkpoints.onRecord(record.timeMs());
     if (lost > 0 && context.leads()) {
       context.emit(
@@ -150,6 +154,13 @@ final class Applier implements Sequencer.Output {
   @Override
   public void onResult(Batch batch, Ruling ruling) {
     results.accept(batch, ruling);
+  }
+
+  @Override
+  public void onLoss(String topic, String text) {
+    if (context.leads()) {
+      context.emit(topic, new KeeperEvent.Loss(text));
+    }
   }
 
   /** Brings the store to the state of the sequencer, as far as there is space. */
@@ -210,6 +221,7 @@ final class Applier implements Sequencer.Output {
       membership.deleted =
           context.catalogue.deletedIn(sequencer).stream().map(TopicEntry::id).toList();
       membership.hasStoppedCleanly = false;
+      membership.hasSites = sequencer.hasSites();
       if (membership.isMember()) {
         membership.mark = sequencer.mark();
         membership.isReplaced = false;

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** What a keeper's settings and its network say about requests to its catalogue. */
@@ -25,6 +26,16 @@ public interface CataloguePolicy {
   /** Returns a peer that announces a topic, or has recently done so, or null. */
   default @Nullable PeerId keeperOf(String topic) {
     return null;
+  }
+
+  /** Returns the peers of a data centre that announce that they may have an ordered topic. */
+  default List<PeerId> keepersIn(String dataCentre, String topic) {
+    return List.of();
+  }
+
+  /** Returns whether a connected peer has named another data centre than that of this keeper. */
+  default boolean isRemote(PeerId peer) {
+    return false;
   }
 
   /** Returns the right that a member lacks for the present topics, or null. */

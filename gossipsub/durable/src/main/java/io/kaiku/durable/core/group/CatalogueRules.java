@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
@@ -31,6 +32,7 @@ final class CatalogueRules {
 
   private final GroupContext context;
   private final Conversion conversion;
+  private final SiteRules sites;
 
   /** The reply in the present state, and the command that would fulfil the request, or null. */
   record Decision(CatalogueReply reply, @Nullable LogCommand command) {
@@ -57,6 +59,7 @@ final class CatalogueRules {
   CatalogueRules(GroupContext context, Conversion conversion) {
     this.context = context;
     this.conversion = conversion;
+    this.sites = new SiteRules(context, this);
   }
 
   Decision decide(CatalogueRequest request, Sequencer sequencer) {
@@ -66,17 +69,21 @@ final class CatalogueRules {
       case LIST -> list(sequencer.entries().tailMap(name, false).values());
       case FIND -> entry == null ? absentWithDefaults(name) : Decision.done(List.of(entry));
       case DECLARE ->
-          entry == null ? declare(name, specOf(request), sequencer) : Decision.done(List.of(entry));
+          entry == null
+              ? declare(name, specOf(request), TopicSite.NONE, sequencer)
+              : Decision.done(List.of(entry));
       case CHANGE -> entry == null ? absent(name) : change(entry, request, sequencer);
       case DELETE -> delete(entry, request, sequencer.roster());
       case CONVERT -> convert(entry, request, sequencer);
       case PLAN -> plan(Objects.requireNonNull(request.plan()), request.version(), sequencer);
+      case REPLICATE -> sites.replicate(entry, request, sequencer);
+      case RESUME -> entry == null ? absent(name) : sites.resume(entry, sequencer);
       case STATUS, FOUND, UNKNOWN ->
           Decision.refused("the keeper does not know this request; upgrade it");
     };
   }
 
-  private static TopicSpec specOf(CatalogueRequest request) {
+  static TopicSpec specOf(CatalogueRequest request) {
     return Objects.requireNonNull(request.spec()).withSettingsVersion(0);
   }
 
@@ -123,18 +130,21 @@ final class CatalogueRules {
     return new Decision(new CatalogueReply(reply.outcome(), reply.text(), template, null), null);
   }
 
-  private Decision declare(String name, TopicSpec spec, Sequencer sequencer) {
+  Decision declare(String name, TopicSpec spec, TopicSite site, Sequencer sequencer) {
     CatalogueConfig.Configured configured = context.config.configured().get(name);
     List<String> prefixes = context.config.prefixes();
     if (configured != null || isUnordered(name)) {
-      return create(name, configured == null ? spec : configured.spec(), sequencer);
+      return create(name, configured == null ? spec : configured.spec(), site, sequencer);
     }
     if (!prefixes.isEmpty() && prefixes.stream().noneMatch(name::startsWith)) {
       return Decision.refused(
           "these keepers create only topics whose names begin with one of " + prefixes);
     }
     PeerId other = context.config.policy().keeperOf(name);
-    if (other != null && !other.equals(context.self) && !context.isFellow(other)) {
+    if (other != null
+        && !other.equals(context.self)
+        && !context.isFellow(other)
+        && !site.isReplicated()) {
       return Decision.of(
           CatalogueReply.Outcome.UNAVAILABLE,
           "the topic "
@@ -143,7 +153,7 @@ final class CatalogueRules {
               + other
               + "; start that keeper, or if it is gone for good, restart these keepers");
     }
-    return isTooShort(spec) ? tooShort() : create(name, spec, sequencer);
+    return isTooShort(spec) ? tooShort() : create(name, spec, site, sequencer);
   }
 
   private static boolean isTooShort(TopicSpec spec) {
@@ -154,7 +164,7 @@ final class CatalogueRules {
     return Decision.refused("a topic must keep its events for at least an hour");
   }
 
-  Decision create(String name, TopicSpec spec, Sequencer sequencer) {
+  Decision create(String name, TopicSpec spec, TopicSite site, Sequencer sequencer) {
     String objection = TopicEntry.objectionTo(name);
     if (objection != null) {
       return Decision.refused(objection);
@@ -175,7 +185,7 @@ final class CatalogueRules {
     if (context.topics.unwrittenBytes() > 0) {
       return Decision.refused("the disk of the keeper " + context.self + " is full");
     }
-    return put(0, new TopicEntry(name, 0, 0, spec, TopicEntry.Origin.CREATED), sequencer);
+    return put(0, new TopicEntry(name, 0, 0, spec, TopicEntry.Origin.CREATED, site), sequencer);
   }
 
   /** Returns why a present or planned member may not keep a topic, or null. */
@@ -227,12 +237,22 @@ final class CatalogueRules {
     }
     return isTooShort(spec)
         ? tooShort()
-        : put(entry.version(), new TopicEntry(entry.name(), 0, 0, spec, entry.origin()), sequencer);
+        : put(
+            entry.version(),
+            new TopicEntry(entry.name(), 0, 0, spec, entry.origin(), entry.site()),
+            sequencer);
   }
 
   private Decision delete(@Nullable TopicEntry entry, CatalogueRequest request, Roster roster) {
     if (entry == null) {
       return isUnordered(request.name()) ? absent(request.name()) : Decision.done(List.of());
+    }
+    if (entry.site().isReplicated() && !request.isForced()) {
+      return Decision.refused(
+          "the topic "
+              + entry.name()
+              + " is replicated, and this peer would delete it in only one site; upgrade this"
+              + " peer");
     }
     String denial = denialOf(entry.name(), roster);
     if (denial != null && context.config.policy().denialOf(context.self, entry.name()) == null) {
@@ -336,6 +356,13 @@ final class CatalogueRules {
           GroupPlan.shortfallOf(plan.keepers(), entry.spec().copies(), entry.spec().dataCentres());
       if (shortfall != null) {
         return "these keepers cannot keep the topic " + entry.name() + ", because " + shortfall;
+      }
+      if (entry.site().isReplicated()
+          && !entry.site().name().equals(TopicSite.of(plan.keepers()))) {
+        return "all keepers must be in the data centre "
+            + entry.site().name()
+            + ", because they are that site of the topic "
+            + entry.name();
       }
       if (!entry.isOrdered() && !members.containsAll(plan.keepers().keySet())) {
         return "no keeper can be added while the topic " + entry.name() + " is being converted";

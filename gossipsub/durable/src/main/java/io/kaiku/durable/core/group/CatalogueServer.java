@@ -14,6 +14,7 @@ import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashSet;
@@ -164,7 +165,7 @@ final class CatalogueServer {
     // change conflicts, instead of writing the shortened lists.
     long version = access.equals(spec.access()) ? entry.version() : 0;
     return new TopicEntry(
-        entry.name(), entry.id(), version, spec.withAccess(access), entry.origin());
+        entry.name(), entry.id(), version, spec.withAccess(access), entry.origin(), entry.site());
   }
 
   private static @Nullable List<PeerId> only(PeerId peer, @Nullable List<PeerId> list) {
@@ -272,7 +273,7 @@ final class CatalogueServer {
     TopicSpec spec = configured.spec();
     if (entry == null) {
       if (configured.isOrdered() && context.leads()) {
-        carryOut(name, rules.create(name, spec, sequencer));
+        carryOut(name, rules.create(name, spec, TopicSite.NONE, sequencer));
       }
     } else if (entry.isOrdered() && !entry.spec().equals(spec)) {
       String objection = objectionTo(spec, entry.spec());
@@ -282,7 +283,9 @@ final class CatalogueServer {
         carryOut(
             name,
             rules.put(
-                entry.version(), new TopicEntry(name, 0, 0, spec, entry.origin()), sequencer));
+                entry.version(),
+                new TopicEntry(name, 0, 0, spec, entry.origin(), entry.site()),
+                sequencer));
       }
     }
   }

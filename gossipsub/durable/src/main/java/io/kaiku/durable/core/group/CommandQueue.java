@@ -68,9 +68,12 @@ final class CommandQueue {
   void add(LogCommand command, long clockMs) {
     var queued = new Queued(command, LogEntry.sizeOf(command), clockMs);
     String topic =
-        command instanceof LogCommand.Publish publish
-            ? publish.batch().stream().topic()
-            : Envelope.GROUP;
+        switch (command) {
+          case LogCommand.Publish publish -> publish.batch().stream().topic();
+          case LogCommand.Import imported -> imported.batch().stream().topic();
+          case LogCommand.Skip skip -> skip.topic(); // It must not overtake the imports.
+          default -> Envelope.GROUP;
+        };
     Lane lane = lanes.computeIfAbsent(topic, same -> new Lane());
     lane.commands.add(queued);
     lane.weight += queued.bytes + OVERHEAD_BYTES;

@@ -23,6 +23,7 @@ import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -63,6 +64,8 @@ final class GroupContext implements GroupView {
   final SharedLimits limits = new SharedLimits(this);
   final GroupClock clock = new GroupClock(this);
   final MemberHealth health = new MemberHealth(this);
+
+  final SiteMonitor sites = new SiteMonitor(this);
 
   Runnable progressListener = () -> {};
   long nowMs;
@@ -394,6 +397,16 @@ final class GroupContext implements GroupView {
   }
 
   @Override
+  public List<Wire.SiteReport> sitesOf(String topic) {
+    return sites.reportsOf(topic);
+  }
+
+  @Override
+  public boolean isRemote(PeerId peer) {
+    return config.policy().isRemote(peer);
+  }
+
+  @Override
   public void onProgress() {
     progressListener.run();
     if (role instanceof Role.Member member) {
@@ -445,8 +458,8 @@ final class GroupContext implements GroupView {
     out.emit(new KeeperHost.Event(topic, event));
   }
 
-  /** Emits a warning, unless it has recently done so. */
-  void warn(String topic, String text) {
+  @Override
+  public void warn(String topic, String text) {
     warnedMs.values().removeIf(timeMs -> nowMs - timeMs >= REPEAT_MS);
     if (warnedMs.putIfAbsent(topic + text, nowMs) == null) {
       emit(topic, new KeeperEvent.Warning(text));

@@ -14,9 +14,11 @@ import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.Renew;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.KeeperStatus;
@@ -32,9 +34,11 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -73,6 +77,7 @@ public final class KeeperPeer
   private final Conversion conversion;
   private final Reconfiguration reconfiguration;
   private final CatalogueServer server;
+  private final SiteExchange exchange;
   private long roundDueMs = Long.MAX_VALUE;
   private long upkeepDueMs = Long.MIN_VALUE;
   private String trouble = "";
@@ -112,7 +117,8 @@ public final class KeeperPeer
     proposer = new Proposer(context);
     barriers = new Barriers(context, proposer);
     admission = new Admission(context, proposer);
-    applier = new Applier(context, admission::onResult);
+    exchange = new SiteExchange(context, proposer);
+    applier = new Applier(context, admission::onResult, exchange::onRecord);
     pulses = new Pulses(context, proposer, barriers);
     conversion = new Conversion(context, barriers);
     reconfiguration = new Reconfiguration(context, barriers);
@@ -191,6 +197,14 @@ public final class KeeperPeer
       }
       case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) ->
           onMessage(topic, from, message);
+      case In.PeerUp(PeerId peer, PeerLink link) -> {
+        exchange.onConnectionChanged(peer, true);
+        context.host.handle(in);
+      }
+      case In.PeerDown(PeerId peer) -> {
+        exchange.onConnectionChanged(peer, false);
+        context.host.handle(in);
+      }
       default -> context.host.handle(in);
     }
   }
@@ -214,6 +228,8 @@ public final class KeeperPeer
         }
       }
       case Manage request -> server.onManage(from, null, request);
+      case Pull request -> exchange.onPull(topic, from, request);
+      case Supply response -> exchange.onSupply(topic, from, response);
       case Renew request -> {
         context.send(
             from,
@@ -281,6 +297,7 @@ public final class KeeperPeer
     }
     reconfiguration.tick();
     conversion.tick();
+    exchange.tick(barriers);
     scheduleRound(0);
     if (context.nowMs >= upkeepDueMs) {
       upkeepDueMs = context.nowMs + UPKEEP_MS;
@@ -347,6 +364,7 @@ public final class KeeperPeer
     if (context.leading() != null && context.checkpoints.isDue(proposer.ageMs())) {
       barriers.proposeOnce(LogCommand.Checkpoint.class, new LogCommand.Checkpoint());
     }
+    exchange.propose();
     PeerId leader = context.remoteLeader();
     if (barriers.request() && leader != null) {
       pulses.send(leader);
@@ -367,6 +385,9 @@ public final class KeeperPeer
     }
     if (!context.isStopped() && applier.hasPassedRecords()) {
       admission.acknowledge();
+      if (exchange.send()) {
+        scheduleRound(0);
+      }
       context.checkpoints.advance();
     }
   }
@@ -480,6 +501,11 @@ public final class KeeperPeer
   /** Returns the manifest of a topic that it keeps. */
   public Manifest manifest(String topic) {
     return context.host.manifest(topic);
+  }
+
+  /** Returns the keepers of other sites from which it imports. */
+  public Set<PeerId> suppliers() {
+    return exchange.suppliers();
   }
 
   public GroupStatus groupStatus() {

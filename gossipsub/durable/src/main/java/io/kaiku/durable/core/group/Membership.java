@@ -51,6 +51,9 @@ final class Membership {
    */
   List<Long> deleted = List.of();
 
+  /** Whether it has a replicated topic, so that an earlier release must refuse the store. */
+  boolean hasSites;
+
   boolean isMember() {
     return !group.isEmpty();
   }
@@ -58,7 +61,7 @@ final class Membership {
   Bytes encode() {
     var wire =
         LogWire.Membership.newBuilder()
-            .setVersion(LogEntry.VERSION)
+            .setVersion(LogEntry.versionFor(hasSites))
             .setSerial(serial)
             .setGroup(ProtoBytes.toByteString(group))
             .setFounding(isFounding)
@@ -80,6 +83,7 @@ final class Membership {
     var wire = LogWire.Membership.parseFrom(encoded.toArray());
     LogEntry.checkVersion(wire.getVersion());
     var membership = new Membership();
+    membership.hasSites = wire.getVersion() == LogEntry.versionFor(true);
     membership.serial = wire.getSerial();
     membership.group = ProtoBytes.fromByteString(wire.getGroup());
     membership.isFounding = wire.getFounding();

@@ -109,6 +109,11 @@ final class Proposer {
     return queue.hasRoom(topic);
   }
 
+  /** Returns the size of the commands that are queued or not yet committed. */
+  long openBytes() {
+    return queue.bytes() + uncommittedBytes;
+  }
+
   boolean isIdle() {
     return queue.isEmpty() && uncommitted.isEmpty();
   }

@@ -148,7 +148,7 @@ public final class StoppedKeeper {
 
   private static void applyAll(GroupContext context, Consumer<Consumer<GroupLog.Event>> log) {
     context.becomeOffline();
-    var applier = new Applier(context, (batch, ruling) -> {});
+    var applier = new Applier(context, (batch, ruling) -> {}, record -> {});
     log.accept(
         event -> {
           if (applier.canApply()) {

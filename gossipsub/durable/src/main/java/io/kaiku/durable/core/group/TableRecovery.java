@@ -7,6 +7,7 @@ import io.kaiku.durable.core.order.StreamEnd;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Roster;
@@ -85,6 +86,9 @@ final class TableRecovery {
         .topics
         .names()
         .forEach(topic -> new TableRecovery(context, sequencer, topic).run(checkpoint != null));
+    if (membership.isReplaced) {
+      sequencer.markRestored();
+    }
     return sequencer;
   }
 
@@ -166,7 +170,7 @@ final class TableRecovery {
    */
   private long lastIrrelevant(StreamId stream, long last) {
     long sinceMs = ageOf(stream, last, 0) - tables.memoryMs();
-    long back = 1;
+    long back = tables.isReplicated() ? Lineage.INDEX_INTERVAL : 1;
     while (back < last && ageOf(stream, last - back, sinceMs) >= sinceMs) {
       back *= 2;
     }

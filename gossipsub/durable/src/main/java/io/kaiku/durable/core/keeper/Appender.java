@@ -77,7 +77,7 @@ final class Appender {
       return Refusal.DENIED;
     }
     Refusal denial = context.rights.forecastFor(publisher);
-    Refusal common = denial != null ? denial : refusalForAll();
+    Refusal common = denial != null ? denial : refusalForPublishers();
     if (common != null) {
       return common;
     }
@@ -152,7 +152,15 @@ final class Appender {
         : null;
   }
 
-  /** Returns why the new batches of every peer would be refused now, or null. */
+  /** Returns why the new batches of every publisher would be refused now, or null. */
+  @Nullable Refusal refusalForPublishers() {
+    Refusal refusal = refusalForAll();
+    return refusal != null || DeadLetterRecord.isDeadLetters(context.topic)
+        ? refusal
+        : context.manifest.site().refusal();
+  }
+
+  /** Returns why all new batches would be refused now, including imports, or null. */
   @Nullable Refusal refusalForAll() {
     if (!context.manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;

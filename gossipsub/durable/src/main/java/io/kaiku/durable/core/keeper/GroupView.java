@@ -4,6 +4,7 @@ import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,15 @@ public interface GroupView {
 
   /** Returns the usage of the limits that a topic shares with the others. */
   List<Limit.Usage> usageOf(String topic);
+
+  /** Returns the state of the other sites of a topic, if this keeper leads and it has any. */
+  List<Wire.SiteReport> sitesOf(String topic);
+
+  /** Returns whether a connected peer has named another data centre than that of this keeper. */
+  boolean isRemote(PeerId peer);
+
+  /** Emits a warning about a topic, unless it has recently done so. */
+  void warn(String topic, String text);
 
   /** Reports that a part of a long step is done, so that the keeper does not count as hung. */
   void onProgress();

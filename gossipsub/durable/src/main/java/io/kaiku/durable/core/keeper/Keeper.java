@@ -310,8 +310,8 @@ public final class Keeper {
   }
 
   private void onMessage(PeerId from, DurableMessage message) {
-    if (message instanceof Describe request) {
-      context.order.onDescribe(from, request);
+    if (message instanceof Describe request && !context.order.onDescribe(from, request)) {
+      return;
     }
     if (message instanceof Heartbeat) {
       state.requireInBackground();
@@ -532,7 +532,7 @@ public final class Keeper {
       return KeeperStatus.unknown(context.manifest.version(), halt);
     }
     Wire.Health health = health();
-    Refusal refusal = appender.refusalForAll();
+    Refusal refusal = appender.refusalForPublishers();
     return new KeeperStatus(
         context.manifest.version(),
         refusal == null ? KeeperStatus.refusalOf(health) : refusal,
@@ -553,6 +553,7 @@ public final class Keeper {
             .addAllSubscriptions(subscriptions.status())
             .setHealth(health)
             .setLastOffset(context.order.lastOffset())
+            .addAllSites(context.order.sites())
             .build());
   }
 

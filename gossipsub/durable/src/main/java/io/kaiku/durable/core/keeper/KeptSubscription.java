@@ -92,6 +92,7 @@ final class KeptSubscription {
         .setOldestMs(oldestMs)
         .setStreams(offsets.size())
         .setDetails(details)
+        .setOrigins(definition.options().origins().text())
         .build();
   }
 

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Set;
@@ -19,11 +20,11 @@ import org.jspecify.annotations.Nullable;
  * subscriptions, repair and deletion are the same for both orders.
  */
 sealed interface Order permits PublisherOrder, TopicOrder {
-  /** Sees each {@link Describe} before it is checked. */
-  void onDescribe(PeerId from, Describe request);
+  /** Sees each {@link Describe} before it is checked, and returns whether the keeper answers it. */
+  boolean onDescribe(PeerId from, Describe request);
 
   /** Returns why this order cannot serve a request that its sender may make, or null. */
-  @Nullable Refusal refusalOf(DurableMessage request);
+  @Nullable Refusal refusalOf(PeerId from, DurableMessage request);
 
   /** Handles a permitted message that the keeper itself does not. */
   void onMessage(PeerId from, DurableMessage message);
@@ -41,6 +42,11 @@ sealed interface Order permits PublisherOrder, TopicOrder {
 
   /** Returns the last offset of the topic, or 0. */
   long lastOffset();
+
+  /** Returns the state of the other sites, if it leads a replicated topic. */
+  default List<Wire.SiteReport> sites() {
+    return List.of();
+  }
 
   /** Returns the publishers whose events count against a quota. */
   Set<PeerId> authors();

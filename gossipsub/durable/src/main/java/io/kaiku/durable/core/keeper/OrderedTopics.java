@@ -186,6 +186,41 @@ public final class OrderedTopics {
     return full.isEmpty() ? keeper.appender.refusalAfter(admitted, stream) : Refusal.DISK_FULL;
   }
 
+  /** Returns the log of a replicated topic, for use in this step. */
+  public OriginIndex indexOf(String topic, TopicTables tables) {
+    Keeper keeper = host.begin(topic);
+    return new OriginIndex(keeper.context, keeper.streams, tables);
+  }
+
+  /** Returns why a keeper of another site may not read a topic, or null. */
+  public @Nullable Refusal refusalOfImporter(String topic, PeerId peer) {
+    KeeperContext context = host.begin(topic).context;
+    return halt != null
+        ? halt
+        : context.rights.check(peer, context.access.mayRead(peer), context.rights.keep);
+  }
+
+  /** Returns why the records of a keeper of another site must not be imported, or null. */
+  public @Nullable Refusal refusalOfSupplier(String topic, PeerId peer) {
+    KeeperContext context = host.begin(topic).context;
+    return context.rights.check(peer, context.access.mayPublish(peer), context.rights.keep);
+  }
+
+  /** Returns why the imports of a topic must wait, or null. */
+  public @Nullable Refusal refusalOfImports(String topic) {
+    return full.isEmpty() ? host.begin(topic).appender.refusalForAll() : Refusal.DISK_FULL;
+  }
+
+  /** Returns whether a batch of a topic has the signature of its author. */
+  public boolean isSigned(Batch batch) {
+    return host.keeperOf(batch.stream().topic()).context.isSigned.test(batch.message());
+  }
+
+  /** Returns the peers of releases before 1.2 that have recently used a topic. */
+  public List<PeerId> preSiteClientsOf(String topic) {
+    return Objects.requireNonNull(host.byTopic.get(topic)).preSiteClients.recent(host.nowMs);
+  }
+
   /**
    * Writes a record, unless its topic has since been deleted.
    *

@@ -79,12 +79,13 @@ final class PublisherOrder implements Order {
   }
 
   @Override
-  public void onDescribe(PeerId from, Describe request) {
+  public boolean onDescribe(PeerId from, Describe request) {
     var unused = earlierClients.onDescribe(from, request, context.nowMs);
+    return true;
   }
 
   @Override
-  public @Nullable Refusal refusalOf(DurableMessage request) {
+  public @Nullable Refusal refusalOf(PeerId from, DurableMessage request) {
     return request instanceof Locate locate && locate.start().offset() > 0
         ? Refusal.NO_OFFSETS
         : null;

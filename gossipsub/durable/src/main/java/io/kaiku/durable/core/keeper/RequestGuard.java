@@ -32,7 +32,7 @@ final class RequestGuard {
     if (denial != null) {
       return denial;
     }
-    Refusal unfit = context.order.refusalOf(message);
+    Refusal unfit = context.order.refusalOf(from, message);
     if (unfit != null) {
       return unfit;
     }

@@ -3,7 +3,9 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.KeptBatch;
@@ -12,6 +14,7 @@ import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +29,8 @@ import org.jspecify.annotations.Nullable;
 final class TopicOrder implements Order {
   final Keeper keeper;
   final RecordWriter records;
+  final PreSiteClients preSiteClients = new PreSiteClients();
+
   private final KeeperContext context;
   private final StreamIndex streams;
   private final GroupView group;
@@ -40,7 +45,7 @@ final class TopicOrder implements Order {
   }
 
   @Override
-  public void onDescribe(PeerId from, Describe request) {
+  public boolean onDescribe(PeerId from, Describe request) {
     if (earlierClients.onDescribe(from, request, context.nowMs)) {
       context.out.emit(
           new KeeperEvent.Warning(
@@ -49,10 +54,53 @@ final class TopicOrder implements Order {
                   + " is refused, because it runs release 1.0, which cannot use an ordered topic;"
                   + " upgrade it"));
     }
+    preSiteClients.onDescribe(from, request, context.nowMs);
+    if (request.knowsSites() || !context.manifest.site().isReplicated()) {
+      return true;
+    }
+    if (!group.isRemote(from)) {
+      return preSiteClients.hasGreeted(from, context.nowMs);
+    }
+    // Without a manifest, the peer goes on to use the keepers of its own site, if it has any.
+    context.out.send(
+        from,
+        new Description(
+            request.client(),
+            request.sentMs(),
+            null,
+            context.clockMs,
+            context.storeId,
+            Refusal.DENIED,
+            null,
+            null,
+            null));
+    warnOfEarlierRelease(from, "can publish only in its own data centre");
+    return false;
+  }
+
+  private void warnOfEarlierRelease(PeerId peer, String restriction) {
+    group.warn(
+        context.topic,
+        "the peer "
+            + peer
+            + " is refused, because the topic is replicated, and a release before 1.2 "
+            + restriction
+            + "; upgrade it");
   }
 
   @Override
-  public @Nullable Refusal refusalOf(DurableMessage request) {
+  public List<Wire.SiteReport> sites() {
+    return group.sitesOf(context.topic);
+  }
+
+  @Override
+  public @Nullable Refusal refusalOf(PeerId from, DurableMessage request) {
+    if (request instanceof Read read
+        && !read.knowsSites()
+        && context.manifest.site().isReplicated()) {
+      warnOfEarlierRelease(from, "cannot read it");
+      return Refusal.DENIED;
+    }
     if (request instanceof Locate locate && locate.start().offset() > 0) {
       if (context.isPostbox) {
         return Refusal.NO_OFFSETS;

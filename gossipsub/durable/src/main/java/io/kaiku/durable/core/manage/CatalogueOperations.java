@@ -10,8 +10,10 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -20,8 +22,10 @@ import java.util.stream.Stream;
 
 /**
  * The operations on the topic of a {@link CatalogueSession}. They go to the group that has the
- * topic. A new topic goes to the only group whose prefixes admit its name. Overlapping prefixes are
- * refused, because the topic would be created twice while one of the groups is down.
+ * topic. A new topic goes to the only group whose prefixes admit its name, or else to the only such
+ * group in the client's site. Overlapping prefixes are otherwise refused, because the topic would
+ * be created twice while one of the groups is down. {@link SiteOperations} changes replicated
+ * topics.
  */
 public final class CatalogueOperations {
   /** Ends the list of a keeper that keeps inventing topics. */
@@ -46,7 +50,8 @@ public final class CatalogueOperations {
   private static void create(
       CatalogueSession<Optional<TopicEntry>> session,
       Function<Optional<TopicSpec>, TopicSpec> spec) {
-    List<GroupStatus> groups = candidates(session);
+    List<GroupStatus> local = candidatesIn(session, session.survey.site());
+    List<GroupStatus> groups = local.size() == 1 ? local : candidates(session);
     if (groups.isEmpty()) {
       session.fail(
           Outcome.REFUSED,
@@ -79,26 +84,41 @@ public final class CatalogueOperations {
     return session -> locate(session, (member, found) -> completeWithAny(session, found));
   }
 
-  /** Changes the topic. If another change comes first, {@code change} is applied again. */
-  public static Operation<TopicEntry> change(UnaryOperator<TopicSpec> change) {
+  /**
+   * Changes the topic. If another change comes first, {@code change} is applied again.
+   *
+   * @param change returns an entry with the new specification and the new list of sites
+   * @param isForced see {@link SiteOperations#change}
+   */
+  public static Operation<TopicEntry> change(UnaryOperator<TopicEntry> change, boolean isForced) {
     return session ->
         locate(
             session,
             (member, found) ->
-                requireEntry(session, found, entry -> change(session, member, entry, change)));
+                requireEntry(
+                    session,
+                    found,
+                    entry -> {
+                      TopicEntry wanted = change.apply(entry);
+                      if (entry.site().isReplicated() || wanted.site().isReplicated()) {
+                        SiteOperations.change(change, isForced).begin(session);
+                      } else {
+                        change(session, member, wanted, change(change, isForced));
+                      }
+                    }));
   }
 
   private static void change(
       CatalogueSession<TopicEntry> session,
       PeerId member,
-      TopicEntry entry,
-      UnaryOperator<TopicSpec> change) {
+      TopicEntry wanted,
+      Operation<TopicEntry> again) {
     session.askGroup(
         member,
-        CatalogueRequest.change(session.topic, entry.version(), change.apply(entry.spec())),
+        CatalogueRequest.change(session.topic, wanted.version(), wanted.spec()),
         reply -> {
           if (session.shouldRepeat(reply)) {
-            change(change).begin(session);
+            again.begin(session);
           } else {
             requireEntry(session, reply, session::complete);
           }
@@ -122,7 +142,9 @@ public final class CatalogueOperations {
                 session,
                 found,
                 entry -> {
-                  if (id == 0 || entry.id() == id) {
+                  if (id == 0 && entry.site().isReplicated()) {
+                    SiteOperations.delete(null).begin(session);
+                  } else if (id == 0 || entry.id() == id) {
                     delete(session, member, entry);
                   } else {
                     session.complete(true);
@@ -185,7 +207,7 @@ public final class CatalogueOperations {
       int received,
       List<TopicEntry> all) {
     if (groups.isEmpty()) {
-      session.complete(all.stream().sorted(Comparator.comparing(TopicEntry::name)).toList());
+      session.complete(oneForEachName(session, all));
     } else if (received > MAX_LISTED) {
       session.fail(Outcome.REFUSED, "the keepers report more than " + MAX_LISTED + " topics");
     } else {
@@ -210,6 +232,19 @@ public final class CatalogueOperations {
     }
   }
 
+  /** A replicated topic appears once, as the client's site has it if it does. */
+  private static List<TopicEntry> oneForEachName(
+      CatalogueSession<?> session, List<TopicEntry> all) {
+    Set<String> replicated = new HashSet<>();
+    return all.stream()
+        .sorted(
+            Comparator.comparing(TopicEntry::name)
+                .thenComparing(entry -> !session.survey.isOwn(entry.site()))
+                .thenComparing(entry -> entry.site().isRemoved()))
+        .filter(entry -> !entry.site().isReplicated() || replicated.add(entry.name()))
+        .toList();
+  }
+
   /** Locates a topic that must exist. */
   private static void locate(
       CatalogueSession<?> session, BiConsumer<PeerId, CatalogueReply> ifFound) {
@@ -218,7 +253,7 @@ public final class CatalogueOperations {
   }
 
   /** Continues with a keeper of the topic and its reply to {@link CatalogueRequest#find}. */
-  private static void locate(
+  static void locate(
       CatalogueSession<?> session, BiConsumer<PeerId, CatalogueReply> ifFound, Runnable ifAbsent) {
     GroupSurvey survey = session.survey;
     Runnable searchAll =
@@ -271,14 +306,14 @@ public final class CatalogueOperations {
    * Returns whether enough keepers have responded to search for the topic. An unresponsive keeper
    * may have the topic, unless the name matches the prefixes of a catalogue that has responded.
    */
-  private static boolean knowsCandidates(CatalogueSession<?> session) {
+  static boolean knowsCandidates(CatalogueSession<?> session) {
     List<GroupStatus> groups = catalogues(session);
     return session.survey.isComplete()
         ? !groups.isEmpty()
         : (session.isGraceOver() && !candidates(session).isEmpty());
   }
 
-  private static List<GroupStatus> catalogues(CatalogueSession<?> session) {
+  static List<GroupStatus> catalogues(CatalogueSession<?> session) {
     List<GroupStatus> groups = session.survey.groups();
     return groups.stream()
         .filter(GroupSurvey::hasCatalogue)
@@ -287,12 +322,18 @@ public final class CatalogueOperations {
   }
 
   /** Returns the catalogues that could create the topic. */
-  private static List<GroupStatus> candidates(CatalogueSession<?> session) {
+  static List<GroupStatus> candidates(CatalogueSession<?> session) {
     return catalogues(session).stream()
         .filter(
             group ->
                 group.prefixes().isEmpty()
                     || group.prefixes().stream().anyMatch(session.topic::startsWith))
+        .toList();
+  }
+
+  static List<GroupStatus> candidatesIn(CatalogueSession<?> session, String site) {
+    return candidates(session).stream()
+        .filter(group -> !site.isEmpty() && GroupSurvey.siteOf(group).equals(site))
         .toList();
   }
 

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -123,12 +124,38 @@ final class GroupSurvey {
     return status.members().getFirst().peer();
   }
 
-  /** Returns a keeper that has the topic, or null. */
+  /**
+   * Returns a keeper that has the topic, other than for another site than the client's, or null.
+   */
   @Nullable PeerId holder() {
     return contacts.keySet().stream()
-        .filter(keeper -> contactOf(keeper).manifest != null)
+        .filter(
+            keeper ->
+                contactOf(keeper).manifest instanceof Manifest manifest && isOwn(manifest.site()))
         .findFirst()
         .orElse(null);
+  }
+
+  boolean hasTopic(PeerId keeper) {
+    return contactOf(keeper).manifest != null;
+  }
+
+  /** Returns whether a topic is not replicated, or is that of the client's site. */
+  boolean isOwn(TopicSite site) {
+    return !site.isReplicated() || site.name().equals(config.siteAmong(site.all()));
+  }
+
+  /** Returns the site of the client, if a topic has none yet. */
+  String site() {
+    return config.siteAmong(List.of());
+  }
+
+  /** Returns the data centre of a group, or an empty string if it spans several. */
+  static String siteOf(GroupStatus status) {
+    Roster roster = status.roster();
+    return roster == null
+        ? status.members().getFirst().dataCentre()
+        : TopicSite.of(roster.plan().keepers());
   }
 
   /** Returns whether a keeper orders the topic by publisher, and has no catalogue to ask. */

@@ -1,5 +1,8 @@
 package io.kaiku.durable.core.order;
 
+import io.kaiku.durable.core.rpc.OriginEnd;
+import io.kaiku.durable.core.rpc.OriginPlace;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -31,6 +34,29 @@ public sealed interface LogCommand {
    * @param expectedVersion the version that the topic must have, or 0 if it must not exist
    */
   record Put(long expectedVersion, TopicEntry entry) implements LogCommand {}
+
+  /**
+   * Appends a batch that the leader has read from another site and verified.
+   *
+   * @param after see {@link OriginTable#digest}
+   * @param acknowledged as in the origin's record, like {@code duplicates}
+   */
+  record Import(
+      long topicId, long after, OriginPlace place, Batch batch, long acknowledged, Bytes duplicates)
+      implements LogCommand {}
+
+  /**
+   * Gives up the events of an origin that no reachable site holds any longer.
+   *
+   * @param after see {@link OriginTable#digest}
+   * @param isLoss false if they were gone before this site joined the topic
+   */
+  record Skip(String topic, long topicId, long after, OriginEnd end, boolean isLoss)
+      implements LogCommand {}
+
+  /** Records what another site has of this site's events, so that a later leader knows it too. */
+  record Confirm(String topic, long topicId, String site, OriginVector held)
+      implements LogCommand {}
 
   /** Deletes a topic. */
   record Delete(long expectedVersion, String name) implements LogCommand {}

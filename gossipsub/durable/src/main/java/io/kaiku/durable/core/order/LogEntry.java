@@ -2,6 +2,9 @@ package io.kaiku.durable.core.order;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.OriginEnd;
+import io.kaiku.durable.core.rpc.OriginPlace;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.proto.LogWire;
@@ -13,6 +16,7 @@ import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An entry of the log, and its encoding.
@@ -27,45 +31,88 @@ import java.util.List;
 public record LogEntry(
     long reign, long number, long clockMs, long ageMs, List<LogCommand> commands) {
   /**
-   * The version of entries and tables, and of the rules by which they are applied. A leader may use
-   * a version once all members know it.
+   * The latest version of entries and tables, and of the rules by which they are applied. A leader
+   * may use a version once all members know it.
    */
-  public static final int VERSION = 1;
+  public static final int VERSION = 2;
+
+  /** Returns the version to write. Only replicated topics need the second. */
+  public static int versionFor(boolean hasSites) {
+    return hasSites ? VERSION : 1;
+  }
+
+  private static boolean hasSites(LogCommand command) {
+    return command instanceof LogCommand.Import
+        || command instanceof LogCommand.Skip
+        || command instanceof LogCommand.Confirm
+        || (command instanceof LogCommand.Put put && put.entry().site().isReplicated());
+  }
+
+  /** Returns the batch that a command appends, or null. */
+  public static @Nullable Batch batchOf(LogCommand command) {
+    return switch (command) {
+      case LogCommand.Publish publish -> publish.batch();
+      case LogCommand.Import imported -> imported.batch();
+      default -> null;
+    };
+  }
 
   public Bytes encode() {
     var wire =
         LogWire.LogEntry.newBuilder()
-            .setVersion(VERSION)
             .setReign(reign)
             .setNumber(number)
             .setClockMs(clockMs)
             .setAgeMs(ageMs);
     List<Bytes> batches = new ArrayList<>();
+    boolean hasSites = false;
     for (LogCommand command : commands) {
       wire.addCommands(toWire(command));
-      if (command instanceof LogCommand.Publish publish) {
-        batches.add(publish.batch().message().encoded());
+      hasSites |= hasSites(command);
+      Batch batch = batchOf(command);
+      if (batch != null) {
+        batches.add(batch.message().encoded());
       }
     }
+    wire.setVersion(versionFor(hasSites));
     return ProtoBytes.encodeDelimited(wire.build()).concat(batches.toArray(Bytes[]::new));
   }
 
   /** Returns an upper bound for the size of a command in an entry. */
   public static int sizeOf(LogCommand command) {
+    Batch batch = batchOf(command);
     return 32
-        + (command instanceof LogCommand.Publish publish
-            ? publish.batch().message().encodedSize()
-            : toWire(command).build().getSerializedSize());
+        + (batch == null ? 0 : batch.message().encodedSize())
+        + (command instanceof LogCommand.Publish ? 0 : toWire(command).build().getSerializedSize());
   }
 
   private static LogWire.Command.Builder toWire(LogCommand command) {
     var wire = LogWire.Command.newBuilder();
     return switch (command) {
-      case LogCommand.Publish(Batch batch, long stable) ->
-          wire.setPublish(
-              LogWire.Publish.newBuilder()
-                  .setBytes(batch.message().encodedSize())
-                  .setStable(stable));
+      case LogCommand.Publish(Batch batch, long stable) -> wire.setPublish(toWire(batch, stable));
+      case LogCommand.Import imported ->
+          wire.setImportRecord(
+              LogWire.ImportRecord.newBuilder()
+                  .setTopicId(imported.topicId())
+                  .setAfter(imported.after())
+                  .setBatch(toWire(imported.batch(), imported.acknowledged()))
+                  .setOrigin(imported.place().toWire())
+                  .setDuplicates(ProtoBytes.toByteString(imported.duplicates())));
+      case LogCommand.Skip skip ->
+          wire.setSkip(
+              LogWire.Skip.newBuilder()
+                  .setTopic(skip.topic())
+                  .setTopicId(skip.topicId())
+                  .setAfter(skip.after())
+                  .setEnd(skip.end().toWire())
+                  .setIsLoss(skip.isLoss()));
+      case LogCommand.Confirm confirm ->
+          wire.setConfirm(
+              LogWire.Confirm.newBuilder()
+                  .setTopic(confirm.topic())
+                  .setTopicId(confirm.topicId())
+                  .setSite(confirm.site())
+                  .setHeld(confirm.held().toWire()));
       case LogCommand.Barrier(long token) -> wire.setBarrier(token);
       case LogCommand.Put(long version, TopicEntry entry) ->
           wire.setExpectedVersion(version).setPut(entry.toWire());
@@ -92,6 +139,10 @@ public record LogEntry(
     };
   }
 
+  private static LogWire.Publish.Builder toWire(Batch batch, long stable) {
+    return LogWire.Publish.newBuilder().setBytes(batch.message().encodedSize()).setStable(stable);
+  }
+
   /** Decodes an entry. Its batches are slices of the encoding. */
   public static LogEntry decode(Bytes encoded) throws MalformedException {
     long size = Varint.get(encoded, 0);
@@ -107,7 +158,9 @@ public record LogEntry(
     List<LogCommand> commands = new ArrayList<>();
     int at = Varint.size(size) + (int) size;
     for (LogWire.Command command : wire.getCommandsList()) {
-      Bytes batch = slice(encoded, at, command.getPublish().getBytes());
+      LogWire.Publish extent =
+          command.hasImportRecord() ? command.getImportRecord().getBatch() : command.getPublish();
+      Bytes batch = slice(encoded, at, extent.getBytes());
       at += batch.size();
       commands.add(fromWire(command, batch));
     }
@@ -117,11 +170,11 @@ public record LogEntry(
 
   /** Rejects stored data of a later release. */
   public static void checkVersion(int version) throws MalformedException {
-    if (version != VERSION) {
+    if (version < 1 || version > VERSION) {
       throw new MalformedException(
           "it has format version "
               + version
-              + ", but this release reads only version "
+              + ", but this release reads only versions 1 to "
               + VERSION
               + "; use the release that wrote it");
     }
@@ -140,6 +193,33 @@ public record LogEntry(
       case PUBLISH ->
           new LogCommand.Publish(
               GossipMessage.decodeBatch(batch).batch(), wire.getPublish().getStable());
+      case IMPORT_RECORD -> {
+        LogWire.ImportRecord imported = wire.getImportRecord();
+        yield new LogCommand.Import(
+            imported.getTopicId(),
+            imported.getAfter(),
+            OriginPlace.fromWire(imported.getOrigin()),
+            GossipMessage.decodeBatch(batch).batch(),
+            imported.getBatch().getStable(),
+            ProtoBytes.fromByteString(imported.getDuplicates()).compact());
+      }
+      case SKIP -> {
+        LogWire.Skip skip = wire.getSkip();
+        yield new LogCommand.Skip(
+            skip.getTopic(),
+            skip.getTopicId(),
+            skip.getAfter(),
+            OriginEnd.fromWire(skip.getEnd()),
+            skip.getIsLoss());
+      }
+      case CONFIRM -> {
+        LogWire.Confirm confirm = wire.getConfirm();
+        yield new LogCommand.Confirm(
+            confirm.getTopic(),
+            confirm.getTopicId(),
+            confirm.getSite(),
+            OriginVector.fromWire(confirm.getHeld()));
+      }
       case BARRIER -> new LogCommand.Barrier(wire.getBarrier());
       case PUT -> new LogCommand.Put(version, TopicEntry.fromWire(wire.getPut()));
       case DELETE -> new LogCommand.Delete(version, wire.getDelete());

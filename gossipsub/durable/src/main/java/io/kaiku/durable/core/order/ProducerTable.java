@@ -54,6 +54,12 @@ final class ProducerTable {
     return rows.containsKey(stream);
   }
 
+  /** Returns the last number of a publisher's stream, or 0. */
+  long lastOf(StreamId stream) {
+    Row row = rows.get(stream);
+    return row == null ? 0 : row.last;
+  }
+
   boolean releasesBatch(StreamId stream, long stable) {
     Row row = rows.get(stream);
     return row != null && !row.open.isEmpty() && row.open.getFirst().receipt.first() <= stable;
@@ -99,7 +105,7 @@ final class ProducerTable {
     size++;
   }
 
-  private static long fingerprintOf(Batch batch) {
+  static long fingerprintOf(Batch batch) {
     return Sha256.of(Objects.requireNonNullElse(batch.message().signature(), Bytes.EMPTY))
         .beLong(0);
   }

@@ -3,9 +3,12 @@ package io.kaiku.durable.core.order;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.OriginEnd;
+import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.proto.LogWire;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -66,6 +69,9 @@ public final class Sequencer {
 
     /** Takes the result of a batch, which is never {@link Ruling.Next}. */
     void onResult(Batch batch, Ruling ruling);
+
+    /** Takes the description of events that this site of a replicated topic lacks for good. */
+    default void onLoss(String topic, String text) {}
   }
 
   /**
@@ -154,6 +160,9 @@ public final class Sequencer {
       switch (command) {
         case LogCommand.Publish publish ->
             output.onResult(publish.batch(), publish(publish, step, output));
+        case LogCommand.Import imported -> importBatch(imported, step, output);
+        case LogCommand.Skip skip -> skip(skip, output);
+        case LogCommand.Confirm confirm -> confirm(confirm);
         case LogCommand.Put put when versionOf(put.entry().name()) == put.expectedVersion() ->
             put(put.entry(), entry.reign());
         case LogCommand.Delete(long version, String name)
@@ -218,11 +227,74 @@ public final class Sequencer {
     if (!(ruling instanceof Ruling.Next(long lost))) {
       return ruling;
     }
+    // The other sites may already have been told that they have all its events.
+    if (tables.isReplicated() && tables.entry().site().isRemoved()) {
+      return new Ruling.Rejected(Refusal.SITE_REMOVED);
+    }
     account(tables, -1);
     KeptBatch record = tables.append(command, step);
     account(tables, 1);
     output.onRecord(record, lost);
     return new Ruling.Stored(record.receipt());
+  }
+
+  private @Nullable TopicTables replicated(String topic, long id) {
+    TopicTables tables = topics.get(topic);
+    return tables != null && tables.isReplicated() && tables.entry().id() == id ? tables : null;
+  }
+
+  private void importBatch(LogCommand.Import command, Step step, Output output) {
+    String topic = command.batch().stream().topic();
+    TopicTables tables = replicated(topic, command.topicId());
+    OriginPlace place = command.place();
+    if (tables == null
+        || !tables
+            .origins()
+            .takeTurn(command.after(), place.first(), place.endAfter(command.batch().count()))) {
+      return;
+    }
+    if (tables.closeIfOpen(place.origin()) || tables.origins().isForked(place)) {
+      output.onLoss(topic, explainRollback(place.site()));
+    }
+    account(tables, -1);
+    KeptBatch record = tables.append(command, step);
+    account(tables, 1);
+    output.onRecord(record, 0);
+  }
+
+  private static String explainRollback(String site) {
+    return "the store of the site "
+        + site
+        + " has been rolled back without a restore, so the sites may have different events of"
+        + " that time";
+  }
+
+  private void skip(LogCommand.Skip command, Output output) {
+    TopicTables tables = replicated(command.topic(), command.topicId());
+    OriginEnd end = command.end();
+    if (tables == null || !tables.origins().takeTurn(command.after(), 1, end)) {
+      return;
+    }
+    if (tables.closeIfOpen(end.origin())) {
+      output.onLoss(command.topic(), explainRollback(end.site()));
+    }
+    long missed = tables.origins().skip(end, command.isLoss(), ageMs);
+    if (missed > 0) {
+      output.onLoss(
+          command.topic(),
+          missed
+              + " events of the site "
+              + end.site()
+              + " were deleted in all reachable sites before this one could import them; raise the"
+              + " topic's retention above the longest outage");
+    }
+  }
+
+  private void confirm(LogCommand.Confirm command) {
+    TopicTables tables = replicated(command.topic(), command.topicId());
+    if (tables != null && tables.entry().site().all().contains(command.site())) {
+      tables.origins().confirm(command.site(), command.held());
+    }
   }
 
   private void account(TopicTables tables, long sign) {
@@ -248,7 +320,8 @@ public final class Sequencer {
             old == null ? (reign + revision) << 1 | 1 : old.id(),
             revision,
             given.spec(),
-            old == null ? given.origin() : old.origin()));
+            old == null ? given.origin() : old.origin(),
+            given.site()));
   }
 
   private void adopt(LogCommand.Adopt command) {
@@ -301,6 +374,20 @@ public final class Sequencer {
     count();
   }
 
+  /** Makes the replicated topics recover what this copy of the store lacks, before they go on. */
+  public void markRestored() {
+    for (TopicEntry entry : List.copyOf(entries.values())) {
+      if (entry.site().isReplicated()) {
+        put(entry.with(entry.site().with(TopicSite.State.RESTORED)), 0);
+      }
+    }
+  }
+
+  /** Returns whether it has a replicated topic. */
+  public boolean hasSites() {
+    return entries.values().stream().anyMatch(entry -> entry.site().isReplicated());
+  }
+
   /** Repeats the effect of a record that was stored after these tables. */
   public void replay(KeptBatch record) {
     TopicTables tables = Objects.requireNonNull(topics.get(record.stream().topic()));
@@ -315,7 +402,7 @@ public final class Sequencer {
   public Bytes encode() {
     var wire =
         LogWire.Tables.newBuilder()
-            .setVersion(LogEntry.VERSION)
+            .setVersion(LogEntry.versionFor(hasSites()))
             .setIndex(index)
             .setTimeMs(timeMs)
             .setAgeMs(ageMs)

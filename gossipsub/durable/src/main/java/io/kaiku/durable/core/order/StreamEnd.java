@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.order;
 
+import io.kaiku.durable.core.rpc.OriginEnd;
+import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.proto.LogWire;
@@ -24,6 +26,11 @@ public record StreamEnd(StreamId stream, long last, long timeMs, long ageMs, Byt
 
   public StreamEnd closed() {
     return new StreamEnd(stream, last, timeMs, ageMs, Bytes.EMPTY);
+  }
+
+  /** Returns the origin of a stream that has no imports. */
+  public OriginEnd asOrigin(String site) {
+    return new OriginEnd(OriginPlace.originOf(stream), site, last, timeMs);
   }
 
   LogWire.StreamEnd toWire() {

@@ -2,7 +2,9 @@ package io.kaiku.durable.core.order;
 
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -20,6 +22,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntPredicate;
@@ -33,6 +36,7 @@ public final class TopicTables {
   final ProducerTable producers = new ProducerTable();
   final IdTable ids = new IdTable();
   final DeviceTable devices = new DeviceTable();
+  private final OriginTable origins = new OriginTable();
   private final QuotaTable quotas = new QuotaTable();
   private final Map<StreamId, StreamEnd> ends = new TreeMap<>();
 
@@ -46,6 +50,24 @@ public final class TopicTables {
   TopicTables(String name, TopicEntry entry) {
     this.name = name;
     this.entry = entry;
+  }
+
+  public TopicEntry entry() {
+    return entry;
+  }
+
+  /** Returns whether it exchanges records with other sites. Dead letters stay in their site. */
+  public boolean isReplicated() {
+    return entry.site().isReplicated() && name.equals(entry.name());
+  }
+
+  private String home() {
+    return entry.site().name();
+  }
+
+  /** Returns the origins, which only a replicated topic has. */
+  public OriginTable origins() {
+    return origins;
   }
 
   /** Returns the ends of the streams that may still have events. */
@@ -135,29 +157,77 @@ public final class TopicTables {
   /** Makes the record of a batch that is the {@linkplain Ruling.Next next} of its stream. */
   KeptBatch append(LogCommand.Publish command, Sequencer.Step step) {
     Batch batch = command.batch();
+    StreamEnd head = headFor(batch, step);
+    Bytes duplicates = addIds(batch, step.ageMs(), index -> false);
+    OriginPlace place =
+        isReplicated() ? origins.nextPlace(head.stream(), home(), step.timeMs()) : null;
+    KeptBatch record = recordAfter(head, batch, command.stable(), duplicates, place, step);
+    remember(record);
+    rememberAuthor(record);
+    return record;
+  }
+
+  /** Makes the record of an import that {@linkplain OriginTable#takeTurn has its turn}. */
+  KeptBatch append(LogCommand.Import command, Sequencer.Step step) {
+    KeptBatch record =
+        recordAfter(
+            headFor(command.batch(), step),
+            command.batch(),
+            command.acknowledged(),
+            command.duplicates(),
+            command.place(),
+            step);
+    replay(record);
+    return record;
+  }
+
+  private StreamEnd headFor(Batch batch, Sequencer.Step step) {
     long lane = LogStream.laneOf(batch.stream());
     StreamEnd head = headOf(lane);
-    if (head == null || !continues(head, step.timeMs())) {
-      var stream = new LogStream(entry.id(), lane, term + 1, lastOffset(lane), step.nonce());
-      head = new StreamEnd(stream.idIn(name), 0, 0, 0, Bytes.EMPTY);
+    if (head != null && continues(head, step.timeMs())) {
+      return head;
     }
+    var stream = new LogStream(entry.id(), lane, term + 1, lastOffset(lane), step.nonce());
+    return new StreamEnd(stream.idIn(name), 0, 0, 0, Bytes.EMPTY);
+  }
+
+  private KeptBatch recordAfter(
+      StreamEnd head,
+      Batch batch,
+      long acknowledged,
+      Bytes duplicates,
+      @Nullable OriginPlace place,
+      Sequencer.Step step) {
     long last = head.last();
-    long unsynced = last - step.endsBefore().computeIfAbsent(head.stream(), same -> last);
-    Bytes duplicates = addIds(batch, step.ageMs(), index -> false);
-    var record =
-        KeptBatch.of(
-            new KeptBatch.Header(
-                head.stream(),
-                last + 1,
-                step.timeMs(),
-                step.ageMs(),
-                command.stable(),
-                unsynced,
-                duplicates,
-                head.hash()),
-            batch);
-    remember(record);
-    return record;
+    return KeptBatch.of(
+        new KeptBatch.Header(
+            head.stream(),
+            last + 1,
+            step.timeMs(),
+            step.ageMs(),
+            acknowledged,
+            last - step.endsBefore().computeIfAbsent(head.stream(), same -> last),
+            duplicates,
+            head.hash(),
+            place == null ? null : origins.lineageOf(place, home(), last, batch.count())),
+        batch);
+  }
+
+  private boolean isOpen(long origin) {
+    StreamEnd head = headOf(0);
+    return head != null && head.isOpen() && OriginPlace.originOf(head.stream()) == origin;
+  }
+
+  /**
+   * Closes the open stream if it is that of an origin, and returns whether it was. Another site can
+   * only have more of it if this one has lost records, whose numbers it must not use again.
+   */
+  boolean closeIfOpen(long origin) {
+    boolean wasOpen = isOpen(origin);
+    if (wasOpen) {
+      setEnd(Objects.requireNonNull(headOf(0)).closed());
+    }
+    return wasOpen;
   }
 
   /**
@@ -170,8 +240,30 @@ public final class TopicTables {
 
   /** Repeats the effect of a stored record. */
   void replay(KeptBatch record) {
-    var unused = addIds(record.signed(), record.header().ageMs(), record::isDuplicate);
     remember(record);
+    Lineage lineage = record.lineage();
+    if (lineage == null || lineage.place().origin() == OriginPlace.originOf(record.stream())) {
+      var unused = addIds(record.signed(), record.header().ageMs(), record::isDuplicate);
+      rememberAuthor(record);
+    } else if (lineage.place().site().equals(lineage.home())) {
+      rememberRecovered(record, record.timeMs() - lineage.place().timeMs());
+    }
+  }
+
+  /**
+   * Takes a record that this site had lost, and has imported from another. Its publisher may still
+   * repeat it, or publish its events again. Other imports stay out of these tables, whose windows a
+   * catch-up would distort.
+   */
+  private void rememberRecovered(KeptBatch record, long elapsedMs) {
+    Batch batch = record.signed();
+    if (elapsedMs <= entry.spec().deduplicationMs()) {
+      var unused = addIds(batch, record.header().ageMs(), record::isDuplicate);
+    }
+    if (batch.first() > producers.lastOf(batch.stream())
+        && (producers.knows(batch.stream()) || elapsedMs <= ProducerTable.MEMORY_MS)) {
+      producers.add(record);
+    }
   }
 
   /** Remembers the IDs of a batch, and returns the bitmap of those that were known. */
@@ -209,6 +301,12 @@ public final class TopicTables {
             record.timeMs(),
             record.header().ageMs(),
             record.hash()));
+    if (isReplicated()) {
+      origins.add(record, home());
+    }
+  }
+
+  private void rememberAuthor(KeptBatch record) {
     producers.add(record);
     if (entry.spec().retention().maxEventsPerPublisher() > 0
         || DeadLetterRecord.isDeadLetters(name)) {
@@ -249,7 +347,14 @@ public final class TopicTables {
   }
 
   void change(TopicEntry changed) {
+    boolean wasReplicated = isReplicated();
     entry = changed;
+    origins.retainSites(changed.site());
+    if (isReplicated() && !wasReplicated) {
+      ends.values().stream()
+          .filter(end -> LogStream.termOf(end.stream()) > 0)
+          .forEach(end -> origins.adopt(end, home()));
+    }
   }
 
   void expireIds(long ageMs) {
@@ -262,6 +367,7 @@ public final class TopicTables {
   void expire(long timeMs, long ageMs) {
     producers.expire(ageMs);
     quotas.expire(timeMs - maxAgeMs());
+    origins.expire(ageMs, maxAgeMs(), entry.site(), this::isOpen);
     ends.values()
         .removeIf(
             end ->
@@ -272,8 +378,11 @@ public final class TopicTables {
   }
 
   LogWire.TopicTables toWire() {
-    return LogWire.TopicTables.newBuilder()
-        .setName(name)
+    var wire = LogWire.TopicTables.newBuilder();
+    if (isReplicated()) {
+      wire.setOrigins(origins.toWire());
+    }
+    return wire.setName(name)
         .setTerm(term)
         .addAllStreams(ends.values().stream().map(StreamEnd::toWire).toList())
         .addAllProducers(producers.toWire())
@@ -290,5 +399,6 @@ public final class TopicTables {
     ids.restore(wire.getIdsList());
     quotas.restore(wire.getAuthorsList());
     devices.restore(wire.getDevicesList());
+    origins.restore(wire.getOrigins());
   }
 }

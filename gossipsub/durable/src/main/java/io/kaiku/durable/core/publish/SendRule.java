@@ -66,6 +66,7 @@ sealed interface SendRule {
               Refusal refusal = view.refusalOf(keeper, nowMs);
               return refusal != null
                   && refusal != Refusal.POLICY_PENDING
+                  && refusal != Refusal.SITE_RECOVERING
                   && refusal != Refusal.KEEPER_DENIED;
             });
   }
@@ -149,7 +150,9 @@ sealed interface SendRule {
       if (route != null) {
         // Only the leader admits batches. One that cannot work hands over if another can.
         Refusal refusal = view.refusalOf(route.leader().peer(), nowMs);
-        if (refusal != null && !refusal.concernsAllClients()) {
+        if (refusal != null
+            && !refusal.concernsAllClients()
+            && refusal != Refusal.SITE_RECOVERING) {
           return List.copyOf(view.keepers());
         }
         if (refusal == null && route.keeper().equals(route.leader().peer())) {

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.rpc;
 
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.bytes.MalformedException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +16,8 @@ public record CatalogueRequest(
     long version,
     @Nullable TopicSpec spec,
     @Nullable GroupPlan plan,
-    boolean isForced) {
+    boolean isForced,
+    List<String> sites) {
   /** What to do. The names of the constants are part of the wire format. */
   public enum Kind {
     /** A kind that a later release has added. */
@@ -28,7 +30,20 @@ public record CatalogueRequest(
     DELETE,
     CONVERT,
     FOUND,
-    PLAN
+    PLAN,
+    REPLICATE,
+    RESUME
+  }
+
+  /** Creates a request without sites. */
+  public CatalogueRequest(
+      Kind kind,
+      String name,
+      long version,
+      @Nullable TopicSpec spec,
+      @Nullable GroupPlan plan,
+      boolean isForced) {
+    this(kind, name, version, spec, plan, isForced, List.of());
   }
 
   /** Asks a keeper for its own view of its group. It needs no leader. */
@@ -57,6 +72,30 @@ public record CatalogueRequest(
   /** Deletes a topic. It also succeeds if there is none. */
   public static CatalogueRequest delete(String name, long version) {
     return new CatalogueRequest(Kind.DELETE, name, version, null, null, false);
+  }
+
+  /** Deletes a replicated topic in one site, which {@link #delete} refuses. */
+  public static CatalogueRequest deleteInSite(String name, long version) {
+    return new CatalogueRequest(Kind.DELETE, name, version, null, null, true);
+  }
+
+  /**
+   * Sets the sites of a topic in one of them. If they no longer include that site, the request is
+   * in progress until they have imported all that it has.
+   *
+   * @param version 0 to create the topic with {@code spec}, which is otherwise ignored
+   * @param isForced whether to go on although peers of earlier releases use the topic, or the other
+   *     sites lack events
+   */
+  public static CatalogueRequest replicate(
+      String name, long version, TopicSpec spec, List<String> sites, boolean isForced) {
+    return new CatalogueRequest(
+        Kind.REPLICATE, name, version, spec, null, isForced, TopicSite.sorted(sites));
+  }
+
+  /** Lets a new or restored site take events without waiting for the other sites. */
+  public static CatalogueRequest resume(String name) {
+    return new CatalogueRequest(Kind.RESUME, name, 0, null, null, false);
   }
 
   /**
@@ -88,7 +127,8 @@ public record CatalogueRequest(
             .setKind(kind.name())
             .setName(name)
             .setVersion(version)
-            .setForced(isForced);
+            .setForced(isForced)
+            .addAllSites(sites);
     if (spec != null) {
       wire.setSpec(spec.toWire());
     }
@@ -104,8 +144,11 @@ public record CatalogueRequest(
         kind,
         wire.getName(),
         ValueDecoder.number(wire.getVersion()),
-        kind == Kind.DECLARE || kind == Kind.CHANGE ? TopicSpec.fromWire(wire.getSpec()) : null,
+        kind == Kind.DECLARE || kind == Kind.CHANGE || kind == Kind.REPLICATE
+            ? TopicSpec.fromWire(wire.getSpec())
+            : null,
         kind == Kind.FOUND || kind == Kind.PLAN ? GroupPlan.fromWire(wire.getPlan()) : null,
-        wire.getForced());
+        wire.getForced(),
+        TopicSite.sorted(wire.getSitesList()));
   }
 }

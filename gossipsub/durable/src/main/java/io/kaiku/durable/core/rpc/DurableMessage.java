@@ -60,11 +60,15 @@ public sealed interface DurableMessage {
   /**
    * Requests a {@link Description}. Clients send it every second, which also shows that the keeper
    * is alive.
+   *
+   * @param extended false if the sender runs release 1.0
+   * @param knowsSites false if it runs a release before 1.2
    */
-  record Describe(long client, long sentMs, long version, boolean extended) implements Addressed {
-    /** Creates the request of a client that knows ordered topics. */
+  record Describe(long client, long sentMs, long version, boolean extended, boolean knowsSites)
+      implements Addressed {
+    /** Creates a request of this release. */
     public Describe(long client, long sentMs, long version) {
-      this(client, sentMs, version, true);
+      this(client, sentMs, version, true, true);
     }
   }
 
@@ -142,6 +146,51 @@ public sealed interface DurableMessage {
   record Announce(Pulse pulse) implements DurableMessage {}
 
   /**
+   * Opens or prolongs a session in which a keeper of another site sends what the sender's site
+   * lacks of a replicated topic. Each is answered with a {@link Supply}, and further ones follow
+   * when that keeper has new records.
+   *
+   * @param request the ID of the session
+   * @param continues whether the sender has received a part of the session
+   * @param held what the sender's site has committed
+   * @param relayed the origins of third sites whose records it wants besides the receiver's own
+   * @param limit the {@linkplain Shipment#weight weight} of the whole session at which the receiver
+   *     pauses
+   */
+  record Pull(
+      long request,
+      String site,
+      boolean continues,
+      OriginVector held,
+      List<Long> relayed,
+      long limit)
+      implements Addressed {
+    @Override
+    public long client() {
+      return 0;
+    }
+  }
+
+  /**
+   * A part of the session of a {@link Pull}, or its refusal.
+   *
+   * @param number from 0 within the session, so that the loss of a part is noticed
+   * @param inventory null unless it answers a pull
+   */
+  record Supply(
+      long request,
+      long number,
+      Shipment shipment,
+      Shipment.@Nullable Inventory inventory,
+      @Nullable Refusal refusal)
+      implements Addressed {
+    @Override
+    public long client() {
+      return 0;
+    }
+  }
+
+  /**
    * A place in the changes of a keeper.
    *
    * @param incarnation random at each start of the keeper, whose changes then begin again
@@ -164,6 +213,7 @@ public sealed interface DurableMessage {
    * @param waitMs how long the keeper may wait until there is something to send
    * @param extraBytes how much larger than usual the page may be; see {@link PageMeter}
    * @param extended whether the sender accepts records, and more than {@link Progress#onlyOffsets}
+   * @param knowsSites whether it tells the events of other sites from those of its own
    */
   record Read(
       long client,
@@ -174,7 +224,8 @@ public sealed interface DurableMessage {
       List<Want> wants,
       long waitMs,
       int extraBytes,
-      boolean extended)
+      boolean extended,
+      boolean knowsSites)
       implements Request {
     /** The longest wait that a keeper allows. */
     public static final long MAX_WAIT_MS = 10_000;
@@ -182,6 +233,21 @@ public sealed interface DurableMessage {
     /** Limits the extra bytes. */
     public Read {
       extraBytes = Math.clamp(extraBytes, 0, PageMeter.MAX_EXTRA_BYTES);
+    }
+
+    /** Creates a request of this release, or one of release 1.0 if it is not extended. */
+    public Read(
+        long client,
+        long request,
+        long version,
+        boolean replica,
+        Cursor cursor,
+        List<Want> wants,
+        long waitMs,
+        int extraBytes,
+        boolean extended) {
+      this(
+          client, request, version, replica, cursor, wants, waitMs, extraBytes, extended, extended);
     }
   }
 

@@ -28,6 +28,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
@@ -36,6 +37,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Renew;
 import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -79,7 +81,7 @@ public record Envelope(String topic, DurableMessage message) {
               .toList();
     }
     List<List<Bytes>> groups = group(batches(), maxBytes);
-    if (groups.size() <= 1) {
+    if (groups.size() <= 1 || message instanceof Supply) { // Its sender keeps it small.
       return List.of(this);
     }
     List<Envelope> parts = new ArrayList<>();
@@ -121,6 +123,7 @@ public record Envelope(String topic, DurableMessage message) {
       case Append append -> append.batches();
       case Page page -> page.batches();
       case PagePart part -> part.batches();
+      case Supply supply -> supply.shipment().batches();
       case Forwarded forwarded -> new Envelope(topic, forwarded.message()).batches();
       default -> List.of();
     };
@@ -154,10 +157,34 @@ public record Envelope(String topic, DurableMessage message) {
     long version = number(wire.getVersion());
     return switch (wire.getBodyCase()) {
       case DESCRIBE ->
-          new Describe(client, wire.getDescribe().getSentMs(), version, wire.getExtended());
+          new Describe(
+              client,
+              wire.getDescribe().getSentMs(),
+              version,
+              wire.getExtended(),
+              wire.getKnowsSites());
       case MANAGE -> new Manage(client, request, CatalogueRequest.fromWire(wire.getManage()));
       case MANAGED -> new Managed(client, request, CatalogueReply.fromWire(wire.getManaged()));
       case PULSE -> new Announce(Pulse.fromWire(wire.getPulse()));
+      case PULL -> {
+        Wire.Pull body = wire.getPull();
+        yield new Pull(
+            request,
+            body.getSite(),
+            body.getContinues(),
+            OriginVector.fromWire(body.getHeld()),
+            body.getRelayedList(),
+            number(body.getLimit()));
+      }
+      case SUPPLY -> {
+        Wire.Supply body = wire.getSupply();
+        yield new Supply(
+            request,
+            number(body.getNumber()),
+            Shipment.fromWire(body, batchesOf(encoded)),
+            body.hasInventory() ? Shipment.Inventory.fromWire(body.getInventory()) : null,
+            refusalOf(wire));
+      }
       case DESCRIPTION -> {
         Wire.Description body = wire.getDescription();
         yield new Description(
@@ -197,7 +224,8 @@ public record Envelope(String topic, DurableMessage message) {
             each(body.getWantsList(), values::want),
             number(body.getWaitMs()),
             body.getExtraBytes(),
-            wire.getExtended());
+            wire.getExtended(),
+            wire.getKnowsSites());
       }
       case PAGE ->
           new Page(

@@ -24,6 +24,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
@@ -32,6 +33,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Renew;
 import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
@@ -57,8 +59,22 @@ final class EnvelopeEncoder {
           case Announce(Pulse pulse) -> wire.setPulse(pulse.toWire());
           case Describe request ->
               wire.setExtended(request.extended())
+                  .setKnowsSites(request.knowsSites())
                   .setVersion(request.version())
                   .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
+          case Pull request ->
+              wire.setPull(
+                  Wire.Pull.newBuilder()
+                      .setSite(request.site())
+                      .setContinues(request.continues())
+                      .setHeld(request.held().toWire())
+                      .addAllRelayed(request.relayed())
+                      .setLimit(request.limit()));
+          case Supply response -> {
+            Wire.Supply.Builder body = response.shipment().toWire().setNumber(response.number());
+            setOptional(response.inventory(), Shipment.Inventory::toWire, body::setInventory);
+            yield withRefusal(wire, response.refusal()).setSupply(body);
+          }
           case Description response -> encode(response, wire);
           case Append request ->
               wire.setExtended(request.extended())
@@ -154,7 +170,10 @@ final class EnvelopeEncoder {
               .setFirst(want.first())
               .setLast(want.last()));
     }
-    return wire.setVersion(request.version()).setExtended(request.extended()).setRead(body);
+    return wire.setVersion(request.version())
+        .setExtended(request.extended())
+        .setKnowsSites(request.knowsSites())
+        .setRead(body);
   }
 
   private static Wire.Envelope.Builder encode(Page response, Wire.Envelope.Builder wire) {

@@ -48,6 +48,7 @@ public final class KeptBatch {
    *     earlier ones were durable
    * @param duplicates a bit for each event that readers skip, the lowest first
    * @param previous the hash of the previous record; empty in the first of a stream
+   * @param lineage null unless the topic was replicated when the record was written
    */
   public record Header(
       StreamId stream,
@@ -57,7 +58,8 @@ public final class KeptBatch {
       long acknowledged,
       long unsynced,
       Bytes duplicates,
-      Bytes previous) {}
+      Bytes previous,
+      @Nullable Lineage lineage) {}
 
   private KeptBatch(Batch batch, @Nullable Header header, Bytes head) {
     this.batch = batch;
@@ -82,6 +84,7 @@ public final class KeptBatch {
             .setUnsynced(header.unsynced)
             .setDuplicates(ProtoBytes.toByteString(header.duplicates))
             .setPrevious(ProtoBytes.toByteString(header.previous));
+    ValueEncoder.setOptional(header.lineage, Lineage::toWire, wire::setLineage);
     return new KeptBatch(batch, header, PREFIX.concat(ProtoBytes.encodeDelimited(wire.build())));
   }
 
@@ -132,7 +135,8 @@ public final class KeptBatch {
             ValueDecoder.number(wire.getAcknowledged()),
             ValueDecoder.number(wire.getUnsynced()),
             ProtoBytes.fromByteString(wire.getDuplicates()).compact(),
-            ProtoBytes.fromByteString(wire.getPrevious()));
+            ProtoBytes.fromByteString(wire.getPrevious()),
+            wire.hasLineage() ? Lineage.fromWire(wire.getLineage()) : null);
     return new KeptBatch(batch, header, encoded.slice(0, headerEnd));
   }
 
@@ -163,6 +167,11 @@ public final class KeptBatch {
   /** Returns the header of a record. */
   public Header header() {
     return Objects.requireNonNull(header);
+  }
+
+  /** Returns the origin of a record in a replicated topic, or null. */
+  public @Nullable Lineage lineage() {
+    return header == null ? null : header.lineage;
   }
 
   /** Returns the encoding, for which a record copies its batch. */

@@ -36,7 +36,8 @@ public record Manifest(
     int dataCentres,
     Retention retention,
     Access access,
-    long topicId) {
+    long topicId,
+    TopicSite site) {
 
   /** The most keepers, and the most retired ones. */
   public static final int MAX_KEEPERS = 9;
@@ -144,7 +145,7 @@ public record Manifest(
       int dataCentres,
       Retention retention,
       Access access) {
-    this(version, keepers, retired, copies, dataCentres, retention, access, 0);
+    this(version, keepers, retired, copies, dataCentres, retention, access, 0, TopicSite.NONE);
   }
 
   /** Returns whether a leader puts all events into one order. */
@@ -152,9 +153,15 @@ public record Manifest(
     return topicId != 0;
   }
 
+  /** Returns the site of its keepers, or an empty string if they span several. */
+  public String siteName() {
+    return site.isReplicated() ? site.name() : TopicSite.of(keepers);
+  }
+
   /** Returns the same rules with another version. */
   public Manifest withVersion(long other) {
-    return new Manifest(other, keepers, retired, copies, dataCentres, retention, access, topicId);
+    return new Manifest(
+        other, keepers, retired, copies, dataCentres, retention, access, topicId, site);
   }
 
   /** Returns the manifest of the topic's dead letters, which its readers publish. */
@@ -167,13 +174,14 @@ public record Manifest(
         dataCentres,
         retention,
         new Access(access.readers, access.readers, access.managers),
-        topicId);
+        topicId,
+        site.with(TopicSite.State.ACTIVE));
   }
 
   /** Returns what a client needs to know. */
   public Manifest withoutAccessLists() {
     return new Manifest(
-        version, keepers, retired, copies, dataCentres, retention, Access.OPEN, topicId);
+        version, keepers, retired, copies, dataCentres, retention, Access.OPEN, topicId, site);
   }
 
   public boolean isKeeper(PeerId peer) {

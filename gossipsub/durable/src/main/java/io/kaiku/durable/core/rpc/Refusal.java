@@ -57,7 +57,13 @@ public enum Refusal {
   NO_RIGHT_TO_MANAGE(38, "the policy does not grant this peer the right 'manage' for the topic"),
   NO_RIGHT_TO_KEEP(39, "the policy does not grant this peer the right 'keep' for the topic"),
   POLICY_PENDING(40, "it has no policy yet, or no certificate of this peer"),
-  KEEPER_DENIED(41, "the policy does not grant it the right 'keep' for the topic");
+  KEEPER_DENIED(41, "the policy does not grant it the right 'keep' for the topic"),
+  SITE_REMOVED(42, "the site has been removed from the topic"),
+  SITE_RECOVERING(
+      43,
+      "its site is new or restored, and first imports what the other sites have; if one of them"
+          + " is lost, remove it from the topic, or run kaiku topics resume"),
+  OTHER_SITE(44, "it keeps the topic for another site");
 
   private final int code;
   private final String text;
@@ -109,7 +115,10 @@ public enum Refusal {
           NO_OFFSETS,
           BEYOND_END,
           POLICY_PENDING,
-          KEEPER_DENIED ->
+          KEEPER_DENIED,
+          SITE_REMOVED,
+          SITE_RECOVERING,
+          OTHER_SITE ->
           UNKNOWN;
       default -> this;
     };
@@ -147,7 +156,8 @@ public enum Refusal {
         || this == KEEPER_DENIED
         || this == ID_LIMIT
         || this == PRODUCER_LIMIT
-        || this == LOG_LIMIT;
+        || this == LOG_LIMIT
+        || this == SITE_RECOVERING;
   }
 
   /** Returns the reason as a clause about a keeper. */

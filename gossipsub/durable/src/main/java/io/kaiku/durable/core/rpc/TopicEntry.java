@@ -3,6 +3,8 @@ package io.kaiku.durable.core.rpc;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -12,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param id not 0, and different for a later topic with the same name
  * @param version the revision of the catalogue in which it last changed
  */
-public record TopicEntry(String name, long id, long version, TopicSpec spec, Origin origin) {
+public record TopicEntry(
+    String name, long id, long version, TopicSpec spec, Origin origin, TopicSite site) {
   /** The most bytes in a name, which leaves room for that of its dead letters. */
   public static final int MAX_NAME_BYTES = 200;
 
@@ -25,6 +28,31 @@ public record TopicEntry(String name, long id, long version, TopicSpec spec, Ori
     /** It is still ordered by publisher, and its keepers no longer acknowledge events. */
     CONVERTING,
     CONVERTED
+  }
+
+  /** Creates the entry of a topic that is not replicated. */
+  public TopicEntry(String name, long id, long version, TopicSpec spec, Origin origin) {
+    this(name, id, version, spec, origin, TopicSite.NONE);
+  }
+
+  public TopicEntry with(TopicSpec other) {
+    return new TopicEntry(name, id, version, other, origin, site);
+  }
+
+  public TopicEntry with(TopicSite other) {
+    return new TopicEntry(name, id, version, spec, origin, other);
+  }
+
+  /** Returns a hash of what should be equal in all sites. The copies depend on each one's group. */
+  public long definitionDigest() {
+    var common = new TopicSpec(spec.retention(), spec.access(), 0, 0, spec.deduplicationMs(), 0);
+    return Sha256.of(
+            ProtoBytes.encode(
+                Wire.TopicEntry.newBuilder()
+                    .setSpec(common.toWire())
+                    .setSite(Wire.TopicSite.newBuilder().addAllAll(site.all()))
+                    .build()))
+        .beLong(0);
   }
 
   /** Returns why a durable topic cannot have a name, or null if it can. */
@@ -60,13 +88,17 @@ public record TopicEntry(String name, long id, long version, TopicSpec spec, Ori
             GroupPlan.dataCentresOf(roster.members()),
             spec.retention(),
             spec.access(),
-            id);
+            id,
+            site);
     return topic.equals(name) ? manifest : manifest.forDeadLetters();
   }
 
   public Wire.TopicEntry toWire() {
-    return Wire.TopicEntry.newBuilder()
-        .setName(name)
+    var wire = Wire.TopicEntry.newBuilder();
+    if (site.isReplicated()) {
+      wire.setSite(site.toWire());
+    }
+    return wire.setName(name)
         .setId(id)
         .setVersion(version)
         .setSpec(spec.toWire())
@@ -85,6 +117,7 @@ public record TopicEntry(String name, long id, long version, TopicSpec spec, Ori
         wire.getId(),
         ValueDecoder.number(wire.getVersion()),
         TopicSpec.fromWire(wire.getSpec()),
-        origin);
+        origin,
+        TopicSite.fromWire(wire.getSite()));
   }
 }

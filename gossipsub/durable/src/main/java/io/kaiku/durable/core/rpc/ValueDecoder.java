@@ -44,7 +44,8 @@ public final class ValueDecoder {
           wire.getDataCentres(),
           retention(wire),
           access(wire),
-          wire.getTopicId());
+          wire.getTopicId(),
+          TopicSite.fromWire(wire.getSite()));
     } catch (IllegalArgumentException e) {
       throw new MalformedException("a manifest is invalid: " + e.getMessage(), e);
     }
@@ -113,7 +114,10 @@ public final class ValueDecoder {
         List.copyOf(wire.getSubjectsList()),
         position(wire.getStartList()),
         ProtoBytes.fromByteString(wire.getKey()),
-        new Definition.Options(number(wire.getOptionsRevision()), wire.getOptions()));
+        new Definition.Options(
+            number(wire.getOptionsRevision()),
+            wire.getOptions(),
+            new OriginFilter(wire.getOrigins())));
   }
 
   public Progress progress(Wire.Progress wire) throws MalformedException {
@@ -133,6 +137,9 @@ public final class ValueDecoder {
   Wire.Report report(Wire.Report wire) throws MalformedException {
     number(wire.getOldestMs());
     number(wire.getLastOffset());
+    for (Wire.SiteReport site : wire.getSitesList()) {
+      number(site.getOldestMs());
+    }
     var valid = wire.toBuilder().clearSubscriptions();
     for (Wire.SubscriptionReport one : wire.getSubscriptionsList()) {
       number(one.getOldestMs());

@@ -21,8 +21,11 @@ public final class ValueEncoder {
   private ValueEncoder() {}
 
   public static Wire.Manifest manifest(Manifest manifest) {
-    return rules(manifest.retention(), manifest.access())
-        .setVersion(manifest.version())
+    Wire.Manifest.Builder wire = rules(manifest.retention(), manifest.access());
+    if (manifest.site().isReplicated()) {
+      wire.setSite(manifest.site().toWire());
+    }
+    return wire.setVersion(manifest.version())
         .addAllKeepers(keepers(manifest.keepers()))
         .addAllRetired(peers(manifest.retired()))
         .setCopies(manifest.copies())
@@ -101,6 +104,7 @@ public final class ValueEncoder {
         .setKey(ProtoBytes.toByteString(definition.key()))
         .setOptions(definition.options().text())
         .setOptionsRevision(definition.options().revision())
+        .setOrigins(definition.options().origins().text())
         .build();
   }
 

@@ -15,6 +15,8 @@ import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
@@ -22,12 +24,16 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.OriginEnd;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.Shipment;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.Batches;
 import io.kaiku.durable.core.store.Ranges;
@@ -35,6 +41,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -74,7 +81,9 @@ class GroupFormatVectors {
   @Test
   void messagesAreEncodedAndDecodedAsReleased() throws Exception {
     Map<String, Envelope> messages = messages();
-    for (String line : Files.readAllLines(VECTORS.resolve("messages.txt"))) {
+    List<String> lines = new ArrayList<>(Files.readAllLines(VECTORS.resolve("messages.txt")));
+    lines.addAll(Files.readAllLines(VECTORS.resolveSibling("log-v2").resolve("messages.txt")));
+    for (String line : lines) {
       String name = line.substring(0, line.indexOf(' '));
       Bytes encoded = Bytes.fromHex(line.substring(name.length() + 1));
       Envelope message = Objects.requireNonNull(messages.remove(name), name);
@@ -108,6 +117,7 @@ class GroupFormatVectors {
   private static Map<String, Envelope> messages() {
     Map<String, Envelope> messages = new TreeMap<>();
     ofTopic().forEach((name, message) -> messages.put(name, new Envelope("orders", message)));
+    ofSites().forEach((name, message) -> messages.put(name, new Envelope("orders", message)));
     ofGroup().forEach((name, message) -> messages.put(name, new Envelope(Envelope.GROUP, message)));
     return messages;
   }
@@ -131,6 +141,42 @@ class GroupFormatVectors {
         "locate", new Locate(1, 2, "billing", new StartPoint(0, 30)));
   }
 
+  private static Map<String, DurableMessage> ofSites() {
+    var end = new OriginEnd(9, "east", 70, CLOCK_MS);
+    var held = new OriginVector();
+    held.raise(end);
+    held.forget(new OriginEnd(8, "west", 1, CLOCK_MS - 1));
+    var shipment =
+        new Shipment(
+            List.of(Bytes.utf8("record")),
+            List.of(new Shipment.Need(0, end.upTo(5), CLOCK_MS), new Shipment.Need(1, end, 0)));
+    TopicEntry topic =
+        TOPIC.with(
+            new TopicSite("east", List.of("east", "west"), CLOCK_MS, TopicSite.State.RESTORED));
+    return Map.of(
+        "describe.sites", new DurableMessage.Describe(1, 2, 3),
+        "description.sites",
+            new Description(
+                1,
+                2,
+                topic.manifestOf("orders", ROSTER),
+                CLOCK_MS,
+                STORE,
+                Refusal.SITE_RECOVERING,
+                null,
+                null,
+                LEADER),
+        "pull", new Pull(1, "west", true, held, List.of(7L), 1 << 20),
+        "supply",
+            new Supply(
+                1,
+                2,
+                shipment,
+                new Shipment.Inventory(held, KEEPER, topic.definitionDigest()),
+                null),
+        "supply.refused", new Supply(1, 0, Shipment.EMPTY, null, Refusal.SITE_REMOVED));
+  }
+
   private static Map<String, DurableMessage> ofGroup() {
     Map<String, DurableMessage> messages = new TreeMap<>();
     for (var kind : Kind.values()) {
@@ -138,7 +184,12 @@ class GroupFormatVectors {
       GroupPlan plan = kind == Kind.FOUND || kind == Kind.PLAN ? PLAN : null;
       messages.put(
           "request." + kind,
-          new Manage(1, 2, new CatalogueRequest(kind, "orders", 3, spec, plan, true)));
+          new Manage(
+              1,
+              2,
+              kind == Kind.REPLICATE
+                  ? CatalogueRequest.replicate("orders", 3, SPEC, List.of("east", "west"), true)
+                  : new CatalogueRequest(kind, "orders", 3, spec, plan, true)));
     }
     for (var outcome : CatalogueReply.Outcome.values()) {
       messages.put("reply." + outcome, new Managed(1, 2, CatalogueReply.of(outcome, "text")));

@@ -79,14 +79,16 @@ class CatalogueSessionTest {
                 begin(
                     "news",
                     CatalogueOperations.change(
-                        spec ->
-                            new TopicSpec(
-                                spec.retention(),
-                                spec.access(),
-                                0,
-                                0,
-                                spec.deduplicationMs() | bit,
-                                0))))
+                        entry ->
+                            entry.with(
+                                new TopicSpec(
+                                    entry.spec().retention(),
+                                    entry.spec().access(),
+                                    0,
+                                    0,
+                                    entry.spec().deduplicationMs() | bit,
+                                    0)),
+                        false)))
         .toList()
         .forEach(this::await);
 

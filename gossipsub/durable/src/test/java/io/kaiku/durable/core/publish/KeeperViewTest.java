@@ -9,6 +9,7 @@ import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -65,7 +66,8 @@ class KeeperViewTest {
             1,
             new Manifest.Retention(1, 1, false),
             Manifest.Access.OPEN,
-            1);
+            1,
+            TopicSite.NONE);
     view.tick(0, new Outbox<>());
     view.observe(
         new In.Received<>(

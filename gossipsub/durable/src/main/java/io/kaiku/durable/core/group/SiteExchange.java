@@ -1,0 +1,227 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Lineage;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.kernel.id.PeerId;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the {@link Exporter} of each replicated topic, and at the leader its {@link Importer}. It
+ * limits the imports that are on their way through the log, so that a catch-up does not hold up the
+ * local publishers.
+ */
+final class SiteExchange {
+  /** The cost of the imports in the log while no local event has been stored for a while. */
+  private static final long IDLE_BUDGET = 4 << 20;
+
+  /** The least cost otherwise. They always get as much as the local events have. */
+  private static final long BUSY_BUDGET = 128 << 10;
+
+  /** The most that one round proposes, which bounds the time for checking signatures. */
+  private static final long ROUND_BUDGET = 1 << 20;
+
+  private static final long BUSY_MS = 2_000;
+
+  private final GroupContext context;
+  private final Proposer proposer;
+  private final SiteMonitor monitor;
+  private final ImportWindows windows = new ImportWindows();
+  private final Map<String, Exporter> exporters = new HashMap<>();
+  private final Map<String, Importer> importers;
+
+  /** The topics that have something to send, and those that have something to import. */
+  private final Set<String> exporting = new LinkedHashSet<>();
+
+  private final SequencedSet<Importer> importing = new LinkedHashSet<>();
+
+  private Followed followed = new Followed(null, 0, 0, false);
+  private long busyUntilMs = Long.MIN_VALUE;
+
+  /** Whether the last round has left imports for which the next one has room. */
+  private boolean isCutShort;
+
+  /**
+   * The state in which it has last adapted. The store can lag behind the log, or delete ahead of
+   * it.
+   */
+  private record Followed(
+      @Nullable Sequencer sequencer, long revision, int topics, boolean leads) {}
+
+  SiteExchange(GroupContext context, Proposer proposer) {
+    this.context = context;
+    this.proposer = proposer;
+    this.monitor = context.sites;
+    this.importers = monitor.importers;
+  }
+
+  /** Adapts to the catalogue and the leadership. */
+  private void follow() {
+    Sequencer sequencer = context.isStopped() ? null : context.sequencer();
+    long revision = sequencer == null ? 0 : sequencer.revision() + context.storedRevision();
+    boolean leads = sequencer != null && context.leads() && !context.isInDoubt();
+    int topics = context.topics.names().size();
+    if (sequencer == followed.sequencer
+        && revision == followed.revision
+        && topics == followed.topics
+        && leads == followed.leads) {
+      return;
+    }
+    followed = new Followed(sequencer, revision, topics, leads);
+    exporters
+        .entrySet()
+        .removeIf(topic -> !topic.getValue().uses(monitor.tablesOf(topic.getKey())));
+    exporting.retainAll(exporters.keySet());
+    monitor.retain(exporters.keySet());
+    for (String topic : List.copyOf(importers.keySet())) {
+      if (!leads || !exporters.containsKey(topic)) {
+        Importer importer = Objects.requireNonNull(importers.remove(topic));
+        importer.close();
+        importing.remove(importer);
+      }
+    }
+    for (String topic : sequencer == null ? List.<String>of() : sequencer.entries().keySet()) {
+      TopicTables tables = monitor.tablesOf(topic);
+      if (tables != null) {
+        exporters.computeIfAbsent(topic, same -> new Exporter(context, tables));
+      }
+      if (tables != null && leads) {
+        Importer importer =
+            importers.computeIfAbsent(topic, same -> new Importer(context, proposer, tables));
+        importer.followSites(windows);
+        importer.tick();
+        importing.add(importer);
+      }
+    }
+  }
+
+  /** Returns the keepers of other sites that it reads from. */
+  Set<PeerId> suppliers() {
+    return importers.values().stream()
+        .flatMap(importer -> importer.feeds.values().stream())
+        .map(SiteFeed::keeper)
+        .filter(Objects::nonNull)
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  void onPull(String topic, PeerId from, Pull pull) {
+    follow();
+    Exporter exporter = exporters.get(topic);
+    Refusal refusal = refusalOf(topic, from, pull);
+    if (exporter == null || refusal != null) {
+      Exporter.refuse(
+          context, from, topic, pull, Objects.requireNonNullElse(refusal, Refusal.NOT_KEPT));
+      return;
+    }
+    if (!exporter.onPull(from, pull)) {
+      return;
+    }
+    exporting.add(topic);
+    monitor.onPull(topic, pull);
+    Importer importer = importers.get(topic);
+    if (importer != null && importer.feeds.get(pull.site()) instanceof SiteFeed feed) {
+      feed.onContact(from);
+      importing.add(importer);
+    }
+  }
+
+  private @Nullable Refusal refusalOf(String topic, PeerId from, Pull pull) {
+    TopicTables tables = monitor.tablesOf(topic);
+    if (tables == null) {
+      return context.topics.has(topic) && context.host.manifest(topic).site().isReplicated()
+          ? Refusal.NO_LEADER
+          : Refusal.NOT_KEPT;
+    }
+    Refusal denial = context.topics.refusalOfImporter(topic, from);
+    if (denial != null) {
+      return denial;
+    }
+    return tables.entry().site().others().contains(pull.site()) ? null : Refusal.SITE_REMOVED;
+  }
+
+  void onSupply(String topic, PeerId from, Supply supply) {
+    follow();
+    Importer importer = importers.get(topic);
+    if (importer != null) {
+      importer.feeds.values().stream()
+          .filter(feed -> feed.awaits(from, supply))
+          .forEach(feed -> feed.onSupply(supply));
+      importing.add(importer);
+    }
+  }
+
+  void onConnectionChanged(PeerId peer, boolean isUp) {
+    importers
+        .values()
+        .forEach(
+            importer ->
+                importer.feeds.values().forEach(feed -> feed.onConnectionChanged(peer, isUp)));
+  }
+
+  /** Takes note of a record that the log has just produced. */
+  void onRecord(KeptBatch record) {
+    Lineage lineage = record.lineage();
+    if (lineage != null && exporters.containsKey(record.stream().topic())) {
+      exporting.add(record.stream().topic());
+    }
+    if (lineage == null || lineage.place().site().equals(lineage.home())) {
+      busyUntilMs = context.nowMs + BUSY_MS;
+    }
+  }
+
+  void tick(Barriers barriers) {
+    follow();
+    importers.values().forEach(Importer::tick);
+    importing.addAll(importers.values());
+    monitor.tick(barriers);
+  }
+
+  /** Proposes the imports that the budget allows. */
+  void propose() {
+    follow();
+    if (importing.isEmpty()) {
+      return;
+    }
+    importing.forEach(Importer::settle);
+    long pending = importing.stream().mapToLong(Importer::pendingCost).sum();
+    long total =
+        context.nowMs < busyUntilMs
+            ? Math.max(BUSY_BUDGET, proposer.openBytes() - pending)
+            : IDLE_BUDGET;
+    long budget = Math.min(ROUND_BUDGET, total - pending);
+    for (int turns = importing.size(); turns > 0 && budget > 0; turns--) {
+      Importer importer = importing.removeFirst();
+      importing.add(importer);
+      budget -= importer.propose(budget);
+    }
+    isCutShort = budget <= 0 && (context.isLone() || total - pending > ROUND_BUDGET);
+  }
+
+  /**
+   * Sends the records and the pulls that are due, after the round's records are durable. Returns
+   * whether another round should follow at once.
+   */
+  boolean send() {
+    follow();
+    for (Importer importer : importing) {
+      importer.settle();
+      importer.pull();
+    }
+    importing.removeIf(importer -> !importer.isBusy());
+    exporting.removeIf(topic -> !Objects.requireNonNull(exporters.get(topic)).advance());
+    return !exporting.isEmpty() || (isCutShort && !importing.isEmpty());
+  }
+}

@@ -1,0 +1,375 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.order.OriginTable;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.OriginEnd;
+import io.kaiku.durable.core.rpc.OriginPlace;
+import io.kaiku.durable.core.rpc.OriginVector;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Shipment;
+import io.kaiku.durable.core.rpc.SignedBatches;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The session in which the leader reads a replicated topic from one other site, and what it has
+ * received but not yet imported. It uses one keeper of that site, preferably its leader.
+ */
+final class SiteFeed {
+  /** How long a keeper may leave a pull unanswered before another of its site is tried. */
+  private static final long PATIENCE_MS = 3_000;
+
+  /** The same for the whole site, before other sites relay its records. */
+  private static final long SILENCE_MS = 5_000;
+
+  /** How long it may send nothing of what it has announced, and how often its leader is tried. */
+  private static final long STALL_MS = 10_000;
+
+  private static final long RETRY_MS = 1_000;
+  private static final long IDLE_PULL_MS = 3_000;
+
+  final String site;
+
+  /** The origins of third sites that it asks for. */
+  final Set<Long> relayed = new TreeSet<>();
+
+  private final GroupContext context;
+  private final String topic;
+  private final ImportWindows.Window window;
+  private final Deque<Item> queue = new ArrayDeque<>();
+
+  private @Nullable PeerId keeper;
+  private Shipment.@Nullable Inventory inventory;
+  private String trouble = "";
+  private long session;
+  private long number;
+  private long received;
+  private long consumed;
+  private long limit;
+  private long pulledDigest;
+  private long pulledMs = Long.MIN_VALUE / 2;
+  private long chosenMs;
+  private long deliveredMs;
+  private long liveSinceMs;
+
+  /** The leader that it has last moved to. It may be the only keeper that cannot be reached. */
+  private @Nullable PeerId triedLeader;
+
+  private long triedLeaderMs;
+
+  /** When the oldest unanswered pull was sent, or {@link Long#MAX_VALUE}. */
+  private long awaitedSinceMs;
+
+  /**
+   * A record, or else a need.
+   *
+   * @param goneMs see {@link Shipment.Need}
+   */
+  record Item(OriginEnd end, @Nullable KeptBatch record, long goneMs, long weight) {
+    boolean isGone() {
+      return goneMs > 0;
+    }
+  }
+
+  SiteFeed(GroupContext context, String topic, String site, ImportWindows.Window window) {
+    this.context = context;
+    this.topic = topic;
+    this.site = site;
+    this.window = window;
+    this.awaitedSinceMs = context.nowMs;
+    restart();
+  }
+
+  /** Discards what it has received, and opens a new session at the next {@link #pull}. */
+  void restart() {
+    session = context.random.nextLong(1, Batch.MAX_NUMBER);
+    number = 0;
+    received = 0;
+    consumed = 0;
+    limit = 0;
+    deliveredMs = context.nowMs;
+    queue.clear();
+  }
+
+  void close() {
+    window.close();
+  }
+
+  @Nullable PeerId keeper() {
+    return keeper;
+  }
+
+  /** Returns whether the site answers, so that what it has announced can be expected. */
+  boolean isLive() {
+    return inventory != null && context.nowMs - SILENCE_MS < awaitedSinceMs;
+  }
+
+  /** Returns when the site last began or ceased to answer. */
+  long changedMs() {
+    return isLive() ? liveSinceMs : awaitedSinceMs;
+  }
+
+  /** Returns what the site has last announced. */
+  OriginVector held() {
+    return inventory == null ? new OriginVector() : inventory.held();
+  }
+
+  /** Returns whether the site has announced another definition of the topic. */
+  boolean differsFrom(TopicEntry entry) {
+    return inventory != null && inventory.definition() != entry.definitionDigest();
+  }
+
+  /** Returns why the site is not live. */
+  String explain() {
+    if (!trouble.isEmpty()) {
+      return trouble;
+    }
+    return keeper == null ? "none of its keepers is known" : "its keepers do not respond";
+  }
+
+  /** Returns whether the site has recently sent records, or some are waiting here. */
+  boolean isDelivering() {
+    return !queue.isEmpty() || context.nowMs - deliveredMs < STALL_MS;
+  }
+
+  @Nullable Item head() {
+    return queue.peek();
+  }
+
+  boolean isAtGap() {
+    return !queue.isEmpty() && queue.getFirst().isGone();
+  }
+
+  /** Returns the gaps that precede its next record or other need. */
+  List<Item> leadingGaps() {
+    return queue.stream().takeWhile(Item::isGone).toList();
+  }
+
+  /** Returns the number up to which the leading gaps include an origin, or 0. */
+  long goneUpTo(long origin) {
+    return queue.stream()
+        .takeWhile(Item::isGone)
+        .filter(gap -> gap.end.origin() == origin)
+        .mapToLong(gap -> gap.end.last())
+        .max()
+        .orElse(0);
+  }
+
+  /** Returns whether the site may send or relay the event that follows a number. */
+  boolean mayContinue(long origin, long last) {
+    return isLive() && held().lastOf(origin) > last && goneUpTo(origin) <= last;
+  }
+
+  void removeHead() {
+    long weight = queue.remove().weight;
+    consumed += weight;
+    window.onConsumed(weight);
+  }
+
+  /** Puts a gap before the head, whose record does not follow what this site has. */
+  void insertGap(OriginEnd end, long goneMs) {
+    queue.addFirst(new Item(end, null, goneMs, 0));
+  }
+
+  /** Chooses another keeper if the present one is of no use. */
+  void tick() {
+    window.tick(context.nowMs);
+    boolean isFailing = context.nowMs - PATIENCE_MS >= awaitedSinceMs;
+    boolean isLeaderless = inventory != null && inventory.leader() == null;
+    long triedMs = context.nowMs - chosenMs;
+    if (keeper == null
+        || ((isFailing || isLeaderless) && triedMs >= PATIENCE_MS)
+        || (!trouble.isEmpty() && triedMs >= RETRY_MS)) {
+      chooseNext();
+    }
+  }
+
+  private void chooseNext() {
+    NavigableSet<PeerId> candidates = new TreeSet<>(context.config.policy().keepersIn(site, topic));
+    candidates.removeIf(peer -> peer.equals(context.self) || context.isFellow(peer));
+    PeerId next = keeper == null ? null : candidates.higher(keeper);
+    choose(next != null || candidates.isEmpty() ? next : candidates.getFirst());
+  }
+
+  /** Keeps the present keeper if none is given, because announcements expire during an outage. */
+  private void choose(@Nullable PeerId next) {
+    chosenMs = context.nowMs;
+    if (next != null && !next.equals(keeper)) {
+      keeper = next;
+      restart();
+    }
+  }
+
+  /** Takes note that a keeper of the site has just been heard, which ends a wait for a retry. */
+  void onContact(PeerId peer) {
+    if (!isLive() && number == 0 && context.config.policy().keepersIn(site, topic).contains(peer)) {
+      choose(peer);
+      pulledMs = Math.min(pulledMs, context.nowMs - RETRY_MS);
+    }
+  }
+
+  void onConnectionChanged(PeerId peer, boolean isUp) {
+    if (peer.equals(keeper) && isUp) {
+      pulledMs = Math.min(pulledMs, context.nowMs - IDLE_PULL_MS);
+    } else if (peer.equals(keeper)) {
+      awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs);
+      chooseNext();
+    }
+  }
+
+  /** Returns whether the next pull opens a session. */
+  boolean isNew() {
+    return limit == 0;
+  }
+
+  /** Opens the session, extends its limit, or shows that this site is alive, if that is due. */
+  void pull(String home, OriginTable origins) {
+    long wanted = consumed + window.bytes();
+    long pauseMs = context.nowMs - pulledMs;
+    boolean isAnswered = awaitedSinceMs == Long.MAX_VALUE;
+    boolean isDue =
+        (trouble.isEmpty() && wanted - limit >= window.bytes() / 4)
+            || (isAnswered && origins.digest() != pulledDigest && pauseMs >= KeeperHost.TICK_MS)
+            || pauseMs >= (isAnswered ? IDLE_PULL_MS : RETRY_MS);
+    if (keeper == null || !isDue) {
+      return;
+    }
+    if (!isAnswered) {
+      context.out.dial(keeper);
+    }
+    limit = Math.max(limit, wanted);
+    pulledMs = context.nowMs;
+    pulledDigest = origins.digest();
+    awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs);
+    context.send(
+        keeper,
+        topic,
+        new Pull(session, home, number > 0, origins.held().copy(), List.copyOf(relayed), limit));
+  }
+
+  boolean awaits(PeerId from, Supply supply) {
+    return from.equals(keeper) && supply.request() == session;
+  }
+
+  /** Handles a part of the session that it {@link #awaits}. */
+  void onSupply(Supply supply) {
+    PeerId from = Objects.requireNonNull(keeper);
+    Refusal refusal = supply.refusal();
+    if (refusal == Refusal.BUSY || (refusal == null && supply.number() != number)) {
+      restart();
+    } else if (refusal != null) {
+      fail("its keeper " + from + explain(refusal));
+    } else if (isPermitted(from) && enqueue(supply.shipment())) {
+      number++;
+      liveSinceMs = isLive() ? liveSinceMs : context.nowMs;
+      awaitedSinceMs = Long.MAX_VALUE;
+      trouble = "";
+      Shipment.Inventory latest = supply.inventory();
+      if (latest != null) {
+        inventory = latest;
+        follow(latest.leader());
+      }
+    }
+  }
+
+  private static String explain(Refusal refusal) {
+    return switch (refusal) {
+      case NOT_KEPT -> " does not have the topic with these sites; set the topic's sites again";
+      case DENIED -> " refuses, because the topic's readers there do not include this keeper";
+      case SITE_REMOVED -> " refuses, because the topic's sites there do not include this one";
+      default -> " refuses, because " + refusal.text();
+    };
+  }
+
+  private boolean isPermitted(PeerId from) {
+    Refusal denial = context.topics.refusalOfSupplier(topic, from);
+    if (denial != null) {
+      fail(
+          "its keeper "
+              + from
+              + (denial == Refusal.DENIED
+                  ? " is not among the topic's publishers here"
+                  : " is not known to have the right 'keep' for the topic"));
+    }
+    return denial == null;
+  }
+
+  /** A follower learns of commits later than its leader, and does not judge the confirmations. */
+  private void follow(@Nullable PeerId leader) {
+    if (leader != null
+        && !leader.equals(keeper)
+        && context.config.policy().keepersIn(site, topic).contains(leader)
+        && (!leader.equals(triedLeader) || context.nowMs - triedLeaderMs >= STALL_MS)) {
+      triedLeader = leader;
+      triedLeaderMs = context.nowMs;
+      choose(leader);
+    }
+  }
+
+  private boolean enqueue(Shipment shipment) {
+    if (received >= limit && shipment.weight() > 0) {
+      fail("its keeper " + keeper + " has sent more than was requested");
+      return false;
+    }
+    received += shipment.weight();
+    List<Shipment.Need> needs = shipment.needs();
+    for (int at = 0, need = 0; at <= shipment.batches().size(); at++) {
+      for (; need < needs.size() && needs.get(need).before() == at; need++) {
+        add(new Item(needs.get(need).end(), null, needs.get(need).goneMs(), Shipment.ITEM_BYTES));
+      }
+      if (at < shipment.batches().size() && !addRecord(shipment.batches().get(at))) {
+        onInvalid();
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private boolean addRecord(Bytes encoded) {
+    List<KeptBatch> decoded =
+        SignedBatches.verify(topic, List.of(encoded), author -> true, message -> true);
+    if (decoded == null || !decoded.getFirst().isRecord()) {
+      return false;
+    }
+    KeptBatch record = decoded.getFirst();
+    OriginEnd end = OriginPlace.of(record, site).endAfter(record.count());
+    add(new Item(end, record, 0, encoded.size() + Shipment.ITEM_BYTES));
+    return record.signed().largestEventBytes() <= Manifest.MAX_EVENT_BYTES;
+  }
+
+  private void add(Item item) {
+    queue.add(item);
+    deliveredMs = context.nowMs;
+    if (held().ends().size() < 2 * OriginVector.MAX_ORIGINS) {
+      held().raise(item.end);
+    }
+  }
+
+  /** Leaves a keeper that has sent a record which is malformed, or is not signed by its author. */
+  void onInvalid() {
+    context.emit(topic, new KeeperEvent.Rejected(Objects.requireNonNull(keeper), Refusal.INVALID));
+    fail("its keeper " + keeper + " has sent an invalid record");
+  }
+
+  private void fail(String cause) {
+    trouble = cause;
+    inventory = null;
+    awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs);
+    restart();
+  }
+}

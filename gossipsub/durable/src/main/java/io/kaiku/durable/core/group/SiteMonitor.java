@@ -1,0 +1,235 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
+import io.kaiku.durable.core.rpc.OriginVector;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
+import io.kaiku.durable.proto.Wire;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Follows what the other sites have of each replicated topic. From that, the leader reports how far
+ * they are behind, and lets a new or restored site take events.
+ */
+final class SiteMonitor {
+  /** How often a changed confirmation is written to the log, and a warning is considered. */
+  private static final long RECORD_MS = 10_000;
+
+  /** The importers of the leader, which {@link SiteExchange} runs. */
+  final Map<String, Importer> importers = new TreeMap<>();
+
+  private final GroupContext context;
+  private final Map<String, Map<String, Remote>> remotes = new HashMap<>();
+  private long recordDueMs = Long.MIN_VALUE;
+
+  /** What this keeper has heard from another site since its start. */
+  private static final class Remote {
+    @Nullable OriginVector first;
+    @Nullable OriginVector latest;
+
+    /** The last result of the search for its oldest missing event, and what it then had. */
+    long oldestMs;
+
+    @Nullable OriginVector searched;
+    long searchedMs;
+    boolean hadProblem;
+  }
+
+  SiteMonitor(GroupContext context) {
+    this.context = context;
+  }
+
+  /** Returns the tables of a replicated topic that the store has too, or null. */
+  @Nullable TopicTables tablesOf(String topic) {
+    TopicTables tables = context.isStopped() ? null : context.tablesOf(topic);
+    return tables != null
+            && tables.isReplicated()
+            && context.topics.has(topic)
+            && context.host.manifest(topic).topicId() == tables.entry().id()
+        ? tables
+        : null;
+  }
+
+  void retain(Set<String> topics) {
+    remotes.keySet().retainAll(topics);
+  }
+
+  private Remote remoteOf(String topic, String site) {
+    return remotes
+        .computeIfAbsent(topic, same -> new HashMap<>())
+        .computeIfAbsent(site, same -> new Remote());
+  }
+
+  void onPull(String topic, Pull pull) {
+    Remote remote = remoteOf(topic, pull.site());
+    remote.first = remote.first == null ? pull.held() : remote.first;
+    remote.latest = pull.held();
+  }
+
+  /** Returns what another site has of this site's events. */
+  private OriginVector confirmedBy(String site, TopicTables tables) {
+    OriginVector latest = remoteOf(tables.entry().name(), site).latest;
+    return latest == null
+        ? tables.origins().confirmedBy(site)
+        : latest.copyOf(tables.entry().site().name()::equals);
+  }
+
+  void tick(Barriers barriers) {
+    boolean records = context.nowMs >= recordDueMs;
+    recordDueMs = records ? context.nowMs + RECORD_MS : recordDueMs;
+    for (String topic : importers.keySet()) {
+      TopicTables tables = Objects.requireNonNull(tablesOf(topic));
+      TopicEntry entry = tables.entry();
+      if (entry.site().state() != TopicSite.State.ACTIVE && unrecovered(tables).isEmpty()) {
+        barriers.proposeOnce(
+            List.of(topic, entry.version()),
+            new LogCommand.Put(
+                entry.version(), entry.with(entry.site().with(TopicSite.State.ACTIVE))));
+      }
+      if (records) {
+        remotes.getOrDefault(topic, new HashMap<>()).keySet().retainAll(entry.site().all());
+        entry.site().others().forEach(site -> record(site, tables, barriers));
+      }
+    }
+  }
+
+  /** Returns the sites that a new or restored site waits for. */
+  private List<String> unrecovered(TopicTables tables) {
+    TopicSite home = tables.entry().site();
+    return home.others().stream()
+        .filter(site -> !hasRecoveredFrom(remoteOf(tables.entry().name(), site), home, tables))
+        .toList();
+  }
+
+  /**
+   * A site that had an earlier life needs its own events, so that new ones follow them and none is
+   * stored twice. It also needs those that its consumers may have seen and reacted to.
+   */
+  private static boolean hasRecoveredFrom(Remote remote, TopicSite home, TopicTables tables) {
+    OriginVector first = remote.first;
+    OriginVector latest = remote.latest;
+    if (first == null || latest == null) {
+      return false;
+    }
+    if (home.state() == TopicSite.State.NEW && latest.stampOf(home.name()) == 0) {
+      return true;
+    }
+    return latest.ends().stream()
+        .map(
+            end ->
+                end.site().equals(home.name())
+                    ? end
+                    : end.upTo(Math.min(end.last(), first.lastOf(end.origin()))))
+        .allMatch(tables.origins().held()::has);
+  }
+
+  private void record(String site, TopicTables tables, Barriers barriers) {
+    TopicEntry entry = tables.entry();
+    OriginVector confirmed = confirmedBy(site, tables);
+    if (!confirmed.equals(tables.origins().confirmedBy(site))) {
+      barriers.proposeOnce(
+          List.of(entry.name(), site),
+          new LogCommand.Confirm(entry.name(), entry.id(), site, confirmed));
+    }
+    Wire.SiteReport report = reportOf(site, tables);
+    if (report.getOldestMs() > 0
+        && context.clockMs - report.getOldestMs() > entry.spec().retention().maxAgeMs() / 2) {
+      context.warn(
+          entry.name(),
+          "the site "
+              + site
+              + " lacks events that are older than half of the topic's retention; restore its link"
+              + " or raise max-age, or it will miss them");
+    }
+    // A problem must last for an interval, because each start and each change has a brief one.
+    Remote remote = remoteOf(entry.name(), site);
+    if (!report.getProblem().isEmpty() && remote.hadProblem) {
+      context.warn(entry.name(), "the site " + site + " needs attention: " + report.getProblem());
+    }
+    remote.hadProblem = !report.getProblem().isEmpty();
+  }
+
+  /** Returns the remaining sites that lack something that a removed site has. */
+  List<String> undrained(TopicTables tables) {
+    return tables.entry().site().others().stream()
+        .filter(
+            site -> {
+              OriginVector latest = remoteOf(tables.entry().name(), site).latest;
+              return latest == null
+                  || !tables.origins().held().ends().stream().allMatch(latest::has);
+            })
+        .toList();
+  }
+
+  /** Returns the state of a topic's other sites, if this keeper leads. */
+  List<Wire.SiteReport> reportsOf(String topic) {
+    TopicTables tables = importers.containsKey(topic) ? tablesOf(topic) : null;
+    return tables == null
+        ? List.of()
+        : tables.entry().site().others().stream().map(site -> reportOf(site, tables)).toList();
+  }
+
+  private Wire.SiteReport reportOf(String site, TopicTables tables) {
+    TopicEntry entry = tables.entry();
+    OriginVector held = tables.origins().held();
+    OriginVector confirmed = confirmedBy(site, tables);
+    Importer importer = Objects.requireNonNull(importers.get(entry.name()));
+    SiteFeed feed = importer.feeds.get(site);
+    long unconfirmed = lack(confirmed, held, entry.site().name());
+    return Wire.SiteReport.newBuilder()
+        .setSite(site)
+        .setUnconfirmed(unconfirmed)
+        .setOldestMs(unconfirmed == 0 ? 0 : oldestMs(site, confirmed, tables))
+        .setAwaited(
+            importer.feeds.values().stream()
+                .mapToLong(one -> lack(held, one.held(), site))
+                .max()
+                .orElse(0))
+        .setReachable(feed == null || feed.isLive())
+        .setProblem(feed == null ? "" : problemOf(feed, importer, entry))
+        .build();
+  }
+
+  /** Returns how many events of a site one vector has beyond another. */
+  private static long lack(OriginVector behind, OriginVector ahead, String site) {
+    return ahead.ends().stream()
+        .filter(end -> end.site().equals(site))
+        .mapToLong(behind::lackOf)
+        .sum();
+  }
+
+  private long oldestMs(String site, OriginVector confirmed, TopicTables tables) {
+    String topic = tables.entry().name();
+    Remote remote = remoteOf(topic, site);
+    if (!confirmed.equals(remote.searched)
+        || remote.oldestMs == 0
+        || context.nowMs - remote.searchedMs >= RECORD_MS) {
+      remote.searched = confirmed;
+      remote.searchedMs = context.nowMs;
+      remote.oldestMs = context.topics.indexOf(topic, tables).oldestMsBeyond(confirmed);
+    }
+    return remote.oldestMs;
+  }
+
+  private static String problemOf(SiteFeed feed, Importer importer, TopicEntry entry) {
+    if (!feed.isLive()) {
+      return feed.explain();
+    }
+    Refusal obstacle = importer.obstacle();
+    if (obstacle != null) {
+      return "its events wait for the keeper here: " + obstacle.text();
+    }
+    return feed.differsFrom(entry)
+        ? "the topic has other sites, limits or access lists there; repeat the last change"
+        : "";
+  }
+}

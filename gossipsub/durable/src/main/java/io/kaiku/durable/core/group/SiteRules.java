@@ -1,0 +1,137 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Decides the catalogue requests that concern the sites of a topic; see {@link CatalogueRules}. */
+final class SiteRules {
+  private static final int MAX_NAMED_PEERS = 16;
+
+  private final GroupContext context;
+  private final CatalogueRules rules;
+
+  SiteRules(GroupContext context, CatalogueRules rules) {
+    this.context = context;
+    this.rules = rules;
+  }
+
+  CatalogueRules.Decision replicate(
+      @Nullable TopicEntry entry, CatalogueRequest request, Sequencer sequencer) {
+    String name = request.name();
+    List<String> sites = request.sites();
+    String invalid = TopicSite.objectionTo(sites);
+    if (invalid != null) {
+      return CatalogueRules.Decision.refused(invalid);
+    }
+    if (entry != null && entry.site().all().equals(sites)) {
+      return awaitHandOver(entry, request.isForced());
+    }
+    if (request.version() != (entry == null ? 0 : entry.version())) {
+      return CatalogueRules.Decision.of(
+          CatalogueReply.Outcome.CONFLICT, "the topic " + name + " has been changed meanwhile");
+    }
+    if (entry != null && entry.site().isReplicated()) {
+      return rules.put(entry.version(), entry.with(entry.site().with(sites)), sequencer);
+    }
+    String home = TopicSite.of(sequencer.roster().plan().keepers());
+    String objection = objectionTo(name, entry, request, home, sequencer);
+    if (objection != null) {
+      return CatalogueRules.Decision.refused(
+          "the topic " + name + " cannot have sites, because " + objection);
+    }
+    var site = new TopicSite(home, sites, context.medianClockMs(), TopicSite.State.ACTIVE);
+    return entry == null
+        ? rules.declare(
+            name, CatalogueRules.specOf(request), site.with(TopicSite.State.NEW), sequencer)
+        : rules.put(entry.version(), entry.with(site), sequencer);
+  }
+
+  private CatalogueRules.Decision awaitHandOver(TopicEntry entry, boolean isForced) {
+    TopicTables tables = context.sites.tablesOf(entry.name());
+    List<String> behind =
+        tables == null || isForced || !entry.site().isRemoved()
+            ? List.of()
+            : context.sites.undrained(tables);
+    return behind.isEmpty()
+        ? CatalogueRules.Decision.done(List.of(entry))
+        : CatalogueRules.Decision.of(
+            CatalogueReply.Outcome.IN_PROGRESS,
+            "the site "
+                + entry.site().name()
+                + " still hands its events over to "
+                + String.join(", ", behind));
+  }
+
+  private @Nullable String objectionTo(
+      String name,
+      @Nullable TopicEntry entry,
+      CatalogueRequest request,
+      String home,
+      Sequencer sequencer) {
+    if (Mailbox.isPostbox(name)) {
+      return "it is a postbox, whose recipients each read from one place";
+    }
+    if (entry == null ? rules.isUnordered(name) : !entry.isOrdered()) {
+      return "it is ordered by publisher; convert it first";
+    }
+    Roster roster = sequencer.roster();
+    if (home.isEmpty() || !home.equals(TopicSite.of(roster.members()))) {
+      return "its keepers are not all in one named data centre; move the group there first";
+    }
+    if (!request.sites().contains(home)) {
+      return "they do not include " + home + ", where its keepers are";
+    }
+    for (PeerId keeper : roster.plan().keepers().keySet()) {
+      Pulse pulse = context.pulseOf(keeper);
+      if (!keeper.equals(context.self)
+          && (pulse == null || pulse.logVersion() < LogEntry.VERSION)) {
+        return "the keeper "
+            + keeper
+            + (pulse == null
+                ? " does not respond, so its release is not known"
+                : " runs a release before 1.2; upgrade it");
+      }
+    }
+    return entry == null ? null : objectionToExisting(entry, request.isForced(), sequencer);
+  }
+
+  private @Nullable String objectionToExisting(
+      TopicEntry entry, boolean isForced, Sequencer sequencer) {
+    long horizonMs = context.medianClockMs() - entry.spec().retention().maxAgeMs();
+    if (Objects.requireNonNull(sequencer.tablesOf(entry.name())).ends().stream()
+        .anyMatch(end -> LogStream.termOf(end.stream()) == 0 && end.timeMs() >= horizonMs)) {
+      return "it still has events from before its conversion, which no other site could import;"
+          + " wait until they have expired";
+    }
+    List<PeerId> earlier =
+        isForced || !context.topics.has(entry.name())
+            ? List.of()
+            : context.topics.preSiteClientsOf(entry.name());
+    return earlier.isEmpty()
+        ? null
+        : "the peers "
+            + earlier.stream().limit(MAX_NAMED_PEERS).toList()
+            + " have used it in the last ten minutes with a release before 1.2, which could then"
+            + " neither read it nor publish from another site; upgrade them, or force the change";
+  }
+
+  CatalogueRules.Decision resume(TopicEntry entry, Sequencer sequencer) {
+    return entry.site().state() == TopicSite.State.ACTIVE
+        ? CatalogueRules.Decision.done(List.of(entry))
+        : rules.put(
+            entry.version(), entry.with(entry.site().with(TopicSite.State.ACTIVE)), sequencer);
+  }
+}

@@ -1,0 +1,93 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A part of a site's log as another site receives it: the records that it has asked for, and
+ * between them what it must have before it goes on.
+ *
+ * @param batches encoded records
+ * @param needs in the order of their positions
+ */
+public record Shipment(List<Bytes> batches, List<Need> needs) {
+  public static final Shipment EMPTY = new Shipment(List.of(), List.of());
+
+  /** The most needs. One record can have a few for each origin. */
+  public static final int MAX_NEEDS = 8 * OriginVector.MAX_ORIGINS;
+
+  /** What each record and each need counts against the limit of a session, besides its bytes. */
+  public static final int ITEM_BYTES = 512;
+
+  /**
+   * Events that precede a record in the sender's log, and that it does not send.
+   *
+   * @param before the index of that record, or the number of records if it is in a later shipment
+   * @param goneMs 0 if the sender holds the events. Otherwise it lacks those that follow the
+   *     previous need of their origin, and they were published before this time.
+   */
+  public record Need(int before, OriginEnd end, long goneMs) {
+    public boolean isGone() {
+      return goneMs > 0;
+    }
+  }
+
+  /**
+   * The state of the site that sends shipments.
+   *
+   * @param definition see {@link TopicEntry#definitionDigest}
+   */
+  public record Inventory(OriginVector held, @Nullable PeerId leader, long definition) {
+    Wire.Inventory toWire() {
+      var wire = Wire.Inventory.newBuilder().setHeld(held.toWire()).setDefinition(definition);
+      ValueEncoder.setOptional(leader, ValueEncoder::peer, wire::setLeader);
+      return wire.build();
+    }
+
+    static Inventory fromWire(Wire.Inventory wire) throws MalformedException {
+      return new Inventory(
+          OriginVector.fromWire(wire.getHeld()),
+          wire.getLeader().isEmpty() ? null : ValueDecoder.peer(wire.getLeader()),
+          wire.getDefinition());
+    }
+  }
+
+  /** Returns what it counts against the limit of a session. */
+  public long weight() {
+    return batches.stream().mapToLong(Bytes::size).sum()
+        + (long) ITEM_BYTES * (batches.size() + needs.size());
+  }
+
+  Wire.Supply.Builder toWire() {
+    var wire = Wire.Supply.newBuilder();
+    for (Need need : needs) {
+      wire.addNeeds(
+          Wire.Need.newBuilder()
+              .setBefore(need.before)
+              .setEnd(need.end.toWire())
+              .setGoneMs(need.goneMs));
+    }
+    return wire;
+  }
+
+  static Shipment fromWire(Wire.Supply wire, List<Bytes> batches) throws MalformedException {
+    List<Need> needs = new ArrayList<>();
+    for (Wire.Need need : wire.getNeedsList()) {
+      if (need.getBefore() < (needs.isEmpty() ? 0 : needs.getLast().before)
+          || need.getBefore() > batches.size()) {
+        throw new MalformedException("the needs of a shipment are out of order");
+      }
+      needs.add(
+          new Need(
+              need.getBefore(),
+              OriginEnd.fromWire(need.getEnd()),
+              ValueDecoder.number(need.getGoneMs())));
+    }
+    return new Shipment(batches, needs);
+  }
+}

@@ -1,0 +1,260 @@
+package io.kaiku.durable.core;
+
+import static io.kaiku.durable.core.DurableWorld.TOPIC;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.manage.CatalogueOperations;
+import io.kaiku.durable.core.manage.SiteOperations;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.OriginFilter;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.simkit.DurableHistoryChecker.Event;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** The sites of a topic are set, added and removed, and clients choose among them. */
+class SiteChangesSimTest {
+  private static SiteWorld withOrderedTopic(TopicSpec spec, int... keepers) {
+    SiteWorld sites = new SiteWorld(1).start(keepers);
+    sites.perform(CatalogueOperations.declare(defaults -> spec));
+    return sites;
+  }
+
+  @Test
+  void aTopicWithoutSitesGoesToTheSiteOfItsCreator() {
+    SiteWorld sites = new SiteWorld(1).start(1, 1);
+
+    assertThat(sites.attempt("ap", CatalogueOperations.declare(defaults -> DurableWorld.SPEC)))
+        .asString()
+        .contains("could both create");
+    sites.attempt("us", CatalogueOperations.declare(defaults -> DurableWorld.SPEC));
+
+    assertThat(sites.keeper("us").machine().keeps(TOPIC)).isTrue();
+    assertThat(sites.keeper("eu").machine().keeps(TOPIC)).isFalse();
+  }
+
+  @Test
+  void sitesAreAddedAndRemovedUnderLoad() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 3, 1, 1);
+    SimPublisher eu = sites.addPublisher("eu");
+    SimMember billing = sites.addMember("eu", "billing", OriginFilter.UNSTATED);
+    eu.store(200);
+    eu.publishEvery(20);
+
+    sites.perform(SiteWorld.setSites(false, "eu", "us", "ap"));
+    SimPublisher us = sites.addPublisher("us");
+    us.publishEvery(20);
+    sites.world.run(3_000);
+    sites.perform(SiteWorld.setSites(false, "eu", "ap"));
+    sites.world.run(2_000);
+    Stream.of(eu, us).forEach(SimProcess::kill);
+
+    sites.assertFlawless("eu", "ap");
+    assertThat(eu.failures()).isEmpty();
+    assertThat(us.stored).isPositive();
+    assertThat(us.failures()).last().asString().contains("the site has been removed");
+    assertThat(billing.handled)
+        .containsAll(eu.acknowledged)
+        .doesNotContainAnyElementsOf(us.acknowledged);
+    assertThat(sites.log("us")).containsAll(us.acknowledged);
+
+    sites.perform(SiteWorld.setSites(false, "eu", "us", "ap"));
+    sites.addPublisher("us").store(1);
+    sites.assertFlawless();
+  }
+
+  @Test
+  void aNewSiteImportsWhatIsRetainedAndMissesNothing() {
+    var small = new Manifest.Retention(DurableWorld.DAY_MS, 24 << 10, true);
+    SiteWorld sites = withOrderedTopic(DurableWorld.specOf(small, Manifest.Access.OPEN), 1, 1);
+    SimPublisher eu = sites.addPublisher("eu");
+    eu.paddingBytes = 200;
+    sites.world.publishFor(30_000).run(3_000);
+    List<Event> retained = sites.log("eu");
+
+    sites.perform(
+        CatalogueOperations.change(
+            entry -> entry.with(DurableWorld.SPEC).with(entry.site().with(List.of("eu", "us"))),
+            false));
+    SimMember index = sites.addMember("us", "index", OriginFilter.ALL);
+    sites.converge(sites.sites.keySet());
+
+    assertThat(retained.size()).isLessThan((int) eu.stored);
+    assertThat(sites.log("us")).isEqualTo(retained);
+    assertThat(index.missed).isZero();
+    assertThat(sites.keeper("us").losses()).isEmpty();
+  }
+
+  @Test
+  void aSilentSiteStopsEachChangeExceptItsForcedRemoval() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1, 1);
+    sites.destroy("ap");
+
+    assertThat(sites.refusalOf(CatalogueOperations.change(entry -> entry, false)))
+        .contains("the data centre ap");
+    assertThat(sites.refusalOf(CatalogueOperations.delete())).contains("the data centre ap");
+    assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu", "us")))
+        .contains("if the site is lost, force the change");
+    assertThat(
+            sites.perform(
+                SiteOperations.declare(defaults -> DurableWorld.SPEC, List.of("eu", "us", "ap"))))
+        .isPresent();
+
+    assertThat(sites.perform(SiteWorld.setSites(true, "eu", "us")).site().all())
+        .containsExactly("eu", "us");
+    assertThat(sites.perform(CatalogueOperations.delete())).isTrue();
+    assertThat(sites.world.running()).noneMatch(keeper -> keeper.machine().keeps(TOPIC));
+  }
+
+  @Test
+  void aSiteIsRemovedOnlyWhenTheOthersHaveItsEvents() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    SimPublisher us = sites.addPublisher("us");
+    sites.keeper("us").mutedTo = sites.keeper("eu").id::equals;
+    us.store(10);
+    assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu")))
+        .contains("the site us still hands its events over to eu", "repeat the change");
+    sites.world.net.after(10_000, () -> sites.keeper("us").mutedTo = peer -> false);
+
+    sites.perform(SiteWorld.setSites(false, "eu"));
+    sites.destroy("us");
+
+    assertThat(sites.log("eu")).isEqualTo(us.acknowledged);
+  }
+
+  @Test
+  void aRunningClientStaysWithItsKeepersAndANewOneNeedsItsOwnSite() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
+    SimPublisher running = sites.addPublisher("us");
+    running.store(1);
+    sites.perform(SiteWorld.setSites(false, "eu", "us"));
+    sites.awaitActive();
+
+    sites.world.run(3_000);
+    sites.keeper("us").kill();
+    running.store(1);
+    assertThat(sites.addPublisher("us").refusal()).contains("no keeper of the site us responds");
+    assertThat(sites.addPublisher("ap").refusal())
+        .contains("kept in the sites eu, us", "kaiku.durable.site");
+  }
+
+  @Test
+  void aSubscriptionStatesItsOriginsOnce() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    SimMember undecided = sites.addMember("eu", "index", OriginFilter.UNSTATED);
+    sites.world.run(3_000);
+    assertThat(undecided.failure).contains("must state its origins");
+
+    SimMember first = sites.addMember("eu", "index", OriginFilter.ALL);
+    sites.world.runUntil("it has begun", () -> first.ready);
+    first.stop();
+    SimMember other = sites.addMember("eu", "index", OriginFilter.OWN);
+    SimMember inheriting = sites.addMember("eu", "index", OriginFilter.UNSTATED);
+    sites.addPublisher("us").store(1);
+
+    sites.world.runUntil("it has the event of us", () -> !inheriting.handled.isEmpty());
+    assertThat(other.failure)
+        .contains("handles the events of all sites, and not those of its own site");
+  }
+
+  @Test
+  void peersOfEarlierReleasesCanOnlyPublishInTheirOwnSite() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
+    SimPublisher local = sites.addPublisher("eu");
+    SimPublisher distant = sites.addPublisher("ap");
+    SimMember consumer = sites.addMember("eu", "billing", OriginFilter.UNSTATED);
+    Stream.of(local, distant, consumer).forEach(SimProcess::actAsReleaseWithoutSites);
+    Stream.of(local, distant).forEach(publisher -> publisher.store(1));
+    sites.world.run(3_000);
+
+    assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu", "us")))
+        .contains(local.id.toString(), consumer.id.toString(), "force");
+    sites.perform(SiteWorld.setSites(true, "eu", "us"));
+    SimPublisher us = sites.addPublisher("us");
+    us.actAsReleaseWithoutSites();
+    us.store(1);
+    local.store(1);
+    sites.world.run(5_000);
+
+    assertThat(distant.refusal()).contains("refuses");
+    assertThat(consumer.failure).contains("refuse");
+    assertThat(consumer.handled).doesNotContainAnyElementsOf(us.acknowledged);
+    assertThat(sites.keeper("eu").warnings())
+        .anyMatch(
+            text -> text.contains(consumer.id + " is refused, because the topic is replicated"))
+        .anyMatch(
+            text -> text.contains(distant.id + " is refused, because the topic is replicated"));
+    assertThat(
+            sites
+                .world
+                .operator()
+                .ask(sites.keeper("eu"), CatalogueRequest.delete(TOPIC, 1))
+                .text())
+        .contains("only one site");
+  }
+
+  @Test
+  void aMemberOfAnEarlierReleasePreventsSites() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 3, 1);
+    sites.keeper("eu").onPulse =
+        pulse ->
+            new Pulse(
+                pulse.group(),
+                pulse.replica(),
+                1,
+                pulse.clockMs(),
+                pulse.status(),
+                pulse.synced(),
+                pulse.barrier(),
+                pulse.verdict(),
+                pulse.topics(),
+                pulse.servesListeners());
+    sites.world.run(1_000);
+
+    assertThat(sites.refusalOf(SiteWorld.setSites(true, "eu", "us")))
+        .contains("runs a release before 1.2");
+    assertThat(sites.keeper("us").machine().keeps(TOPIC)).isFalse();
+  }
+
+  @Test
+  void whatCannotHaveSitesSaysWhy() {
+    List<String> both = List.of("eu", "us");
+    var spanning = DurableWorld.ordered(1, 3);
+    long version = spanning.operator().find(TOPIC).version();
+    assertThat(
+            spanning
+                .operator()
+                .ask(CatalogueRequest.replicate(TOPIC, version, DurableWorld.SPEC, both, true))
+                .text())
+        .contains("not all in one named data centre");
+
+    var lone = new DurableWorld(1);
+    lone.keepsDeadLetters = true;
+    lone.startKeepers(1, SimKeeper.Order.PUBLISHER, DurableWorld.WEEK, Manifest.Access.OPEN);
+    assertThat(
+            lone.operator()
+                .ask(CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, both, true))
+                .text())
+        .contains("ordered by publisher");
+    assertThat(
+            lone.operator()
+                .ask(CatalogueRequest.replicate("a.postbox", 0, DurableWorld.SPEC, both, true))
+                .text())
+        .contains("it is a postbox");
+    assertThat(
+            lone.operator()
+                .ask(CatalogueRequest.replicate("a", 0, DurableWorld.SPEC, List.of("us"), true))
+                .text())
+        .contains("do not include eu");
+    lone.addPublisher().store(1);
+    version = lone.operator().perform(CatalogueRequest.convert(TOPIC, false)).getFirst().version();
+    assertThat(
+            lone.operator()
+                .ask(CatalogueRequest.replicate(TOPIC, version, DurableWorld.SPEC, both, true))
+                .text())
+        .contains("from before its conversion");
+  }
+}
