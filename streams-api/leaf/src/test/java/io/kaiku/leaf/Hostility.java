@@ -20,6 +20,7 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -229,7 +230,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   private static KeptBatch record(long number, Bytes previous, Bytes batch) {
     try {
       return KeptBatch.of(
-          new KeptBatch.Header(LOG, number, 1, 1, 0, 0, Bytes.EMPTY, previous),
+          new KeptBatch.Header(LOG, number, 1, 1, 0, 0, Bytes.EMPTY, previous, null),
           KeptBatch.decode(batch).signed());
     } catch (MalformedException e) {
       throw new AssertionError(e);
@@ -292,7 +293,8 @@ record Hostility(String name, boolean reads, String reason, Script script) {
                 1,
                 new Manifest.Retention(1_000, 1_000, false),
                 Manifest.Access.OPEN,
-                topicId);
+                topicId,
+                TopicSite.NONE);
         yield new Description(
             describe.client(),
             describe.sentMs(),

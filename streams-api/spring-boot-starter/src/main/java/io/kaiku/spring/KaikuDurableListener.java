@@ -55,6 +55,14 @@ public @interface KaikuDurableListener {
    */
   String[] subjects() default {};
 
+  /**
+   * Returns the sites whose events a subscription of a replicated topic handles: {@code all},
+   * {@code own} or the name of a site. A new subscription of such a topic needs them.
+   *
+   * @see io.kaiku.streams.bus.Origins
+   */
+  String origins() default "";
+
   /** Returns how many calls for different keys may run at a time, up to 4,096. */
   int concurrency() default 1;
 

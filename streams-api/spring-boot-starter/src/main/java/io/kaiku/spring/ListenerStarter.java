@@ -12,6 +12,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.JdbcPositions;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.TimeParser;
@@ -109,6 +110,10 @@ final class ListenerStarter {
       consumer.maxUnacknowledged(options.concurrency());
     }
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
+    String origins = attributes.one("origins", options.origins());
+    if (!origins.isEmpty()) {
+      consumer.origins(Origins.parse(origins));
+    }
     var handler = new ListenerAdapter<>(listener, signature);
     consumers.start(
         topic,

@@ -4,6 +4,7 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;
@@ -54,6 +55,7 @@ public final class DurableConsumerBuilder<T> {
       new ConsumerOptions(
           ConsumerDefaults.ATTEMPTS, ConsumerDefaults.BACKOFF_MS, ConsumerDefaults.TIMEOUT_MS);
   private Start start = Start.beginning();
+  private OriginFilter origins = OriginFilter.UNSTATED;
   private int maxUnacknowledged;
 
   DurableConsumerBuilder(EventLog<T> log, String name) {
@@ -77,6 +79,18 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumerBuilder<T> subject(String pattern) {
     options.addSubject(pattern);
+    return this;
+  }
+
+  /**
+   * Sets the sites whose events the subscription handles. A new subscription of a {@linkplain
+   * TopicDefinition#withSites replicated topic} is refused without them. They are stored with the
+   * subscription: a consumer with other ones fails, and one without any takes the stored ones. A
+   * subscription that has none handles the events of its own site. They can be set before the topic
+   * gets sites.
+   */
+  public DurableConsumerBuilder<T> origins(Origins sites) {
+    origins = log.filterOf(sites);
     return this;
   }
 
@@ -262,7 +276,13 @@ public final class DurableConsumerBuilder<T> {
   private SubscriptionMember.Options memberOptions(
       ConsumerOptions fixed, QueuePolicy policy, String role) {
     return new SubscriptionMember.Options(
-        name, EventLog.checkSubjects(fixed.subjects()), fixed::matches, start.point, policy, role);
+        name,
+        EventLog.checkSubjects(fixed.subjects()),
+        fixed::matches,
+        start.point,
+        policy,
+        role,
+        origins);
   }
 
   private DurableConsumer join(

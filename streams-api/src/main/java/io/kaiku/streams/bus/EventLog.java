@@ -6,6 +6,7 @@ import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.DurableException;
@@ -89,7 +90,33 @@ public class EventLog<T> {
         SubscriptionChange.Kind.OPEN,
         subscription,
         checkSubjects(List.of(subjects)),
-        start);
+        start,
+        OriginFilter.UNSTATED);
+  }
+
+  /**
+   * Creates a subscription with its {@linkplain DurableConsumerBuilder#origins origins}, unless it
+   * exists. One that exists without any gets them. The stage fails if it has other ones.
+   */
+  public final CompletionStage<Done> createSubscription(
+      String subscription, Start start, Origins origins, String... subjects) {
+    return change(
+        "creating",
+        SubscriptionChange.Kind.OPEN,
+        subscription,
+        checkSubjects(List.of(subjects)),
+        start,
+        filterOf(origins));
+  }
+
+  OriginFilter filterOf(Origins origins) {
+    if (origins.filter.site() != null && runtime.module().isExternal(name)) {
+      throw new KaikuException.Misconfigured(
+          "origins",
+          "the topic " + name + " is on Kafka, which does not record the site of an event",
+          "omit the origins");
+    }
+    return origins.filter;
   }
 
   /**
@@ -97,7 +124,13 @@ public class EventLog<T> {
    * second.
    */
   public final CompletionStage<Done> resetSubscription(String subscription, Start start) {
-    return change("resetting", SubscriptionChange.Kind.RESET, subscription, List.of(), start);
+    return change(
+        "resetting",
+        SubscriptionChange.Kind.RESET,
+        subscription,
+        List.of(),
+        start,
+        OriginFilter.UNSTATED);
   }
 
   /**
@@ -118,7 +151,12 @@ public class EventLog<T> {
   /** Deletes a subscription. Its running consumers end with a failure. */
   public final CompletionStage<Done> deleteSubscription(String subscription) {
     return change(
-        "deleting", SubscriptionChange.Kind.DELETE, subscription, List.of(), Start.beginning());
+        "deleting",
+        SubscriptionChange.Kind.DELETE,
+        subscription,
+        List.of(),
+        Start.beginning(),
+        OriginFilter.UNSTATED);
   }
 
   /**
@@ -154,9 +192,11 @@ public class EventLog<T> {
       SubscriptionChange.Kind kind,
       String subscription,
       List<String> subjects,
-      Start start) {
+      Start start,
+      OriginFilter origins) {
     var request =
-        new SubscriptionChange.Request(kind, checkName(subscription), subjects, start.point);
+        new SubscriptionChange.Request(
+            kind, checkName(subscription), subjects, start.point, "", origins);
     return call(
         verb + " the subscription " + subscription,
         () -> backend.change(name, request).thenApply(definition -> Done.getInstance()));

@@ -3,8 +3,10 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.manage.KafkaReport;
 import io.kaiku.durable.core.manage.TopicReport;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
@@ -24,6 +26,8 @@ public final class LogStatus {
   private final Rules rules;
   private final @Nullable PeerId leader;
   private final long lastOffset;
+  private final Optional<String> site;
+  private final List<Site> otherSites;
   private final List<Keeper> keepers;
   private final List<Subscription> subscriptions;
 
@@ -54,6 +58,8 @@ public final class LogStatus {
             report.spec().retention(),
             Optional.of(report.kafkaTopic()));
     this.leader = null;
+    this.site = Optional.empty();
+    this.otherSites = List.of();
     this.lastOffset = status.report().getLastOffset();
     this.keepers = List.of(new Keeper(report.clusterId(), "", status, report.problem()));
     this.subscriptions =
@@ -74,6 +80,12 @@ public final class LogStatus {
             manifest.retention(),
             Optional.empty());
     this.leader = result.leader();
+    boolean isReplicated = manifest.site().isReplicated();
+    this.site = isReplicated ? Optional.of(manifest.site().name()) : Optional.empty();
+    this.otherSites =
+        DeadLetterRecord.isDeadLetters(topic)
+            ? List.of()
+            : manifest.site().others().stream().map(other -> siteOf(other, result)).toList();
     this.lastOffset = result.lastOffset();
     this.keepers =
         Stream.concat(manifest.keepers().keySet().stream(), manifest.retired().stream())
@@ -102,6 +114,22 @@ public final class LogStatus {
         result.manifest().keepers().get(id),
         report,
         refusal == null ? null : refusal.text());
+  }
+
+  /** A keeper that has been deposed without noticing it may report too. */
+  private static Site siteOf(String name, Inspection.Reports result) {
+    return new Site(
+        result.reports().entrySet().stream()
+            .sorted(Comparator.comparing(report -> !report.getKey().equals(result.leader())))
+            .flatMap(report -> report.getValue().report().getSitesList().stream())
+            .filter(report -> report.getSite().equals(name))
+            .findFirst()
+            .orElseGet(
+                () ->
+                    Wire.SiteReport.newBuilder()
+                        .setSite(name)
+                        .setProblem("its state is unknown, because no leader has reported it")
+                        .build()));
   }
 
   /** Returns the name of the topic. */
@@ -168,6 +196,19 @@ public final class LogStatus {
     return limit == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(limit);
   }
 
+  /**
+   * Returns the site of a {@linkplain TopicDefinition#withSites replicated topic} that this status
+   * describes, which is the one that this peer uses.
+   */
+  public Optional<String> site() {
+    return site;
+  }
+
+  /** Returns the other sites of a replicated topic, as this one sees them. */
+  public List<Site> otherSites() {
+    return otherSites;
+  }
+
   /** Returns all keepers, also those that are retired or have not responded. */
   public List<Keeper> keepers() {
     return keepers;
@@ -202,6 +243,55 @@ public final class LogStatus {
 
   private static Optional<Instant> timeOf(long timeMs) {
     return timeMs == 0 ? Optional.empty() : Optional.of(Instant.ofEpochMilli(timeMs));
+  }
+
+  /** Another site of a replicated topic. */
+  public static final class Site {
+    private final Wire.SiteReport report;
+
+    private Site(Wire.SiteReport report) {
+      this.report = report;
+    }
+
+    /** Returns its name. */
+    public String name() {
+      return report.getSite();
+    }
+
+    /**
+     * Returns how many events of the reporting site it has not confirmed. Unless a third site has
+     * them, they would be lost with the reporting one. The number includes those in transit, and
+     * after a restart during an outage, also some that it has.
+     */
+    public long lag() {
+      return report.getUnconfirmed();
+    }
+
+    /** Returns the timestamp of the oldest of those events that is still kept. */
+    public Optional<Instant> oldest() {
+      return timeOf(report.getOldestMs());
+    }
+
+    /**
+     * Returns how many of its events the reporting site has heard of, and has yet to import. It
+     * does not hear of any during an outage.
+     */
+    public long awaited() {
+      return report.getAwaited();
+    }
+
+    /**
+     * Returns why its events are not being imported, or that its definition of the topic differs,
+     * as a clause such as "its keepers do not respond".
+     */
+    public Optional<String> problem() {
+      return Optional.of(report.getProblem()).filter(text -> !text.isEmpty());
+    }
+
+    @Override
+    public String toString() {
+      return name() + " (lag " + lag() + problem().map(text -> "; " + text).orElse("") + ")";
+    }
   }
 
   /** The state of one keeper. Its numbers are 0 if it has not {@linkplain #reported reported}. */
@@ -356,6 +446,13 @@ public final class LogStatus {
     /** Returns its name. */
     public String name() {
       return status.getName();
+    }
+
+    /** Returns the sites whose events it handles, if it has stated them. */
+    public Optional<Origins> origins() {
+      return Optional.of(new OriginFilter(status.getOrigins()))
+          .filter(OriginFilter::isStated)
+          .map(Origins::new);
     }
 
     /** Returns the number of its running consumers. */

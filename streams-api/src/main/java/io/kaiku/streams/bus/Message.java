@@ -59,6 +59,15 @@ public interface Message<T> {
   /** Returns the data centre that the publisher has announced, or an empty string. */
   String dataCentre();
 
+  /**
+   * Returns the site in which an event of a {@linkplain TopicDefinition#withSites replicated topic}
+   * was published. It is empty for other events, and in that site also for those that were stored
+   * before the topic became replicated.
+   */
+  default String site() {
+    return "";
+  }
+
   /** Returns the message ID, which is the same at every subscriber. */
   Bytes id();
 
@@ -121,7 +130,8 @@ public interface Message<T> {
   /**
    * Returns when the event was sent, if it is ordered. That is the publisher's time for a live
    * event, and its estimate of the keepers' time for a stored one. An event with an {@link #offset}
-   * has the time at which the keepers accepted it.
+   * has the time at which the keepers accepted it. In a replicated topic, those are the keepers of
+   * its {@link #site}.
    */
   Optional<Instant> publishedAt();
 

@@ -95,6 +95,11 @@ record PendingMessage<T, J extends Job<J>>(
   }
 
   @Override
+  public String site() {
+    return message.site();
+  }
+
+  @Override
   public Bytes id() {
     return message.id();
   }

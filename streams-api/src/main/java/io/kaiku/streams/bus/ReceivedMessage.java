@@ -30,6 +30,7 @@ record ReceivedMessage<T>(
     Bytes plainId,
     long offset,
     String service,
+    String site,
     @Nullable Turn turn,
     RunningOperation operation)
     implements Message<T> {
@@ -42,7 +43,7 @@ record ReceivedMessage<T>(
       long offset,
       String service,
       @Nullable Turn turn) {
-    this(event, attributes, position, plainId, offset, service, turn, RunningOperation.NONE);
+    this(event, attributes, position, plainId, offset, service, "", turn, RunningOperation.NONE);
   }
 
   /** One call of a handler for the event. */
@@ -70,7 +71,7 @@ record ReceivedMessage<T>(
 
   Message<T> within(RunningOperation processing) {
     return new ReceivedMessage<>(
-        event, attributes, position, plainId, offset, service, turn, processing);
+        event, attributes, position, plainId, offset, service, site, turn, processing);
   }
 
   @Override

@@ -76,7 +76,8 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
       }
       case Replay.Records(List<StoredEvent> events) -> records = events.iterator();
       case Replay.Missed(StreamId stream, long first, long last) ->
-          reportMissed(new EventRef(stream, last), last - first + 1);
+          reportMissed(describe(new EventRef(stream, last)), last - first + 1);
+      case Replay.NotImported(long count) -> reportMissed("origin: another site", count);
       case Replay.Failed(String cause, boolean isDenied) ->
           throw log.unavailable("a replay", cause, isDenied);
       case Replay.Completed() -> {
@@ -111,7 +112,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
     return message;
   }
 
-  private void reportMissed(EventRef last, long count) {
+  private void reportMissed(String last, long count) {
     long total = missedLog.record(count, log.runtime.tools().clock().nowMs());
     if (total > 0) {
       LOG.atWarn()
@@ -121,7 +122,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
                   + " copy; latest {}",
               log.name(),
               total,
-              describe(last));
+              last);
     }
     decoder.onMissed(count);
     options.onMissed().accept(count);

@@ -9,6 +9,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.observe.RunningOperation;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -52,7 +53,7 @@ final class StoredEventDecoder<T> {
               from.stream(),
               from.first(),
               from.firstSeqno(),
-              from.timeMs(),
+              from.site().isEmpty() ? from.timeMs() : from.siteTimeMs(),
               from.stream().author(),
               System.currentTimeMillis());
     }
@@ -85,7 +86,16 @@ final class StoredEventDecoder<T> {
     }
     long offset = firstOffset == 0 ? 0 : firstOffset + event.index();
     String service = decoder.serviceOfStored(from.service(), decoded.from(), attributes);
-    return new ReceivedMessage<>(decoded, attributes, position, Bytes.EMPTY, offset, service, turn);
+    return new ReceivedMessage<>(
+        decoded,
+        attributes,
+        position,
+        Bytes.EMPTY,
+        offset,
+        service,
+        from.site(),
+        turn,
+        RunningOperation.NONE);
   }
 
   private Delivery<T> rejected(String topic, String author, Bytes payload) {

@@ -79,29 +79,49 @@ public final class TopicCatalogue {
     PeerAccess.assumedNamesOf(peer).checkTopic(name);
     return call("declaring the topic " + name, name, () -> sendDeclaration(definition))
         .thenApply(
-            spec -> {
-              spec.ifPresentOrElse(
-                  found -> compare(definition, TopicDefinition.from(name, found)),
-                  () -> acceptUnordered(definition));
+            actual -> {
+              actual.ifPresentOrElse(
+                  found -> compare(definition, found), () -> acceptUnordered(definition));
               return Done.getInstance();
             });
   }
 
-  private CompletionStage<Optional<TopicSpec>> sendDeclaration(TopicDefinition definition) {
+  private CompletionStage<Optional<TopicDefinition>> sendDeclaration(TopicDefinition definition) {
     String name = definition.name();
     return module.isExternal(name)
-        ? module.external().declare(name, definition::applyTo).thenApply(Optional::of)
+        ? module
+            .external()
+            .declare(name, withoutSites(definition)::applyTo)
+            .thenApply(spec -> Optional.of(TopicDefinition.from(name, spec)))
         : declarations
-            .submit(() -> client.declare(name, definition::applyTo))
-            .thenApply(entry -> entry.map(TopicEntry::spec));
+            .submit(() -> client.declare(name, definition::applyTo, definition.sites()))
+            .thenApply(entry -> entry.map(TopicDefinition::from));
+  }
+
+  private static TopicDefinition withoutSites(TopicDefinition onKafka) {
+    if (!onKafka.sites().isEmpty()) {
+      throw new DurableException.Refused(
+          "the topic "
+              + onKafka.name()
+              + " cannot have sites, because it is on Kafka, whose brokers do not import from each"
+              + " other",
+          "replicate it with Kafka's own tools, or keep it at keepers",
+          false);
+    }
+    return onKafka;
   }
 
   /**
    * Changes a topic atomically. A shorter retention deletes the events beyond it.
    *
+   * <p>A replicated topic is changed in one site after the other, and only while all of them
+   * respond. A new site imports what the others retain. A removed site refuses further events, and
+   * the stage completes when the others have all that it has. Its copy of the topic stays, so that
+   * its subscriptions can finish.
+   *
    * @param change returns the new definition for the current one. The properties that its result
-   *     does not state stay as they are. It must not block, and is called again if another change
-   *     has come first.
+   *     does not state stay as they are. It must not block, and is called again for each site, and
+   *     if another change has come first.
    * @return the new definition. The stage fails with {@link DurableException.NoTopic} if the topic
    *     does not exist.
    */
@@ -109,20 +129,27 @@ public final class TopicCatalogue {
       String name, UnaryOperator<TopicDefinition> change) {
     TopicDefinition.checkName(name);
     Objects.requireNonNull(change, "change");
-    UnaryOperator<TopicSpec> rules = spec -> changed(name, spec, change);
+    UnaryOperator<TopicSpec> onKafka =
+        spec -> withoutSites(changed(TopicDefinition.from(name, spec), change)).applyTo(spec);
+    UnaryOperator<TopicEntry> atKeepers =
+        entry -> changed(TopicDefinition.from(entry), change).applyTo(entry);
     return call(
-            "changing the topic " + name,
-            name,
-            () ->
-                module.isExternal(name)
-                    ? module.external().alter(name, rules)
-                    : client.change(name, rules).thenApply(TopicEntry::spec))
-        .thenApply(spec -> TopicDefinition.from(name, spec));
+        "changing the topic " + name,
+        name,
+        () ->
+            module.isExternal(name)
+                ? module
+                    .external()
+                    .alter(name, onKafka)
+                    .thenApply(spec -> TopicDefinition.from(name, spec))
+                : client
+                    .change(name, atKeepers, false, progress -> {})
+                    .thenApply(TopicDefinition::from));
   }
 
   /**
    * Deletes a topic with its events, subscriptions and dead letters. A later topic with the same
-   * name inherits none of them.
+   * name inherits none of them. A replicated topic is deleted in all its sites, which must respond.
    *
    * @return whether the topic has existed
    */
@@ -145,7 +172,8 @@ public final class TopicCatalogue {
           .thenApply(found -> found.map(spec -> TopicDefinition.from(name, spec)));
     }
     return call("finding the topic " + name, name, () -> client.find(name))
-        .thenApply(entry -> Optional.of(definitionOf(entry.orElseThrow(() -> unordered(name)))))
+        .thenApply(
+            entry -> Optional.of(TopicDefinition.from(entry.orElseThrow(() -> unordered(name)))))
         .exceptionallyCompose(
             failure ->
                 ApiFutures.cause(failure) instanceof DurableException.NoTopic
@@ -162,7 +190,7 @@ public final class TopicCatalogue {
                     entries ->
                         entries.stream()
                             .filter(entry -> !module.isExternal(entry.name()))
-                            .map(TopicCatalogue::definitionOf)
+                            .map(TopicDefinition::from)
                             .toList())
             : CompletableFuture.completedFuture(List.of());
     for (String name : module.externalTopics()) {
@@ -174,20 +202,17 @@ public final class TopicCatalogue {
         topics -> topics.stream().sorted(Comparator.comparing(TopicDefinition::name)).toList());
   }
 
-  private static TopicDefinition definitionOf(TopicEntry entry) {
-    return TopicDefinition.from(entry.name(), entry.spec());
-  }
-
-  private static TopicSpec changed(
-      String name, TopicSpec current, UnaryOperator<TopicDefinition> change) {
-    TopicDefinition wanted = change.apply(TopicDefinition.from(name, current));
+  private static TopicDefinition changed(
+      TopicDefinition current, UnaryOperator<TopicDefinition> change) {
+    String name = current.name();
+    TopicDefinition wanted = change.apply(current);
     if (!wanted.name().equals(name)) {
       throw new KaikuException.Misconfigured(
           "change",
           "the topic " + name + " cannot be renamed to " + wanted.name(),
           "return a definition with the same name");
     }
-    return wanted.applyTo(current);
+    return wanted;
   }
 
   /**

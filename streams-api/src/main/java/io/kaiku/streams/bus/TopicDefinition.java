@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
@@ -49,6 +50,9 @@ public final class TopicDefinition {
 
   private final String name;
   private final Map<Property, Object> stated;
+
+  /** Empty unless they are stated. */
+  private final List<String> sites;
 
   private enum Property {
     MAX_AGE,
@@ -108,7 +112,8 @@ public final class TopicDefinition {
     }
   }
 
-  private TopicDefinition(String name, Map<Property, Object> stated) {
+  private TopicDefinition(String name, Map<Property, Object> stated, List<String> sites) {
+    this.sites = sites;
     this.name = name;
     this.stated = stated;
   }
@@ -121,7 +126,12 @@ public final class TopicDefinition {
    */
   public static TopicDefinition of(String name) {
     checkName(name);
-    return new TopicDefinition(name, new EnumMap<>(Property.class));
+    return new TopicDefinition(name, new EnumMap<>(Property.class), List.of());
+  }
+
+  static TopicDefinition from(TopicEntry entry) {
+    return new TopicDefinition(
+        entry.name(), from(entry.name(), entry.spec()).stated, entry.site().all());
   }
 
   static TopicDefinition from(String name, TopicSpec spec) {
@@ -129,7 +139,7 @@ public final class TopicDefinition {
     for (Property property : Property.values()) {
       all.put(property, property.in(spec));
     }
-    return new TopicDefinition(name, all);
+    return new TopicDefinition(name, all, List.of());
   }
 
   static void checkName(String name) {
@@ -210,6 +220,28 @@ public final class TopicDefinition {
   }
 
   /**
+   * Returns a copy that is <em>replicated</em>: each of these data centres keeps the topic at its
+   * own keeper or group, and imports the events of the others. A site thus stores and consumes at
+   * local speed, also while it is cut off. Every site gets each event once, and after all events
+   * that its own site had when it was published. Concurrent events can have different orders in
+   * different sites.
+   *
+   * <p>Offsets, subscriptions, dead letters and event IDs are local to a site, and a subscription
+   * must state its {@link Origins}. The events that no other site has imported are lost with their
+   * site. A replicated topic stays one, but can be reduced to a single site.
+   *
+   * @param sites the names of 1 to 16 data centres
+   */
+  public TopicDefinition withSites(String... sites) {
+    String objection = TopicSite.objectionTo(List.of(sites));
+    if (objection != null) {
+      throw new KaikuException.Misconfigured(
+          "sites", "the sites of topic " + name + " cannot be " + List.of(sites), objection);
+    }
+    return new TopicDefinition(name, stated, TopicSite.sorted(List.of(sites)));
+  }
+
+  /**
    * Returns a copy to which only these peers may publish.
    *
    * @param peers up to 1,024, or null for no list
@@ -277,6 +309,11 @@ public final class TopicDefinition {
     return (int) valueOf(Property.DATA_CENTRES);
   }
 
+  /** Returns the sites in their natural order, or an empty list if it is not replicated. */
+  public List<String> sites() {
+    return sites;
+  }
+
   /** Returns the list of publishers, if it has one. */
   public Optional<Set<PeerId>> publishers() {
     return listOf(Property.PUBLISHERS).toSet();
@@ -290,6 +327,12 @@ public final class TopicDefinition {
   /** Returns the list of managers, if it has one. */
   public Optional<Set<PeerId>> managers() {
     return listOf(Property.MANAGERS).toSet();
+  }
+
+  /** Returns an entry with the stated properties and sites, and with the others from a base. */
+  TopicEntry applyTo(TopicEntry base) {
+    return base.with(applyTo(base.spec()))
+        .with(sites.isEmpty() ? base.site() : base.site().with(sites));
   }
 
   /** Returns a specification with the stated properties, and with the others from a base. */
@@ -343,6 +386,9 @@ public final class TopicDefinition {
             differences.add(property + " is " + found + " instead of " + value);
           }
         });
+    if (!sites.isEmpty() && !sites.equals(actual.sites)) {
+      differences.add("the sites are " + actual.sites + " instead of " + sites);
+    }
     return differences;
   }
 
@@ -357,7 +403,7 @@ public final class TopicDefinition {
   private TopicDefinition with(Property property, Object value) {
     Map<Property, Object> changed = new EnumMap<>(stated);
     changed.put(property, value);
-    return new TopicDefinition(name, changed);
+    return new TopicDefinition(name, changed, sites);
   }
 
   private TopicDefinition withList(Property property, @Nullable Set<PeerId> peers) {
@@ -396,16 +442,22 @@ public final class TopicDefinition {
   public boolean equals(@Nullable Object other) {
     return other instanceof TopicDefinition that
         && name.equals(that.name)
-        && stated.equals(that.stated);
+        && stated.equals(that.stated)
+        && sites.equals(that.sites);
   }
 
   @Override
   public int hashCode() {
-    return Objects.hash(name, stated);
+    return Objects.hash(name, stated, sites);
   }
 
   @Override
   public String toString() {
-    return "TopicDefinition(" + name + ", " + stated + ")";
+    return "TopicDefinition("
+        + name
+        + ", "
+        + stated
+        + (sites.isEmpty() ? "" : ", sites=" + sites)
+        + ")";
   }
 }

@@ -3,8 +3,10 @@ package io.kaiku.streams.bus;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.UnaryOperator;
@@ -26,7 +28,13 @@ final class Catalogues {
   }
 
   static CompletionStage<Optional<TopicEntry>> declare(EventBus bus, String name) {
-    return catalogueOf(bus).declare(name, UnaryOperator.identity());
+    return catalogueOf(bus).declare(name, UnaryOperator.identity(), List.of());
+  }
+
+  static CompletionStage<TopicEntry> change(
+      EventBus bus, String name, UnaryOperator<TopicSpec> change) {
+    return catalogueOf(bus)
+        .change(name, entry -> entry.with(change.apply(entry.spec())), false, text -> {});
   }
 
   static String idsOf(EventBus... buses) {

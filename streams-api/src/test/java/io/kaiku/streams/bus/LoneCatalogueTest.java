@@ -1,6 +1,7 @@
 package io.kaiku.streams.bus;
 
 import static io.kaiku.streams.bus.Catalogues.catalogueOf;
+import static io.kaiku.streams.bus.Catalogues.change;
 import static io.kaiku.streams.bus.Catalogues.declare;
 import static io.kaiku.streams.bus.Catalogues.idsOf;
 import static io.kaiku.streams.bus.Catalogues.keeperIn;
@@ -116,9 +117,9 @@ class LoneCatalogueTest {
     EventBus unrestricted = BUSES.start("eu", closed, shop);
     assertThat(Poll.done(declare(shop, "b"))).isPresent();
     var closedToAll = new Manifest.Access(null, List.of(), null);
-    Poll.done(catalogueOf(shop).declare("secret", spec -> spec.withAccess(closedToAll)));
+    Poll.done(catalogueOf(shop).declare("secret", spec -> spec.withAccess(closedToAll), List.of()));
     assertDenied(catalogueOf(shop).delete("secret"));
-    assertDenied(catalogueOf(shop).change("secret", spec -> spec.withAccess(Manifest.Access.OPEN)));
+    assertDenied(change(shop, "secret", spec -> spec.withAccess(Manifest.Access.OPEN)));
     assertThat(Poll.done(catalogueOf(shop).delete("b"))).isTrue();
     Poll.done(unrestricted.stop());
 
@@ -205,8 +206,7 @@ class LoneCatalogueTest {
 
     var access = new Manifest.Access(null, List.of(keeper.peer().id()), null);
     Poll.done(
-        catalogueOf(keeper)
-            .change("orders", spec -> new TopicSpec(spec.retention(), access, 0, 0, 0, 0)));
+        change(keeper, "orders", spec -> new TopicSpec(spec.retention(), access, 0, 0, 0, 0)));
 
     Poll.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
     EventBus shop = BUSES.start("eu", "", keeper, screen);

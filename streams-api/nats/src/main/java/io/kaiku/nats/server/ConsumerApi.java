@@ -141,7 +141,8 @@ final class ConsumerApi {
                     config.name(),
                     subjects,
                     start,
-                    config.toString())));
+                    config.toString(),
+                    config.origins())));
     if (!opened.subjects().equals(subjects)) {
       throw cannotChange("filter");
     }

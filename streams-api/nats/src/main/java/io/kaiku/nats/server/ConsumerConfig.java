@@ -4,7 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
@@ -54,6 +56,8 @@ final class ConsumerConfig {
   private static final List<String> FIXED =
       List.of("deliver_policy", "opt_start_seq", "opt_start_time", "ack_policy");
 
+  private static final String ORIGINS = "kaiku.origins";
+
   private final String topic;
   private final ObjectNode json;
   private final List<String> filters;
@@ -67,6 +71,18 @@ final class ConsumerConfig {
             .map(filter -> filter.asText(""))
             .filter(filter -> !filter.isEmpty())
             .toList();
+  }
+
+  /** Returns the sites whose events it handles in a replicated topic, which its metadata states. */
+  OriginFilter origins() {
+    String given = json.path("metadata").path(ORIGINS).asText("").strip();
+    try {
+      return given.isEmpty() ? OriginFilter.UNSTATED : OriginFilter.parse(given);
+    } catch (IllegalArgumentException e) {
+      throw Causes.attach(
+          ApiError.invalid("the metadata " + ORIGINS + " must be all, own or the name of a site"),
+          e);
+    }
   }
 
   /**

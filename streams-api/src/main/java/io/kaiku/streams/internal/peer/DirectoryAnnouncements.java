@@ -36,6 +36,14 @@ final class DirectoryAnnouncements implements DurableModule.Announcements {
     return addressesOf(directory.index().possibleProvidersOf(claim));
   }
 
+  @Override
+  public List<PeerId> providersIn(String dataCentre, Claim claim) {
+    return directory.index().providersOf(claim).stream()
+        .filter(offer -> offer.dataCentre().equals(dataCentre))
+        .map(Offer::peer)
+        .toList();
+  }
+
   private static Map<PeerId, List<Multiaddr>> addressesOf(List<Offer> offers) {
     Map<PeerId, List<Multiaddr>> providers = new LinkedHashMap<>();
     offers.forEach(offer -> providers.put(offer.peer(), offer.addresses()));

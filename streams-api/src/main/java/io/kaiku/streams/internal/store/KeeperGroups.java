@@ -30,8 +30,8 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /**
- * Inspects and changes keeper groups, and converts their topics. All methods block. A change
- * returns once the keepers have accepted it, and they complete it by themselves.
+ * Inspects and changes keeper groups, converts their topics, and repairs their sites. All methods
+ * block. A change returns once the keepers have accepted it, and they complete it by themselves.
  *
  * <p>Keepers are written as {@link NamedKeeper} describes. The parameter {@code via} names any
  * member of the group, and may be empty if this peer is one or the network has only one group.
@@ -177,6 +177,27 @@ public final class KeeperGroups {
    */
   public String convert(String topic, boolean isForced) {
     return begin(progress -> catalogue.convert(topic, isForced, progress));
+  }
+
+  /**
+   * Sets the sites of a topic, even if a site that leaves is silent or has events that the others
+   * lack, or peers of earlier releases use the topic.
+   */
+  public void forceSites(String topic, List<String> sites) {
+    var unused =
+        join(
+            catalogue.change(
+                topic, entry -> entry.with(entry.site().with(sites)), true, text -> {}));
+  }
+
+  /** Lets a new or restored site take events without waiting for the other sites. */
+  public void resume(String topic, String site) {
+    var unused = join(catalogue.resume(topic, site));
+  }
+
+  /** Deletes one site's copy of a replicated topic, and returns whether it had one. */
+  public boolean deleteInSite(String topic, String site) {
+    return join(catalogue.deleteInSite(topic, site));
   }
 
   private GroupReport change(GroupStatus group, UnaryOperator<GroupPlan> edit) {

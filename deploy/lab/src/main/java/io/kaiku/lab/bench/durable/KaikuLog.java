@@ -56,7 +56,7 @@ final class KaikuLog implements LogClient {
   void declare() {
     for (String name : topicSet.names()) {
       CommandFutures.await(
-          catalogue().declare(name, UnaryOperator.identity()),
+          catalogue().declare(name, UnaryOperator.identity(), List.of()),
           "creating " + name,
           CATALOGUE_TIMEOUT_S);
     }

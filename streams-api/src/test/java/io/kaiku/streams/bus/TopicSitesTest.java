@@ -1,0 +1,197 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A replicated topic through the API, with a lone keeper and a service in each of two sites. */
+class TopicSitesTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TopicDefinition ORDERS = TopicDefinition.of("orders").withSites("us", "eu");
+
+  private EventBus euKeeper;
+  private EventBus eu;
+  private EventBus us;
+
+  @BeforeEach
+  void start(@TempDir Path directory) {
+    euKeeper = BUSES.start("eu", keeperIn(directory.resolve("eu")));
+    EventBus usKeeper = BUSES.start("us", keeperIn(directory.resolve("us")), euKeeper);
+    eu = BUSES.start("eu", "", euKeeper, usKeeper);
+    us = BUSES.start("us", "", usKeeper, euKeeper);
+    Poll.until(
+        "both keepers are known",
+        () ->
+            Stream.of(eu, us)
+                .allMatch(
+                    bus ->
+                        PeerAccess.servicesOf(bus.peer())
+                                .environment()
+                                .directory()
+                                .index()
+                                .providersOf(DurableModule.catalogueOf("orders"))
+                                .size()
+                            == 2));
+  }
+
+  private static String keeperIn(Path directory) {
+    return "kaiku.durable { catalogue { enabled = on, managers = all }, directory = "
+        + ConfigUtil.quoteString(directory.toString())
+        + " }";
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  private static DurableTopic<String> orders(EventBus bus) {
+    return bus.topic("orders", Codec.utf8()).durable();
+  }
+
+  private static List<Message<String>> consume(EventBus bus, String name, Origins origins) {
+    List<Message<String>> handled = new CopyOnWriteArrayList<>();
+    Poll.done(orders(bus).consumer(name).origins(origins).start(handled::add).ready());
+    return handled;
+  }
+
+  @Test
+  void eachSiteHandlesTheOriginsThatItsSubscriptionsState() {
+    Stream.of(eu, us).map(bus -> bus.catalogue().declare(ORDERS)).toList().forEach(Poll::done);
+    List<Message<String>> billing = consume(us, "billing", Origins.ownSite());
+    List<Message<String>> index = consume(us, "index", Origins.allSites());
+
+    Stored created = Poll.done(orders(eu).publish("created", Meta.key("1")));
+    Poll.until("us has seen it", () -> index.size() == 1);
+    Poll.done(orders(us).publish("cancelled", Meta.key("1")));
+    List<Message<String>> fromUs = consume(eu, "billing-us", Origins.site("us"));
+    Poll.until(
+        "both sites have the second",
+        () -> index.size() == 2 && !billing.isEmpty() && !fromUs.isEmpty());
+
+    assertThat(index).extracting(Message::site).containsExactly("eu", "us");
+    assertThat(index.getFirst().publishedAt()).contains(created.publishedAt());
+    assertThat(billing).extracting(Message::value).containsExactly("cancelled");
+    assertThat(fromUs).extracting(Message::value).containsExactly("cancelled");
+    assertThat(Poll.done(us.catalogue().list()))
+        .singleElement()
+        .extracting(TopicDefinition::sites)
+        .isEqualTo(List.of("eu", "us"));
+    assertThatThrownBy(() -> Poll.done(orders(eu).createSubscription("audit", Start.now())))
+        .hasMessageContaining("must state its origins");
+    assertThatThrownBy(
+            () -> Poll.done(orders(us).createSubscription("index", Start.now(), Origins.ownSite())))
+        .hasMessageContaining("handles the events of all sites");
+  }
+
+  @Test
+  void aSiteGoesOnWithoutTheOtherAndReportsWhatThatLacks() {
+    Poll.done(eu.catalogue().declare(ORDERS));
+    Poll.done(orders(us).publish("first"));
+    Poll.until(
+        "eu has confirmed it",
+        () -> Poll.done(orders(us).status()).otherSites().getFirst().lag() == 0);
+    Poll.done(euKeeper.stop());
+
+    Stored second = Poll.done(orders(us).publish("second"));
+    Poll.done(us.catalogue().declare(ORDERS));
+    Poll.done(orders(us).createSubscription("billing", Start.beginning(), Origins.ownSite()));
+
+    Poll.until(
+        "the outage is reported",
+        () -> Poll.done(orders(us).status()).otherSites().getFirst().problem().isPresent());
+    LogStatus status = Poll.done(orders(us).status());
+    assertThat(status.site()).contains("us");
+    assertThat(status.otherSites())
+        .singleElement()
+        .returns("eu", LogStatus.Site::name)
+        .returns(1L, LogStatus.Site::lag)
+        .returns(Optional.of(second.publishedAt()), LogStatus.Site::oldest);
+    assertThat(status.subscriptions().getFirst().origins()).contains(Origins.ownSite());
+  }
+
+  @Test
+  void deadLettersStayInTheSiteOfTheirSubscription() {
+    Poll.done(eu.catalogue().declare(ORDERS));
+    var attempts = new AtomicInteger();
+    var unused =
+        orders(us)
+            .consumer("index")
+            .origins(Origins.allSites())
+            .retry(1, Duration.ZERO)
+            .start(
+                message -> {
+                  if (attempts.incrementAndGet() == 1) {
+                    throw new IllegalStateException("not yet");
+                  }
+                });
+    List<Message<DeadLetter>> letters = new CopyOnWriteArrayList<>();
+    var unusedLetters = orders(us).deadLetters().consumer("operator").start(letters::add);
+
+    Poll.done(orders(eu).publish("created"));
+    Poll.until("there is a dead letter", () -> !letters.isEmpty());
+    Poll.done(orders(us).retryDeadLetters(List.of(letters.getFirst())));
+
+    Poll.until("it is retried", () -> attempts.get() == 2);
+    assertThat(Poll.done(orders(eu).deadLetters().status()).lastOffset()).isZero();
+  }
+
+  @Test
+  void aRunningPeerKeepsItsSiteWhenTheTopicGetsSitesAndAnotherNamesOne() {
+    Poll.done(eu.catalogue().declare(TopicDefinition.of("orders")));
+    Poll.done(orders(us).publish("before"));
+
+    assertThat(Poll.done(eu.catalogue().change("orders", topic -> ORDERS)).sites())
+        .containsExactly("eu", "us");
+
+    assertThat(Poll.done(orders(us).status()).site()).contains("eu");
+    EventBus guest = BUSES.start("ap", "kaiku.durable.site = us", us);
+    List<Message<String>> index = consume(guest, "index", Origins.allSites());
+    Poll.until("the new site has the earlier event", () -> !index.isEmpty());
+    assertThat(index.getFirst().site()).isEqualTo("eu");
+    assertThat(Poll.done(orders(guest).status()).site()).contains("us");
+  }
+
+  @Test
+  void invalidSitesAreRefusedWithTheirCause() {
+    assertThatThrownBy(() -> ORDERS.withSites()).hasMessageContaining("1 to 16 sites");
+    assertThatThrownBy(() -> ORDERS.withSites("eu", "")).hasMessageContaining("1 to 64 bytes");
+    assertThatThrownBy(() -> Origins.parse(" ")).hasMessageContaining("use all, own or the name");
+    assertThatThrownBy(() -> Poll.done(eu.catalogue().declare(ORDERS.withSites("eu", "sa"))))
+        .hasMessageContaining("the data centre sa")
+        .hasMessageContaining("[eu, us]");
+    assertThatThrownBy(
+            () ->
+                Poll.done(
+                    eu.catalogue()
+                        .declare(TopicDefinition.of("mail.postbox").withSites("eu", "us"))))
+        .hasMessageContaining("it is a postbox");
+    assertThat(Poll.done(eu.catalogue().list())).isEmpty();
+    assertThat(Stream.of(Origins.allSites(), Origins.ownSite(), Origins.site("all")))
+        .allMatch(origins -> Origins.parse(origins.toString()).equals(origins))
+        .doesNotHaveDuplicates();
+  }
+}
