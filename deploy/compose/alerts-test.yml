@@ -96,6 +96,8 @@ tests:
       - {series: 'kaiku_keeper_unavailable{topic="orders"}', values: 0x19 50 0 50 0 50 50 0x5}
       - {series: 'kaiku_keeper_under_replicated{topic="orders"}', values: 5000x30}
       - {series: 'kaiku_keeper_up_to_date{topic="orders"}', values: 1x30}
+      - {series: 'kaiku_site_oldest_age_seconds{topic="orders", site="us"}', values: 0x20 60 120 180 1x7}
+      - {series: 'kaiku_site_problem{topic="orders", site="us"}', values: 0x20 1x2 0x7}
       - {series: 'kaiku_keeper_refusing{topic="orders", reason="disk_full"}', values: 0x30}
       - {series: 'kaiku_keeper_refusing{topic="old", reason="retired"}', values: 1x30}
       - {series: 'kaiku_events_total{event="store.damaged"}', values: 1x30}
@@ -118,6 +120,9 @@ tests:
       - {series: 'kaiku_keeper_unavailable{topic="orders"}', values: 1x30}
       - {series: 'kaiku_keeper_under_replicated{topic="orders"}', values: 0+60x30}
       - {series: 'kaiku_keeper_up_to_date{topic="orders"}', values: 0x30}
+      - {series: 'kaiku_site_oldest_age_seconds{instance="a", topic="orders", site="us"}', values: 2000+60x30}
+      - {series: 'kaiku_site_oldest_age_seconds{instance="b", topic="orders", site="us"}', values: 0x30}
+      - {series: 'kaiku_site_problem{instance="a", topic="orders", site="ap"}', values: 1x30}
       - {series: 'kaiku_keeper_refusing{topic="orders", reason="disk_full"}', values: 0x22 1 0x7}
       - {series: 'kaiku_keeper_refusing{topic="orders", reason="store_failed"}', values: 0x15 1 0x14}
       - {series: 'kaiku_events_total{event="store.damaged"}', values: _x20 1x10}
@@ -140,6 +145,8 @@ tests:
           - {labels: '{alertname="KaikuDeadLetters"}', value: 1}
           - {labels: '{alertname="KaikuEventsUnavailable"}', value: 1}
           - {labels: '{alertname="KaikuEventsUnderReplicated"}', value: 1}
+          - {labels: '{alertname="KaikuSiteBehind"}', value: 2}
+          - {labels: '{alertname="KaikuSiteNearRetention"}', value: 1}
           - {labels: '{alertname="KaikuKeeperOutOfTouch"}', value: 1}
           - {labels: '{alertname="KaikuStoreFull"}', value: 1}
           - {labels: '{alertname="KaikuStoreFailed"}', value: 1}

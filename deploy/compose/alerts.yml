@@ -202,6 +202,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} holds events of {{ $labels.topic }} that have too few copies"
 
+      # The leader of each site reports what the other sites lack of its events.
+      - alert: KaikuSiteBehind
+        expr: max by (topic, site) (kaiku_site_oldest_age_seconds > 300 or kaiku_site_problem > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The site {{ $labels.site }} does not keep up with {{ $labels.topic }}; `kaiku topics status` names the cause"
+
+      - alert: KaikuSiteNearRetention
+        expr: >-
+          max by (topic, site) (kaiku_site_oldest_age_seconds / ignoring (site) group_left kaiku_keeper_retention_seconds) > 0.5
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Events of {{ $labels.topic }} will soon be deleted, although the site {{ $labels.site }} has not imported them"
+
       - alert: KaikuKeeperOutOfTouch
         expr: max by (instance) (1 - kaiku_keeper_up_to_date) > 0
         for: 5m

@@ -53,6 +53,7 @@ final class ConsumeEndpoint {
                     .duration("backoffMs", 0, MAX_DURATION_MS)
                     .orElse(Duration.ofMillis(ConsumerDefaults.BACKOFF_MS)));
     given.all("subject").forEach(builder::subject);
+    DurableFormat.origins(call).ifPresent(builder::origins);
     streams.serve(
         call,
         client -> {

@@ -14,10 +14,12 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.codec.Codec;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
@@ -103,7 +105,7 @@ final class DurableApi {
         topicRoute("POST", SUBSCRIPTION + "/retry", recovery::retry)
             .withParameters("letter", "from"),
         topicRoute("PUT", SUBSCRIPTION, DurableApi::create)
-            .withParameters("from", "subject")
+            .withParameters("from", "subject", "origins")
             .forServices(DurableApi::consume),
         topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset)
             .withParameters("from")
@@ -113,6 +115,7 @@ final class DurableApi {
             .withParameters(
                 "from",
                 "subject",
+                "origins",
                 "concurrency",
                 "attempts",
                 "backoffMs",
@@ -254,12 +257,14 @@ final class DurableApi {
     String[] subjects = call.parameters().all("subject").toArray(String[]::new);
     String name = call.variable(1);
     Start start = DurableFormat.start(call);
+    Optional<Origins> origins = DurableFormat.origins(call);
     call.respondWith(
         resultOfCreating(topic, name)
             .thenCompose(
                 result ->
-                    topic
-                        .createSubscription(name, start, subjects)
+                    origins
+                        .map(sites -> topic.createSubscription(name, start, sites, subjects))
+                        .orElseGet(() -> topic.createSubscription(name, start, subjects))
                         .thenApply(
                             done ->
                                 DurableFormat.change(

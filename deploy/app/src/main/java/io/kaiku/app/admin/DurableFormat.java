@@ -6,11 +6,13 @@ import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.internal.NumberParser;
 import io.kaiku.streams.internal.TimeParser;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +32,13 @@ final class DurableFormat {
     return call.parameters()
         .parse("from", "a start", DurableFormat::parseStart)
         .orElse(Start.beginning());
+  }
+
+  /** Returns the parameter {@code origins}, if it is given. */
+  static Optional<Origins> origins(HttpCall call) {
+    return Optional.of(call.parameters().single("origins"))
+        .filter(text -> !text.isEmpty())
+        .map(Origins::parse);
   }
 
   private static Start parseStart(String text) {
@@ -87,6 +96,11 @@ final class DurableFormat {
                 .map(
                     keeper ->
                         LogFormat.withKeeper(JsonFields.document().put("id", keeper.id()), keeper))
+                .toList())
+        .put(
+            "otherSites",
+            topic.otherSites().stream()
+                .map(site -> LogFormat.withSite(JsonFields.document(), site))
                 .toList())
         .put(
             "subscriptions",

@@ -13,6 +13,7 @@ import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.store.GroupReport;
 import io.kaiku.streams.internal.store.KeeperGroups;
 import java.util.Collections;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
@@ -39,7 +40,11 @@ final class Management {
       case SHOW_TOPIC -> TopicFormat.complete(find(topic));
       case CREATE_TOPIC -> create(topic, given);
       case CHANGE_TOPIC -> change(topic, given);
-      case DELETE_TOPIC -> given.flag("dryRun") ? contentOf(topic) : delete(topic);
+      case DELETE_TOPIC -> delete(topic, given);
+      case RESUME_TOPIC -> {
+        groups.resume(topic, required(given, "site"));
+        yield JsonFields.document().put("name", topic).put("site", given.single("site"));
+      }
       case CONVERT_TOPIC ->
           JsonFields.document()
               .put("name", topic)
@@ -79,9 +84,13 @@ final class Management {
   private JsonFields create(String name, HttpParameters given) {
     TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));
     Optional<TopicDefinition> before = Blocking.join(catalogue.find(name));
-    // On Kafka, declaring an existing topic completes a creation that was interrupted.
-    var unused =
-        Blocking.join(catalogue.declare(before.isEmpty() ? wanted : TopicDefinition.of(name)));
+    // On Kafka and with sites, declaring an existing topic completes an interrupted creation.
+    List<String> sites = before.map(TopicDefinition::sites).orElse(List.of());
+    TopicDefinition existing =
+        sites.isEmpty()
+            ? TopicDefinition.of(name)
+            : TopicDefinition.of(name).withSites(sites.toArray(String[]::new));
+    var unused = Blocking.join(catalogue.declare(before.isEmpty() ? wanted : existing));
     TopicDefinition topic = before.orElseGet(() -> find(name));
     // Another creation may have come first. Kafka adjusts the values, so they do not show that.
     boolean matches =
@@ -100,24 +109,43 @@ final class Management {
 
   private JsonFields change(String name, HttpParameters given) {
     // Malformed settings fail before the keepers are asked.
-    var unused = TopicFormat.apply(given, TopicDefinition.of(name));
+    List<String> sites = TopicFormat.apply(given, TopicDefinition.of(name)).sites();
     if (Collections.disjoint(given.names(), TopicFormat.PARAMETERS)) {
       throw new IllegalArgumentException("give at least one setting to change");
+    }
+    if (given.flag("force")) {
+      if (sites.isEmpty() || groups.isOnKafka(name)) {
+        throw new IllegalArgumentException("force applies only to the sites of a topic at keepers");
+      }
+      groups.forceSites(name, sites);
     }
     return TopicFormat.complete(
             Blocking.join(catalogue.change(name, topic -> TopicFormat.apply(given, topic))))
         .put("result", "changed");
   }
 
-  private JsonFields delete(String name) {
-    return JsonFields.document()
-        .put("name", name)
-        .put("result", Blocking.join(catalogue.delete(name)) ? "deleted" : "absent");
+  private JsonFields delete(String name, HttpParameters given) {
+    // An empty value, as from an unset variable, must not delete the topic everywhere.
+    boolean isInSite = given.names().contains("site") || given.blanks().contains("site");
+    String site = given.single("site");
+    if (isInSite && (site.isBlank() || given.flag("dryRun"))) {
+      throw new IllegalArgumentException("site needs the name of a site, and excludes dryRun");
+    }
+    if (given.flag("dryRun")) {
+      return contentOf(name);
+    }
+    boolean existed =
+        isInSite ? groups.deleteInSite(name, site) : Blocking.join(catalogue.delete(name));
+    return JsonFields.document().put("name", name).put("result", existed ? "deleted" : "absent");
   }
 
   /** Returns what deleting a topic would destroy. A manager need not be allowed to count it. */
   private JsonFields contentOf(String name) {
-    var result = JsonFields.document().put("name", find(name).name()).put("result", "unchanged");
+    TopicDefinition topic = find(name);
+    var result = JsonFields.document().put("name", name).put("result", "unchanged");
+    if (!topic.sites().isEmpty()) {
+      return result.put("sites", topic.sites()); // Each has other subscriptions.
+    }
     try {
       LogStatus status = Blocking.join(bus.topic(name, Codec.bytes()).durable().status());
       return result

@@ -1,6 +1,7 @@
 package io.kaiku.app.admin;
 
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The requests about topics and keeper groups, which the HTTP API and the commands share. */
 public enum ManagementRequest {
@@ -10,6 +11,7 @@ public enum ManagementRequest {
   CHANGE_TOPIC("PATCH", "/api/catalogue/{topic}"),
   DELETE_TOPIC("DELETE", "/api/catalogue/{topic}"),
   CONVERT_TOPIC("POST", "/api/catalogue/{topic}/convert"),
+  RESUME_TOPIC("POST", "/api/catalogue/{topic}/resume"),
   LIST_GROUPS("GET", "/api/group"),
   FOUND_GROUP("POST", "/api/group/found"),
   ADD_KEEPERS("POST", "/api/group/add"),
@@ -37,8 +39,11 @@ public enum ManagementRequest {
   List<String> parameters() {
     return switch (this) {
       case LIST_TOPICS, SHOW_TOPIC -> List.of();
-      case CREATE_TOPIC, CHANGE_TOPIC -> TopicFormat.PARAMETERS;
-      case DELETE_TOPIC -> List.of("dryRun");
+      case CREATE_TOPIC -> TopicFormat.PARAMETERS;
+      case CHANGE_TOPIC ->
+          Stream.concat(TopicFormat.PARAMETERS.stream(), Stream.of("force")).toList();
+      case RESUME_TOPIC -> List.of("site");
+      case DELETE_TOPIC -> List.of("dryRun", "site");
       case CONVERT_TOPIC -> List.of("force");
       case LIST_GROUPS -> List.of("via");
       case FOUND_GROUP -> List.of("keeper", "prefer");

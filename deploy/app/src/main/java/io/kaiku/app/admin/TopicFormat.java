@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The external form of the settings of a topic. Parameters and fields have the same names. */
@@ -27,6 +28,7 @@ final class TopicFormat {
           "maxEventsPerPublisher",
           "copies",
           "dataCentres",
+          "sites",
           "publishers",
           "readers",
           "managers");
@@ -47,7 +49,8 @@ final class TopicFormat {
         .put("deduplicationWindowMs", topic.deduplicationWindow().toMillis())
         .put("maxEventsPerPublisher", EventFormat.zeroToNull(topic.maxEventsPerPublisher()))
         .put("copies", EventFormat.zeroToNull(topic.copies()))
-        .put("dataCentres", EventFormat.zeroToNull(topic.dataCentres()));
+        .put("dataCentres", EventFormat.zeroToNull(topic.dataCentres()))
+        .put("sites", topic.sites());
   }
 
   static JsonFields complete(TopicDefinition topic) {
@@ -108,6 +111,12 @@ final class TopicFormat {
       case "copies" -> topic.withCopies((int) given.number(name, 0, MAX_COPIES).orElseThrow());
       case "dataCentres" ->
           topic.withDataCentres((int) given.number(name, 0, MAX_COPIES).orElseThrow());
+      case "sites" ->
+          topic.withSites(
+              given.all(name).stream()
+                  .flatMap(list -> Stream.of(list.split(",", -1)))
+                  .map(String::strip)
+                  .toArray(String[]::new));
       case "publishers" -> topic.withPublishers(peers(given, name));
       case "readers" -> topic.withReaders(peers(given, name));
       case "managers" -> topic.withManagers(peers(given, name));

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.app.durable.EventCommand;
 import io.kaiku.app.durable.KeeperClientCommand;
+import io.kaiku.app.durable.OriginsOption;
 import io.kaiku.app.durable.StartConverter;
 import io.kaiku.app.durable.SubscriptionPrinter;
 import io.kaiku.app.peer.CommandPeer;
@@ -73,6 +74,7 @@ public final class SubscribeCommand implements Callable<Integer> {
           "How often --exec runs for an event before that becomes a dead letter (default: 5).")
   private @Nullable Integer attempts;
 
+  @Mixin private final OriginsOption origins = new OriginsOption();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -100,7 +102,8 @@ public final class SubscribeCommand implements Callable<Integer> {
                 topicOptions.topic(live, topics.getFirst()).durable(),
                 subscription,
                 print.subjects(),
-                from);
+                from,
+                origins);
       }
       return EventPrinter.print(
           live,
@@ -126,6 +129,9 @@ public final class SubscribeCommand implements Callable<Integer> {
 
   private void checkSubscription() {
     if (subscription == null) {
+      if (origins.get().isPresent()) {
+        throw new CommandException(ExitCode.USAGE, "--origins needs --subscription NAME");
+      }
       if (from != null) {
         throw new CommandException(
             ExitCode.USAGE,

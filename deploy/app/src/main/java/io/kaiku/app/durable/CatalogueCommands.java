@@ -64,10 +64,18 @@ final class CatalogueCommands {
   static final class Change extends OnTopic {
     @Mixin private final TopicSettingOptions settings = new TopicSettingOptions();
 
+    @TypedOnly
+    @Option(
+        names = "--force",
+        description =
+            "Set the --sites even if a site that leaves is lost or has events that the others lack,"
+                + " or if peers of releases before 1.2 use the topic.")
+    private boolean force;
+
     @Override
     int run(Output output) {
-      return print(
-          keepers.send(ManagementRequest.CHANGE_TOPIC, name, settings.parameters()), output);
+      JsonFields given = force ? settings.parameters().put("force", true) : settings.parameters();
+      return print(keepers.send(ManagementRequest.CHANGE_TOPIC, name, given), output);
     }
   }
 
@@ -89,18 +97,39 @@ final class CatalogueCommands {
   static final class Delete extends OnTopic {
     @Mixin private final Confirmation confirmation = new Confirmation();
 
+    @TypedOnly
+    @Option(
+        names = "--site",
+        paramLabel = "DATA-CENTRE",
+        description =
+            "Delete only this site's copy of a replicated topic, such as that of a removed site.")
+    private @Nullable String site;
+
     @Override
     int run(Output output) {
       confirmation.require(this::loss);
-      JsonNode result = keepers.send(ManagementRequest.DELETE_TOPIC, name, JsonFields.document());
+      JsonFields given =
+          site == null ? JsonFields.document() : JsonFields.document().put("site", site);
+      JsonNode result = keepers.send(ManagementRequest.DELETE_TOPIC, name, given);
       boolean existed = result.path("result").asText().equals("deleted");
       output.event(
           JsonFields.event("topicDeleted").putAll(result),
-          () -> "the topic " + name + (existed ? " was deleted" : " does not exist"));
+          () ->
+              "the topic "
+                  + name
+                  + (existed ? " was deleted" : " does not exist")
+                  + (site == null ? "" : " in the site " + site));
       return ExitCode.OK;
     }
 
     private String loss() {
+      if (site != null) {
+        return "this would delete the topic "
+            + name
+            + " in the site "
+            + site
+            + ", with its subscriptions, its dead letters and the events that no other site has";
+      }
       JsonNode content =
           keepers.send(
               ManagementRequest.DELETE_TOPIC, name, JsonFields.document().put("dryRun", true));
@@ -112,7 +141,34 @@ final class CatalogueCommands {
                   + ", "
                   + Output.count(content.path("subscriptions").asLong(), "subscription")
               : "its events, its subscriptions")
-          + " and its dead letters";
+          + " and its dead letters"
+          + (content.has("sites") ? " in all its sites" : "");
+    }
+  }
+
+  @Command(
+      name = "resume",
+      description =
+          "Let a new or restored site of a replicated topic take events, although it has not"
+              + " imported from all other sites. Events can then be repeated or reordered.")
+  static final class Resume extends OnTopic {
+    @TypedOnly
+    @Option(
+        names = "--site",
+        required = true,
+        paramLabel = "DATA-CENTRE",
+        description = "The site that waits.")
+    private String site = "";
+
+    @Override
+    int run(Output output) {
+      JsonNode result =
+          keepers.send(
+              ManagementRequest.RESUME_TOPIC, name, JsonFields.document().put("site", site));
+      output.event(
+          JsonFields.event("topicResumed").putAll(result),
+          () -> "the topic " + name + " no longer waits for the other sites in " + site);
+      return ExitCode.OK;
     }
   }
 

@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -61,7 +62,7 @@ public final class SubscriptionCommand extends CommandGroup {
       table.add(
           LogFormat.withSubscription(
               JsonFields.event("subscription").put("topic", topic), subscription),
-          subscription.name(),
+          subscription.name() + subscription.origins().map(sites -> " (" + sites + ")").orElse(""),
           subscription.reported() ? subscription.consumers() : "?",
           subscription.reported() ? subscription.lag() : "?",
           Table.time(subscription.oldest()),
@@ -209,14 +210,20 @@ public final class SubscriptionCommand extends CommandGroup {
             "Restrict it to matching subjects. Its consumers must give the same patterns.")
     private List<String> subjects = new ArrayList<>();
 
+    @Mixin private final OriginsOption origins = new OriginsOption();
+
     @Override
     String apply(EventLog<?> log) {
       boolean existed =
           Blocking.join(log.status()).subscriptions().stream()
               .anyMatch(known -> known.name().equals(subscription));
+      String[] patterns = subjects.toArray(String[]::new);
       var unused =
           Blocking.join(
-              log.createSubscription(subscription, from, subjects.toArray(String[]::new)));
+              origins
+                  .get()
+                  .map(sites -> log.createSubscription(subscription, from, sites, patterns))
+                  .orElseGet(() -> log.createSubscription(subscription, from, patterns)));
       return existed ? "unchanged" : "created";
     }
 

@@ -70,7 +70,11 @@ public final class SubscriptionPrinter {
    * @return the exit code, which indicates failure if any event was missed
    */
   public int run(
-      DurableTopic<Bytes> topic, String name, List<String> subjects, @Nullable Start from) {
+      DurableTopic<Bytes> topic,
+      String name,
+      List<String> subjects,
+      @Nullable Start from,
+      OriginsOption origins) {
     var builder =
         topic
             .consumer(name)
@@ -82,6 +86,7 @@ public final class SubscriptionPrinter {
       builder.retry(command.attempts(), Duration.ofSeconds(1));
     }
     subjects.forEach(builder::subject);
+    origins.get().ifPresent(builder::origins);
     try (var consumer = builder.start(this::handle)) {
       var unused = Blocking.join(consumer.ready());
       output.notice(

@@ -28,7 +28,8 @@ import picocli.CommandLine.Command;
       TopicCommand.Status.class,
       CatalogueCommands.Change.class,
       CatalogueCommands.Delete.class,
-      CatalogueCommands.Convert.class
+      CatalogueCommands.Convert.class,
+      CatalogueCommands.Resume.class
     },
     footer = {
       "",
@@ -40,8 +41,8 @@ public final class TopicCommand extends CommandGroup {
   @Command(
       name = "status",
       description =
-          "Show the keepers and the subscriptions. Fails if a keeper has a problem, a limit is"
-              + " reached, or events are unavailable.")
+          "Show the keepers, the other sites and the subscriptions. Fails if a keeper or a site has"
+              + " a problem, a limit is reached, or events are unavailable.")
   static final class Status extends KeeperClientCommand {
     private static final Duration UNLIMITED_AGE = Duration.ofDays(1_000 * 365);
 
@@ -69,6 +70,7 @@ public final class TopicCommand extends CommandGroup {
         printWarnings(status, deadLetterProblems, output.stream());
         output.stream().println();
       }
+      printSites(status, output);
       SubscriptionCommand.print(status, output, next(output));
       boolean isHealthy =
           status.keepers().stream()
@@ -77,9 +79,33 @@ public final class TopicCommand extends CommandGroup {
                       keeper.retired()
                           || (keeper.problem().isEmpty() && keeper.unavailable() == 0));
       boolean lacksLeader = !isOnKafka && status.ordered() && status.leader().isEmpty();
-      return isHealthy && !lacksLeader && deadLetterProblems.isEmpty()
+      boolean hasSiteProblem =
+          status.otherSites().stream().anyMatch(site -> site.problem().isPresent());
+      return isHealthy && !hasSiteProblem && !lacksLeader && deadLetterProblems.isEmpty()
           ? ExitCode.OK
           : ExitCode.FAILED;
+    }
+
+    private static void printSites(LogStatus status, Output output) {
+      if (status.otherSites().isEmpty()) {
+        return;
+      }
+      String own = status.site().orElseThrow();
+      var table =
+          new Table("other site", "lacks from " + own, "oldest of those", own + " lacks", "state");
+      for (LogStatus.Site site : status.otherSites()) {
+        table.add(
+            LogFormat.withSite(JsonFields.event("site").put("topic", status.topic()), site),
+            site.name(),
+            site.lag(),
+            Table.time(site.oldest()),
+            site.awaited(),
+            site.problem().orElse("ok"));
+      }
+      table.print(output, "");
+      if (!output.isJson()) {
+        output.stream().println();
+      }
     }
 
     private static void printManifest(
@@ -119,7 +145,8 @@ public final class TopicCommand extends CommandGroup {
 
     private static String orderOf(LogStatus status) {
       return status.ordered()
-          ? "order: topic; last offset: "
+          ? status.site().map(site -> "site: " + site + "; ").orElse("")
+              + "order: topic; last offset: "
               + (status.lastOffset() == 0 ? "none" : status.lastOffset())
               + "; leader: "
               + status.leader().orElse("none, so publishers wait")

@@ -63,6 +63,15 @@ final class TopicSettingOptions {
   private @Nullable Integer dataCentres;
 
   @Option(
+      names = "--sites",
+      paramLabel = "DATA-CENTRE",
+      split = ",",
+      description =
+          "Replicate it: each of these data centres keeps it at its own keepers, and imports the"
+              + " events of the others.")
+  private @Nullable List<String> sites;
+
+  @Option(
       names = "--publishers",
       paramLabel = "PEERID",
       split = ",",
@@ -95,6 +104,7 @@ final class TopicSettingOptions {
     given.put("maxEventsPerPublisher", maxEventsPerPublisher);
     given.put("copies", copies);
     given.put("dataCentres", dataCentres);
+    given.put("sites", sites);
     given.put("publishers", publishers);
     given.put("readers", readers);
     given.put("managers", managers);
@@ -113,6 +123,7 @@ final class TopicSettingOptions {
         + line("max-events-per-publisher", topic.path("maxEventsPerPublisher").asText("no limit"))
         + line("copies", topic.path("copies").asText("any majority"))
         + line("data-centres", topic.path("dataCentres").asText("any majority"))
+        + (topic.path("sites").isEmpty() ? "" : line("sites", peersOf(topic.path("sites"))))
         + Stream.of("publishers", "readers", "managers")
             .map(list -> line(list, peersOf(topic.path(list))))
             .collect(Collectors.joining());

@@ -46,6 +46,9 @@ public final class EventFormat {
             .put("from", emptyToNull(message.from()))
             .put("service", emptyToNull(message.service()))
             .put("dataCentre", message.dataCentre());
+    if (!message.site().isEmpty()) {
+      fields.put("site", message.site());
+    }
     return withData(fields, message.value())
         .put("id", message.id().hex())
         .put("key", emptyToNull(message.key()))

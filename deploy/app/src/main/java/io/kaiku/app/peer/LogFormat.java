@@ -7,6 +7,7 @@ import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
 import java.time.Instant;
 import java.util.List;
@@ -122,6 +123,7 @@ public final class LogFormat {
     return fields
         .put("order", orderOf(topic))
         .put("kafkaTopic", topic.kafkaTopic().orElse(null))
+        .put("site", topic.site().orElse(null))
         .put("leader", topic.leader().orElse(null))
         .put("lastOffset", EventFormat.zeroToNull(topic.lastOffset()))
         .put("version", topic.version())
@@ -150,6 +152,16 @@ public final class LogFormat {
         .put("underReplicated", keeper.underReplicated());
   }
 
+  /** Adds the state of another site to some fields. */
+  public static JsonFields withSite(JsonFields fields, LogStatus.Site site) {
+    return fields
+        .put("name", site.name())
+        .put("lag", site.lag())
+        .put("oldestMs", EventFormat.millis(site.oldest()))
+        .put("awaited", site.awaited())
+        .put("problem", site.problem().orElse(null));
+  }
+
   /** Returns the problems that keepers have only with the dead letters of a topic. */
   public static List<String> deadLetterProblems(LogStatus topic, LogStatus deadLetters) {
     List<String> common = problemsOf(topic).toList();
@@ -169,6 +181,7 @@ public final class LogFormat {
     JsonFields all =
         fields
             .put("name", subscription.name())
+            .put("origins", subscription.origins().map(Origins::toString).orElse(null))
             .put("consumers", subscription.consumers())
             .put("lag", subscription.lag())
             .put("oldestMs", EventFormat.millis(subscription.oldest()))

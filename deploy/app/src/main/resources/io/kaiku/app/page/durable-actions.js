@@ -74,10 +74,10 @@ export const create = (topic) => ({
   consequence: 'A subscription that exists is not changed.',
   verb: 'Create',
   fields: html`${input('Name', 'name', true)} ${startInput('beginning')}
-  ${input('Subject pattern (optional)', 'subject')}`,
+  ${input('Subject pattern (optional)', 'subject')} ${input('Origins in a replicated topic: all, own or a site', 'origins')}`,
   request: (form) => ({
     method: 'PUT',
-    path: pathOf(topic, 'subscriptions', String(form.get('name'))) + queryOf(form, 'from', 'subject'),
+    path: pathOf(topic, 'subscriptions', String(form.get('name'))) + queryOf(form, 'from', 'subject', 'origins'),
   }),
   onSuccess: async (response) => {
     const { from } = await response.json();

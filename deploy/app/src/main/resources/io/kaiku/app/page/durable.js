@@ -37,6 +37,15 @@ import { bytes, count, duration, link, plural } from './words.js';
  */
 
 /**
+ * @typedef {object} Site
+ * @property {string} name
+ * @property {number} lag
+ * @property {number | null} oldestMs
+ * @property {number} awaited
+ * @property {string | null} problem
+ */
+
+/**
  * @typedef {object} Status
  * @property {string} name
  * @property {'topic' | 'publisher' | 'partition'} order
@@ -50,6 +59,8 @@ import { bytes, count, duration, link, plural } from './words.js';
  * @property {number | null} maxBytes
  * @property {number} deadLetters
  * @property {string[]} deadLetterProblems
+ * @property {string | null} site
+ * @property {Site[]} otherSites
  * @property {Keeper[]} keepers
  * @property {Subscription[]} subscriptions
  * @property {Subscription[]} deadLetterSubscriptions
@@ -283,6 +294,7 @@ class DurableView extends HTMLElement {
       }
       ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
       ${consumerTable(status, this.#controls)}
+      ${siteTable(status)}
       <h3>Keepers</h3>
       ${table(
         'Keepers',
@@ -384,13 +396,32 @@ function topicTable(topics, chosen) {
 }
 
 /** @param {Status} status */
+function siteTable({ site, otherSites }) {
+  if (!site) {
+    return '';
+  }
+  const rows = otherSites.map(
+    ({ name, lag, oldestMs, awaited, problem }) =>
+      html`<tr>
+        <th scope="row"><bdi>${name}</bdi></th>
+        <td class=${problem ? 'serious' : ''}><bdi>${problem ?? 'in contact'}</bdi></td>
+        ${cell(count(lag))} ${cell(age(oldestMs))} ${cell(count(awaited))}
+      </tr>`,
+  );
+  return html`<h3>Sites</h3>
+    <p>The topic is replicated. This page shows its offsets, subscriptions and keepers in the site <bdi>${site}</bdi>.</p>
+    ${table('Other sites', ['Other site', 'State'], [`Lacks from ${site}`, 'Oldest of those', `${site} lacks`], rows)}`;
+}
+
+/** @param {Status} status */
 function summary(status) {
-  const { keepers, deadLetters, deadLetterProblems } = status;
+  const { keepers, deadLetters, deadLetterProblems, otherSites } = status;
   const subscriptions = allSubscriptions(status);
   const active = keepers.filter(({ retired }) => !retired);
   const working = active.filter(({ problem }) => !problem).length;
   const unavailable = unavailableIn(keepers);
   const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
+  const troubled = otherSites.filter(({ problem }) => problem).length;
   const stalled = subscriptions.filter((it) => it.stalled).length;
   const lacksLeader = status.order === 'topic' && !status.leader && !status.kafkaTopic;
   const notes = [
@@ -398,9 +429,10 @@ function summary(status) {
     stalled && plural(stalled, 'stalled subscription'),
     status.kafkaTopic ? (active[0]?.problem ?? 'on Kafka') : `${working} of ${plural(active.length, 'keeper')} in service`,
     unavailable && `${plural(unavailable, 'event')} unavailable`,
+    troubled && `${plural(troubled, 'site')} with a problem`,
     warnings && plural(warnings, 'warning'),
   ];
-  return html`<td class=${lacksLeader || stalled || unavailable || warnings || working < active.length ? 'serious' : ''}>
+  return html`<td class=${lacksLeader || stalled || unavailable || troubled || warnings || working < active.length ? 'serious' : ''}>
       ${notes.filter(Boolean).join(', ')}
     </td>
     <td>${status.order}</td>

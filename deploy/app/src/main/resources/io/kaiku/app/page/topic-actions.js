@@ -11,13 +11,14 @@ import { bytes, duration, link, plural } from './words.js';
  * @property {number | null} maxBytes
  * @property {string} whenFull
  * @property {number} deduplicationWindowMs
+ * @property {string[]} sites
  */
 
 /** @param {unknown} topic */
 const pathOf = (topic) => `api/catalogue/${encodeURIComponent(String(topic))}`;
 
 /** @param {FormData} form */
-const settingsIn = (form) => queryOf(form, 'maxAgeMs', 'maxBytes', 'whenFull', 'deduplicationWindowMs');
+const settingsIn = (form) => queryOf(form, 'maxAgeMs', 'maxBytes', 'whenFull', 'deduplicationWindowMs', 'sites');
 
 /**
  * The pattern demands a unit, because the node would take a bare number for milliseconds or bytes.
@@ -42,7 +43,11 @@ function settingsFields(now) {
         <option value="discard-oldest">Discard the oldest events</option>
       </select>
     </label>
-    ${quantity('Remember event IDs for, such as 2m', 'deduplicationWindowMs', now ? duration(now.deduplicationWindowMs) : '')}`;
+    ${quantity('Remember event IDs for, such as 2m', 'deduplicationWindowMs', now ? duration(now.deduplicationWindowMs) : '')}
+    <label>
+      Sites that each keep a copy, such as eu,us
+      <input name="sites" placeholder=${now?.sites.join(',') ?? ''} autocomplete="off" />
+    </label>`;
 }
 
 /** @type {() => Action} */
@@ -75,7 +80,7 @@ export const changeTopic = (topic, now) => ({
 /** @type {(topic: string, events: number, subscriptions: number) => Action} */
 export const deleteTopic = (topic, events, subscriptions) => ({
   title: html`Delete the topic <bdi>${topic}</bdi>?`,
-  consequence: `This deletes ${plural(events, 'event')}, ${plural(subscriptions, 'subscription')} and all dead letters at every keeper. It cannot be undone.`,
+  consequence: `This deletes ${plural(events, 'event')}, ${plural(subscriptions, 'subscription')} and all dead letters at every keeper, in every site. It cannot be undone.`,
   verb: 'Delete',
   isDestructive: true,
   fields: input('Type its name to confirm', 'name', true),
