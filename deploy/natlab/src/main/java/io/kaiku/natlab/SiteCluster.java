@@ -1,29 +1,18 @@
 package io.kaiku.natlab;
 
-import com.typesafe.config.ConfigUtil;
 import io.kaiku.harness.HistoryFile;
-import io.kaiku.interop.PeerProcess;
-import io.kaiku.kernel.access.Policy;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.natlab.HostLayout.Host;
-import io.kaiku.node.trust.CertificateAuthority;
-import io.kaiku.node.trust.ServiceCertificate;
-import io.kaiku.node.trust.core.SignedPolicy;
 import io.kaiku.streams.Keys;
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -43,21 +32,12 @@ final class SiteCluster extends WorkerCluster<String> {
       "kaiku.durable { topic.order = topic, catalogue.enabled = on, keep = ["
           + DURABLE_TOPIC
           + "] }";
-  private static final String POLICY =
-      """
-      node     may serve kaiku.border
-      keeper   may keep, manage *
-      service  may publish, subscribe *
-      service  may consume * as *
-      service  may call, serve echo.*
-      """;
 
   final SiteNetwork network;
+  final SiteNodes nodes;
 
   private final Setup setup;
   private final List<String> keeperSites;
-  private final Map<Host, PeerProcess> nodes = new HashMap<>();
-  private int starts;
 
   /** What the nodes are. */
   enum Nodes {
@@ -85,56 +65,21 @@ final class SiteCluster extends WorkerCluster<String> {
     this.setup = setup;
     this.network = new SiteNetwork(setup.layout, setup.sites, firstSiteNumber);
     this.keeperSites = List.of("eu", "us", setup.sites.contains("ap") ? "ap" : "us");
-    issueCertificates();
+    this.nodes = new SiteNodes(network, setup.nodes, options(), directory);
   }
 
   /** Starts all processes at once, so that services can be up before their border nodes. */
   void start() {
     if (setup.nodes != Nodes.LATER_BORDERS) {
-      network.nodes.forEach(this::startNode);
+      network.nodes.forEach(nodes::start);
     }
     startServices(network.sites);
-    nodes.values().forEach(PeerProcess::peerId);
+    nodes.awaitStarted();
   }
 
   /** Returns whether all nodes run from the start as border nodes. */
   boolean hasBorders() {
     return setup.nodes == Nodes.BORDERS;
-  }
-
-  /** Starts a node, with its earlier data directory if it has run before. */
-  void startNode(Host node) {
-    String site = node.dataCentre();
-    List<String> command = Lab.javaCommand(node.namespace(), options(), io.kaiku.app.Main.class);
-    command.addAll(List.of("node", "--json", "--data-centre", site, "--name", node.name()));
-    command.addAll(List.of("--listen", "/ip4/0.0.0.0/tcp/" + SiteNetwork.PORT));
-    command.addAll(List.of("--data-dir", directory.resolve(node.name()).toString()));
-    command.addAll(List.of("--service-certificates", directory.resolve("node").toString()));
-    command.addAll(List.of("--policy-file", directory.resolve("policy.pem").toString()));
-    if (setup.nodes != Nodes.SEEDS) {
-      command.add("--border");
-    }
-    if (setup.layout.forwardsPorts(site)) {
-      command.addAll(List.of("--announce", network.outerAddressOf(node)));
-    }
-    for (Host other : network.nodes) {
-      if (setup.layout.canDial(site, other.dataCentre())) {
-        command.addAll(List.of("--seed", network.outerAddressOf(other)));
-      } else if (other.dataCentre().equals(site) && !other.equals(node)) {
-        command.addAll(List.of("--seed", seedAt(other)));
-      }
-    }
-    if (setup.nodes == Nodes.LATER_BORDERS) {
-      command.addAll(List.of("--seed", seedAt(network.servicesIn(site))));
-    }
-    Path log = directory.resolve(node.name() + "." + ++starts + ".log");
-    command.addAll(0, List.of("sh", "-c", "exec \"$@\" 2> \"$0\"", log.toString()));
-    nodes.put(node, PeerProcess.start(node.name(), command));
-  }
-
-  /** Returns the latest process of a node. */
-  PeerProcess processOf(Host node) {
-    return Objects.requireNonNull(nodes.get(node));
   }
 
   /**
@@ -209,7 +154,7 @@ final class SiteCluster extends WorkerCluster<String> {
   @Override
   public void close() {
     super.close();
-    nodes.values().forEach(PeerProcess::kill);
+    nodes.close();
   }
 
   private boolean isReleased(String site) {
@@ -233,7 +178,7 @@ final class SiteCluster extends WorkerCluster<String> {
             : network.nodesIn(site);
     String listen = "/ip4/0.0.0.0/tcp/" + (SiteNetwork.PORT + portOffset);
     return new BusSetup(
-        site, listen, seeds.stream().map(SiteCluster::seedAt).toList(), data, settings);
+        site, listen, seeds.stream().map(SiteNodes::seedAt).toList(), data, settings);
   }
 
   private String settingsOf(String service) {
@@ -246,33 +191,7 @@ final class SiteCluster extends WorkerCluster<String> {
       settings.append("kaiku.durable.topic.keepers." + keeperSites.get(keeper));
       settings.append(" += \"" + Keys.plain(key).loadOrCreate().peerId() + "\"\n");
     }
-    return settings
-        + pathSetting("kaiku.trust.directory", service)
-        + pathSetting("kaiku.trust.policy-file", "policy.pem");
-  }
-
-  private String pathSetting(String setting, String name) {
-    return setting + " = " + ConfigUtil.quoteString(directory.resolve(name).toString()) + "\n";
-  }
-
-  private static String seedAt(Host host) {
-    return host.address() + ":" + SiteNetwork.PORT;
-  }
-
-  private void issueCertificates() throws IOException, MalformedException {
-    long nowMs = System.currentTimeMillis();
-    long untilMs = nowMs + Duration.ofDays(365).toMillis();
-    var authority = CertificateAuthority.create(nowMs, untilMs);
-    for (String service : List.of("node", "keeper", "service")) {
-      Path own = Files.createDirectories(directory.resolve(service));
-      ServiceCertificate issued = authority.issue(service, List.of(), nowMs, untilMs);
-      Files.writeString(own.resolve("tls.crt"), ServiceCertificate.toPem(issued.chain()));
-      Files.writeString(own.resolve("tls.key"), issued.keyPem());
-      Files.writeString(own.resolve("ca.crt"), ServiceCertificate.toPem(authority.root().chain()));
-    }
-    ServiceCertificate admin = authority.issue("admin", List.of(), nowMs, untilMs);
-    Bytes signed = SignedPolicy.sign(Policy.parse(Bytes.utf8(POLICY)), admin, "", nowMs);
-    Files.writeString(directory.resolve("policy.pem"), SignedPolicy.open(signed).toPem());
+    return settings + nodes.trustOf(service);
   }
 
   /** Returns the class path of release 1.1.0, and after it the classes of the lab. */
