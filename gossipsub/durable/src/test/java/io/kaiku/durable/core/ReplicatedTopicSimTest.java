@@ -7,6 +7,7 @@ import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
@@ -22,6 +23,7 @@ import io.kaiku.simkit.SimDisk;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -267,6 +269,41 @@ class ReplicatedTopicSimTest {
   }
 
   @Test
+  void importsResumeWhenASiteIsBelowItsQuotaAgain() {
+    var quota = new Manifest.Retention(DurableWorld.DAY_MS, 24 << 10, false);
+    SiteWorld sites =
+        new SiteWorld(1).start(1, 3).create(DurableWorld.specOf(quota, Manifest.Access.OPEN));
+    sites.isolate("us");
+    for (String site : sites.sites.keySet()) {
+      SimPublisher publisher = sites.addPublisher(site);
+      publisher.paddingBytes = 1_000;
+      IntStream.range(0, 14).forEach(unused -> publisher.store(1));
+    }
+    sites.heal();
+    sites.world.run(20_000);
+    sites.addPublisher("eu").publish(1);
+    sites.world.run(5_000);
+    assertThat(sites.report("us", "eu").getProblem()).contains("wait for the keeper here");
+
+    sites.perform(CatalogueOperations.change(entry -> entry.with(DurableWorld.SPEC), false));
+
+    sites.assertFlawless();
+  }
+
+  @Test
+  void idleSitesStoreNoRecords() {
+    SiteWorld sites = SiteWorld.of(1, 3, 3);
+    sites.addPublisher("eu").store(1);
+    sites.world.run(30_000);
+
+    Wire.Report before = sites.keeper("us").status().report();
+
+    sites.world.run(120_000);
+
+    assertThat(sites.keeper("us").status().report().getHeld()).isEqualTo(before.getHeld());
+  }
+
+  @Test
   void idsAndQuotasApplyOnlyWithinASite() {
     var quota = new Manifest.Retention(DurableWorld.DAY_MS, Long.MAX_VALUE, false, 3);
     SiteWorld sites =
@@ -323,17 +360,46 @@ class ReplicatedTopicSimTest {
     List<PeerId> keepers = sites.world.seeds();
     List<PeerId> all = Stream.concat(keepers.stream(), Stream.of(eu.id)).toList();
 
-    restrict(sites, new Manifest.Access(all, List.of(eu.id), null));
-    eu.store(1);
-    sites.world.run(5_000);
-    assertThat(sites.report("us", "eu").getProblem()).contains("readers there do not include");
-    restrict(sites, new Manifest.Access(List.of(eu.id), keepers, null));
-    sites.world.run(5_000);
-    assertThat(sites.report("us", "eu").getProblem()).contains("not among the topic's publishers");
-    assertThat(sites.keeper("us").status().report().getHeld()).isZero();
+    List<PeerId> one = List.of(eu.id);
+    for (Manifest.Access access :
+        List.of(
+            new Manifest.Access(one, null, null),
+            new Manifest.Access(null, one, all),
+            new Manifest.Access(null, null, one))) {
+      restrict(sites, access);
+      eu.store(1);
+      sites.world.run(5_000);
+      assertThat(sites.report("us", "eu").getProblem()).contains("an access list of the topic");
+      assertThat(sites.keeper("us").status().report().getHeld()).isZero();
+    }
 
     restrict(sites, new Manifest.Access(all, null, null));
     sites.assertFlawless();
+  }
+
+  /** Each event takes 20 s, and holds up what its keeper sends after it. */
+  @Test
+  void largeEventsCrossASlowLinkFromAGroup() {
+    SiteWorld sites = SiteWorld.of(1, 3, 1);
+    for (SimKeeper keeper : sites.sites.get("eu")) {
+      long[] freeMs = {0};
+      keeper.delayMs =
+          message -> {
+            if (!(message instanceof Supply supply)) {
+              return 0;
+            }
+            long nowMs = sites.world.net.nowMs();
+            freeMs[0] = Math.max(freeMs[0], nowMs) + 1 + supply.shipment().weight() / 10;
+            return freeMs[0] - nowMs;
+          };
+    }
+    SimPublisher eu = sites.addPublisher("eu");
+    eu.paddingBytes = 200_000;
+
+    eu.store(5);
+    sites.world.run(240_000);
+
+    assertThat(sites.log("us")).isEqualTo(eu.acknowledged);
   }
 
   private static void restrict(SiteWorld sites, Manifest.Access access) {

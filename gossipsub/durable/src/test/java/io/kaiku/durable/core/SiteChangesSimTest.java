@@ -6,11 +6,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.SiteOperations;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
+import io.kaiku.simkit.SimDisk;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -158,6 +162,70 @@ class SiteChangesSimTest {
     sites.world.runUntil("it has the event of us", () -> !inheriting.handled.isEmpty());
     assertThat(other.failure)
         .contains("handles the events of all sites, and not those of its own site");
+  }
+
+  @Test
+  void aSubscriptionFromBeforeTheSitesKeepsToItsOwnSite() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
+    SimMember running = sites.addMember("eu", "index", OriginFilter.UNSTATED);
+    sites.world.runUntil("it has begun", () -> running.ready);
+
+    SimMember wider = sites.addMember("eu", "index", OriginFilter.ALL);
+    SimMember same = sites.addMember("eu", "index", OriginFilter.OWN);
+    sites.world.run(3_000);
+
+    assertThat(wider.failure)
+        .contains("handles the events of its own site, and not those of all sites");
+    assertThat(same.ready).isTrue();
+  }
+
+  @Test
+  void aSiteWithABackupFromBeforeTheSitesDisturbsNoOtherAndCanJoinAgain() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
+    SimKeeper keeper = sites.keeper("eu");
+    SimDisk backup = keeper.disk.copy();
+    sites.perform(SiteWorld.setSites(false, "eu", "us"));
+    SimPublisher us = sites.addPublisher("us");
+    us.store(5);
+
+    keeper.restore(backup);
+    keeper.start();
+    sites.world.run(35_000);
+    us.store(5);
+
+    assertThat(sites.report("us", "eu").getProblem()).contains("set the topic's sites again");
+    assertThat(sites.attempt("us", CatalogueOperations.change(entry -> entry, false)))
+        .asString()
+        .contains("set its sites first");
+    sites.perform(SiteWorld.setSites(false, "eu", "us"));
+    sites.assertFlawless();
+  }
+
+  @Test
+  void aNewSiteKnowsTheFormerPublishers() {
+    SiteWorld sites = new SiteWorld(1).start(1, 1);
+    SimPublisher former = sites.addPublisher("eu");
+    var before = new Manifest.Access(List.of(former.id), null, null);
+    var after = new Manifest.Access(sites.world.seeds(), null, null);
+    sites.perform(CatalogueOperations.declare(defaults -> DurableWorld.SPEC.withAccess(before)));
+    former.store(1);
+    sites.perform(
+        CatalogueOperations.change(entry -> entry.with(entry.spec().withAccess(after)), false));
+
+    sites.perform(SiteWorld.setSites(false, "eu", "us"));
+    sites.converge(sites.sites.keySet());
+
+    List<PeerId> reported = new ArrayList<>();
+    sites.addMember("us", "index", OriginFilter.ALL).ignores =
+        message -> {
+          if (message instanceof DurableMessage.Description description
+              && description.manifest().siteName().equals("us")) {
+            reported.addAll(description.enforcement().formerPublishers());
+          }
+          return false;
+        };
+    sites.world.run(3_000);
+    assertThat(reported).contains(former.id);
   }
 
   @Test

@@ -324,9 +324,14 @@ public final class KeeperView {
    * A client stays with its keepers when their topic gets sites, because a move breaks its order.
    */
   private boolean isOtherSite(Manifest offered) {
-    if (!offered.site().isReplicated()
-        || (manifest != null && manifest.topicId() == offered.topicId())) {
+    if (manifest != null && manifest.topicId() == offered.topicId()) {
       return false;
+    }
+    if (!offered.site().isReplicated()) { // A site has lost its sites, as with an old backup.
+      return manifest != null
+          && manifest.site().isReplicated()
+          && !offered.siteName().equals(manifest.siteName())
+          && !isReplacedBy(offered);
     }
     String used = manifest == null ? "" : manifest.siteName();
     return !offered

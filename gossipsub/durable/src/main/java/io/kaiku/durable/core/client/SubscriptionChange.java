@@ -73,7 +73,8 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
    *
    * @param options for {@link Kind#OPEN}, the {@linkplain Definition.Options text} that the
    *     subscription gets, also if it exists with the same subjects; empty to change nothing
-   * @param origins for {@link Kind#OPEN}, those that the subscription gets; it must not have others
+   * @param origins for {@link Kind#OPEN}, those of a new subscription; an existing one must not
+   *     have others
    */
   public record Request(
       Kind kind,
@@ -241,27 +242,19 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     }
     if ((given.kind == Kind.OPEN || given.kind == Kind.FIND) && existing != null) {
       Definition.Options known = existing.options();
-      if (known.origins().isStated()
-          && given.origins.isStated()
-          && !known.origins().equals(given.origins)) {
-        return new RequestEvent.Failed<>(
-            Outcome.REFUSED,
-            "the subscription "
-                + given.name
-                + " handles the events of "
-                + known.origins()
-                + ", and not those of "
-                + given.origins
-                + "; use the same origins, or another name");
+      String objection = known.origins().objectionTo(given.origins, given.name);
+      if (objection != null) {
+        return new RequestEvent.Failed<>(Outcome.REFUSED, objection);
       }
-      String text = given.options.isEmpty() ? known.text() : given.options;
-      OriginFilter origins = known.origins().isStated() ? known.origins() : given.origins;
-      if ((text.equals(known.text()) && origins.equals(known.origins()))
+      if (given.options.isEmpty()
+          || given.options.equals(known.text())
           || !given.subjects.equals(existing.subjects())) {
         return new RequestEvent.Done<>(existing);
       }
       if (phase == Phase.CHECK) {
-        definition = existing.with(new Definition.Options(known.revision() + 1, text, origins));
+        definition =
+            existing.with(
+                new Definition.Options(known.revision() + 1, given.options, known.origins()));
       }
       return null;
     }

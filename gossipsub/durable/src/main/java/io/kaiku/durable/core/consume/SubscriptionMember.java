@@ -465,8 +465,8 @@ public final class SubscriptionMember
 
   private void adopt(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
     definition = next;
-    OriginFilter stored = next.options().origins();
-    dispatcher.reset(next.start(), stored.isStated() ? stored : options.origins);
+    String objection = next.options().origins().objectionTo(options.origins, options.name);
+    dispatcher.reset(next.start(), next.options().origins());
     commits.reset();
     leaving = leases.owned();
     leases.release(leases.claimed() & ~leaving);
@@ -483,17 +483,8 @@ public final class SubscriptionMember
                   + options.subjects
                   + "; use the same ones, or another name"),
           out);
-    } else if (stored.isStated() && options.origins.isStated() && !stored.equals(options.origins)) {
-      end(
-          new MemberEvent.Failed(
-              "the subscription "
-                  + options.name
-                  + " handles the events of "
-                  + stored
-                  + ", and not those of "
-                  + options.origins
-                  + "; use the same origins, or another name"),
-          out);
+    } else if (objection != null) {
+      end(new MemberEvent.Failed(objection), out);
     }
   }
 

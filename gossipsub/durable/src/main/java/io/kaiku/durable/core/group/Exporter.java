@@ -40,8 +40,11 @@ final class Exporter {
 
   private static final int MAX_SESSIONS = 4 * TopicSite.MAX_SITES;
 
-  /** A shipment starts no further record beyond this, so that it is no large array. */
-  private static final int SHIPMENT_BYTES = 256 << 10;
+  /**
+   * A shipment starts no further record beyond this, so that several fit into a limited relay
+   * circuit.
+   */
+  private static final int SHIPMENT_BYTES = 32 << 10;
 
   /** The most that one step reads for a session. */
   private static final int STEP_BYTES = 1 << 20;
@@ -143,7 +146,8 @@ final class Exporter {
         new Shipment.Inventory(
             tables.origins().held().copy(),
             leader == null ? null : leader.peer(),
-            tables.entry().definitionDigest()));
+            tables.entry().definitionDigest(),
+            session.number == 0 ? context.topics.formerPublishersOf(topic) : List.of()));
     return true;
   }
 
@@ -158,7 +162,7 @@ final class Exporter {
         .removeIf(
             session ->
                 context.nowMs - session.getValue().pulledMs > SESSION_MS
-                    || context.topics.refusalOfImporter(topic, session.getKey()) != null);
+                    || context.topics.refusalOfSiteKeeper(topic, session.getKey()) != null);
     if (sessions.isEmpty()) {
       return false;
     }

@@ -145,7 +145,7 @@ final class SiteExchange {
           ? Refusal.NO_LEADER
           : Refusal.NOT_KEPT;
     }
-    Refusal denial = context.topics.refusalOfImporter(topic, from);
+    Refusal denial = context.topics.refusalOfSiteKeeper(topic, from);
     if (denial != null) {
       return denial;
     }
@@ -156,6 +156,7 @@ final class SiteExchange {
     follow();
     Importer importer = importers.get(topic);
     if (importer != null) {
+      monitor.suppliedMs.replace(from, context.nowMs);
       importer.feeds.values().stream()
           .filter(feed -> feed.awaits(from, supply))
           .forEach(feed -> feed.onSupply(supply));
@@ -164,6 +165,7 @@ final class SiteExchange {
   }
 
   void onConnectionChanged(PeerId peer, boolean isUp) {
+    monitor.suppliedMs.compute(peer, (same, known) -> isUp ? Long.valueOf(Long.MIN_VALUE) : null);
     importers
         .values()
         .forEach(
@@ -185,6 +187,7 @@ final class SiteExchange {
   void tick(Barriers barriers) {
     follow();
     importers.values().forEach(Importer::tick);
+
     importing.addAll(importers.values());
     monitor.tick(barriers);
   }

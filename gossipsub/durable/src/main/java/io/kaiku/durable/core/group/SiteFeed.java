@@ -34,7 +34,10 @@ final class SiteFeed {
   /** How long a keeper may leave a pull unanswered before another of its site is tried. */
   private static final long PATIENCE_MS = 3_000;
 
-  /** The same for the whole site, before other sites relay its records. */
+  /** What that time can grow to on a slow link, and how long it is remembered. */
+  private static final long MAX_PATIENCE_MS = 96_000;
+
+  /** How long the whole site may be silent before other sites relay its records. */
   private static final long SILENCE_MS = 5_000;
 
   /** How long it may send nothing of what it has announced, and how often its leader is tried. */
@@ -74,6 +77,11 @@ final class SiteFeed {
 
   /** When the oldest unanswered pull was sent, or {@link Long#MAX_VALUE}. */
   private long awaitedSinceMs;
+
+  private long patienceMs = PATIENCE_MS;
+
+  /** When a response last took so long that a lesser patience might not have sufficed. */
+  private long slowMs;
 
   /**
    * A record, or else a need.
@@ -117,6 +125,13 @@ final class SiteFeed {
   /** Returns whether the site answers, so that what it has announced can be expected. */
   boolean isLive() {
     return inventory != null && context.nowMs - SILENCE_MS < awaitedSinceMs;
+  }
+
+  /** A response can wait behind the records of other topics, so those count as a sign of life. */
+  private long silentSinceMs() {
+    return Math.max(
+        Math.max(awaitedSinceMs, chosenMs),
+        context.sites.suppliedMs.getOrDefault(keeper, Long.MIN_VALUE));
   }
 
   /** Returns when the site last began or ceased to answer. */
@@ -189,13 +204,23 @@ final class SiteFeed {
   /** Chooses another keeper if the present one is of no use. */
   void tick() {
     window.tick(context.nowMs);
-    boolean isFailing = context.nowMs - PATIENCE_MS >= awaitedSinceMs;
+    if (context.nowMs - slowMs > MAX_PATIENCE_MS) {
+      patienceMs = PATIENCE_MS;
+    }
+    boolean isConnected = context.sites.suppliedMs.containsKey(keeper);
+    boolean isFailing = context.nowMs - (isConnected ? patienceMs : PATIENCE_MS) >= silentSinceMs();
     boolean isLeaderless = inventory != null && inventory.leader() == null;
     long triedMs = context.nowMs - chosenMs;
     if (keeper == null
-        || ((isFailing || isLeaderless) && triedMs >= PATIENCE_MS)
+        || isFailing
+        || (isLeaderless && triedMs >= PATIENCE_MS)
         || (!trouble.isEmpty() && triedMs >= RETRY_MS)) {
       chooseNext();
+      if (isFailing && isConnected && number == 0) {
+        // It may have been in the middle of a large record, which the next one will send too.
+        patienceMs = Math.min(2 * patienceMs, MAX_PATIENCE_MS);
+        slowMs = context.nowMs;
+      }
     }
   }
 
@@ -275,6 +300,8 @@ final class SiteFeed {
     } else if (refusal != null) {
       fail("its keeper " + from + explain(refusal));
     } else if (isPermitted(from) && enqueue(supply.shipment())) {
+      slowMs =
+          number > 0 && context.nowMs - patienceMs / 3 > awaitedSinceMs ? context.nowMs : slowMs;
       number++;
       liveSinceMs = isLive() ? liveSinceMs : context.nowMs;
       awaitedSinceMs = Long.MAX_VALUE;
@@ -282,6 +309,7 @@ final class SiteFeed {
       Shipment.Inventory latest = supply.inventory();
       if (latest != null) {
         inventory = latest;
+        context.topics.addFormerPublishers(topic, latest.formerPublishers());
         follow(latest.leader());
       }
     }
@@ -290,29 +318,33 @@ final class SiteFeed {
   private static String explain(Refusal refusal) {
     return switch (refusal) {
       case NOT_KEPT -> " does not have the topic with these sites; set the topic's sites again";
-      case DENIED -> " refuses, because the topic's readers there do not include this keeper";
+      case DENIED -> " refuses, because an access list of the topic there lacks this keeper";
       case SITE_REMOVED -> " refuses, because the topic's sites there do not include this one";
       default -> " refuses, because " + refusal.text();
     };
   }
 
   private boolean isPermitted(PeerId from) {
-    Refusal denial = context.topics.refusalOfSupplier(topic, from);
+    Refusal denial = context.topics.refusalOfSiteKeeper(topic, from);
     if (denial != null) {
       fail(
           "its keeper "
               + from
               + (denial == Refusal.DENIED
-                  ? " is not among the topic's publishers here"
+                  ? " is missing from an access list of the topic here"
                   : " is not known to have the right 'keep' for the topic"));
     }
     return denial == null;
   }
 
-  /** A follower learns of commits later than its leader, and does not judge the confirmations. */
+  /**
+   * A follower learns of commits later than its leader, and does not judge the confirmations. On a
+   * slow link, a move would waste too much.
+   */
   private void follow(@Nullable PeerId leader) {
     if (leader != null
         && !leader.equals(keeper)
+        && patienceMs == PATIENCE_MS
         && context.config.policy().keepersIn(site, topic).contains(leader)
         && (!leader.equals(triedLeader) || context.nowMs - triedLeaderMs >= STALL_MS)) {
       triedLeader = leader;

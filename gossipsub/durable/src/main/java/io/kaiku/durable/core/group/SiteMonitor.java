@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,9 @@ final class SiteMonitor {
 
   /** The importers of the leader, which {@link SiteExchange} runs. */
   final Map<String, Importer> importers = new TreeMap<>();
+
+  /** The connected peers, and when each has last answered a pull of any topic. */
+  final Map<PeerId, Long> suppliedMs = new HashMap<>();
 
   private final GroupContext context;
   private final Map<String, Map<String, Remote>> remotes = new HashMap<>();

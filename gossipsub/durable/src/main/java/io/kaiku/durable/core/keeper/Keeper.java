@@ -81,7 +81,7 @@ public final class Keeper {
   final Replicator replicator;
   private final LongUnaryOperator clock;
 
-  private final KeeperAccess lists;
+  final KeeperAccess lists;
   final SubscriptionTable subscriptions;
   private final RequestGuard requests;
   private final RetentionClock retentionClock;

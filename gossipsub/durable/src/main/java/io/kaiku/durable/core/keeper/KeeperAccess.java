@@ -107,6 +107,22 @@ final class KeeperAccess {
     state = next;
   }
 
+  List<PeerId> former() {
+    return state.former;
+  }
+
+  void addFormer(List<PeerId> authors) {
+    Saved before = state;
+    boolean wasUnsaved = unsaved;
+    state =
+        new Saved(
+            state.declared,
+            state.publishers,
+            Stream.concat(state.former.stream(), authors.stream()).toList());
+    apply(state.declared);
+    unsaved = wasUnsaved || !state.equals(before);
+  }
+
   private static List<PeerId> authorsOf(StreamIndex streams) {
     return streams.all().stream().map(stream -> stream.id.author()).distinct().toList();
   }

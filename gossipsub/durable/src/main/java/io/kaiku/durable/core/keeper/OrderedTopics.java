@@ -4,6 +4,7 @@ import io.kaiku.durable.core.order.StreamEnd;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -192,18 +193,27 @@ public final class OrderedTopics {
     return new OriginIndex(keeper.context, keeper.streams, tables);
   }
 
-  /** Returns why a keeper of another site may not read a topic, or null. */
-  public @Nullable Refusal refusalOfImporter(String topic, PeerId peer) {
+  /**
+   * Returns why a peer may not act for another site, or null. It must be in all access lists,
+   * because its word confirms events and gives them up.
+   */
+  public @Nullable Refusal refusalOfSiteKeeper(String topic, PeerId peer) {
     KeeperContext context = host.begin(topic).context;
-    return halt != null
-        ? halt
-        : context.rights.check(peer, context.access.mayRead(peer), context.rights.keep);
+    Manifest.Access access = context.access;
+    boolean isListed = access.mayRead(peer) && access.mayPublish(peer) && access.mayManage(peer);
+    return halt != null ? halt : context.rights.check(peer, isListed, context.rights.keep);
   }
 
-  /** Returns why the records of a keeper of another site must not be imported, or null. */
-  public @Nullable Refusal refusalOfSupplier(String topic, PeerId peer) {
-    KeeperContext context = host.begin(topic).context;
-    return context.rights.check(peer, context.access.mayPublish(peer), context.rights.keep);
+  /** See {@link Enforcement#formerPublishers}. */
+  public List<PeerId> formerPublishersOf(String topic) {
+    return host.begin(topic).lists.former();
+  }
+
+  /** Adopts the former publishers of another site, whose events this site imports. */
+  public void addFormerPublishers(String topic, List<PeerId> authors) {
+    if (!authors.isEmpty()) {
+      host.begin(topic).lists.addFormer(authors);
+    }
   }
 
   /** Returns why the imports of a topic must wait, or null. */

@@ -130,6 +130,23 @@ public final class SiteOperations {
     Map<String, Copy> copies = steps.copies;
     TopicEntry changed = change.apply(representative(session, copies));
     List<String> wanted = changed.site().all();
+    for (Map.Entry<String, Copy> copy : copies.entrySet()) {
+      TopicEntry entry = copy.getValue().entry;
+      if (!entry.site().isRemoved() && !change.apply(entry).site().all().equals(wanted)) {
+        session.fail(
+            Outcome.REFUSED,
+            "the topic "
+                + session.topic
+                + " has the sites "
+                + wanted
+                + " in one site, but "
+                + entry.site().all()
+                + " in "
+                + copy.getKey()
+                + "; set its sites first");
+        return;
+      }
+    }
     Set<String> union = new TreeSet<>(wanted);
     copies.forEach(
         (site, copy) -> {

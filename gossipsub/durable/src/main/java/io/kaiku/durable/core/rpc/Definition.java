@@ -3,7 +3,6 @@ package io.kaiku.durable.core.rpc;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
@@ -31,18 +30,16 @@ public record Definition(
   /**
    * What keepers only store.
    *
-   * @param revision rises with each change; the content decides between concurrent ones
+   * @param revision rises with each change; the text decides between concurrent ones
    * @param text tells a gateway how to run the consumers
    */
   public record Options(long revision, String text, OriginFilter origins) {
     public static final Options NONE = new Options(0, "", OriginFilter.UNSTATED);
 
     boolean replaces(Options other) {
-      return Comparator.comparingLong(Options::revision)
-              .thenComparing(options -> options.origins.text())
-              .thenComparing(Options::text)
-              .compare(this, other)
-          > 0;
+      return revision == other.revision
+          ? text.compareTo(other.text) > 0
+          : revision > other.revision;
     }
   }
 

@@ -40,6 +40,23 @@ public record OriginFilter(String text) {
     return !text.isEmpty();
   }
 
+  /**
+   * Returns why a subscription with this filter cannot have a consumer that states another, or
+   * null. The filter never changes, because a running consumer would pass over events that its
+   * successor is meant to handle.
+   */
+  public @Nullable String objectionTo(OriginFilter wanted, String subscription) {
+    return !wanted.isStated() || wanted.equals(isStated() ? this : OWN)
+        ? null
+        : "the subscription "
+            + subscription
+            + " handles the events of "
+            + this
+            + ", and not those of "
+            + wanted
+            + "; use the same origins, or another name";
+  }
+
   /** Returns the site that it names, or null. */
   public @Nullable String site() {
     return text.startsWith(NAMED) ? text.substring(NAMED.length()) : null;

@@ -41,19 +41,22 @@ public record Shipment(List<Bytes> batches, List<Need> needs) {
    * The state of the site that sends shipments.
    *
    * @param definition see {@link TopicEntry#definitionDigest}
+   * @param formerPublishers see {@link Enforcement}; only the first part of a session has them
    */
-  public record Inventory(OriginVector held, @Nullable PeerId leader, long definition) {
+  public record Inventory(
+      OriginVector held, @Nullable PeerId leader, long definition, List<PeerId> formerPublishers) {
     Wire.Inventory toWire() {
       var wire = Wire.Inventory.newBuilder().setHeld(held.toWire()).setDefinition(definition);
       ValueEncoder.setOptional(leader, ValueEncoder::peer, wire::setLeader);
-      return wire.build();
+      return wire.addAllFormerPublishers(ValueEncoder.peers(formerPublishers)).build();
     }
 
     static Inventory fromWire(Wire.Inventory wire) throws MalformedException {
       return new Inventory(
           OriginVector.fromWire(wire.getHeld()),
           wire.getLeader().isEmpty() ? null : ValueDecoder.peer(wire.getLeader()),
-          wire.getDefinition());
+          wire.getDefinition(),
+          ValueDecoder.peers(wire.getFormerPublishersList()));
     }
   }
 

@@ -172,7 +172,7 @@ class GroupFormatVectors {
                 1,
                 2,
                 shipment,
-                new Shipment.Inventory(held, KEEPER, topic.definitionDigest()),
+                new Shipment.Inventory(held, KEEPER, topic.definitionDigest(), List.of(KEEPER)),
                 null),
         "supply.refused", new Supply(1, 0, Shipment.EMPTY, null, Refusal.SITE_REMOVED));
   }
