@@ -288,6 +288,8 @@ tests:
       - {series: 'kaiku_keeper_under_replicated{instance="a", topic="orders"}', values: 100x60}
       - {series: 'kaiku_keeper_acknowledged_total{instance="a", topic="orders"}', values: 0x60}
       - {series: 'kaiku_keeper_acknowledged_total{instance="c", topic="orders"}', values: 0+6000x60}
+      - {series: 'kaiku_keeper_under_replicated{instance="a", topic="imported"}', values: 100x60}
+      - {series: 'kaiku_site_lag{instance="c", topic="imported", site="us"}', values: 0x60}
       - {series: 'kaiku_keeper_group_has_leader{instance="b"}', values: 0x60}
       - {series: 'kaiku_keeper_group_members{instance="b"}', values: 0x60}
       - {series: 'kaiku_keeper_events{instance="b"}', values: 0x60}

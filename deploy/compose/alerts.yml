@@ -192,11 +192,12 @@ groups:
           summary: "{{ $labels.instance }} finds no copy of some events of {{ $labels.topic }}, so their streams wait"
 
       # The keepers learn of each other's copies with a delay, so the last seconds of events do not count. In a group, only
-      # the leader acknowledges.
+      # the leader acknowledges. Imports are not acknowledged, so replicated topics rely on the alerts of their groups.
       - alert: KaikuEventsUnderReplicated
         expr: >-
           kaiku_keeper_under_replicated > 0 unless kaiku_keeper_under_replicated
           <= on (topic) group_left 5 * max by (topic) (rate(kaiku_keeper_acknowledged_total[2m]))
+          unless on (topic) kaiku_site_lag
         for: 10m
         labels: {severity: warning}
         annotations:
