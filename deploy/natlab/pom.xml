@@ -48,6 +48,17 @@
       <artifactId>kaiku-simkit</artifactId>
       <version>${project.version}</version>
     </dependency>
+    <dependency>
+      <groupId>io.nats</groupId>
+      <artifactId>jnats</artifactId>
+      <exclusions>
+        <!-- It is needed only for NKeys, and has the same classes as Kaiku's Bouncy Castle. -->
+        <exclusion>
+          <groupId>org.bouncycastle</groupId>
+          <artifactId>bcprov-lts8on</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
   </dependencies>
 
   <build>

@@ -46,6 +46,7 @@ import picocli.CommandLine.Command;
       DeliveryCase.class,
       DurableCase.class,
       SitesCase.class,
+      ReplicatedCase.class,
       LongLinkCases.Throughput.class,
       LongLinkCases.Sharing.class,
       LongLinkCases.StalledNeighbours.class,

@@ -66,6 +66,11 @@ final class SiteNetwork {
         : "/ip4/" + publicAddressOf(node.dataCentre()) + "/tcp/" + forwardedPortOf(node);
   }
 
+  /** Returns the public host and port of a node behind a firewall. */
+  String outerHostOf(Host node) {
+    return publicAddressOf(node.dataCentre()) + ":" + forwardedPortOf(node);
+  }
+
   /** Returns the bytes of all IP packets that have entered a site directly from another. */
   long bytes(String from, String to) {
     return list(routerOf(to), "counter", "from_" + from).findPath("bytes").asLong();

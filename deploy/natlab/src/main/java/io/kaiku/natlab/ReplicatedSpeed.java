@@ -1,0 +1,139 @@
+package io.kaiku.natlab;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/**
+ * Measures a replicated topic beside one without sites and beside JetStream's sources. The first
+ * round is a warm-up.
+ */
+final class ReplicatedSpeed {
+  private static final int ROUND_TRIP_MS = 80;
+  private static final int EVENT_BYTES = 1_024;
+  private static final int RATE = 200;
+  private static final int BACKLOG = 300_000;
+  private static final Duration SAMPLE = Duration.ofSeconds(5);
+
+  private final ReplicatedCluster cluster;
+  private final Map<String, List<Double>> figures = new LinkedHashMap<>();
+
+  ReplicatedSpeed(ReplicatedCluster cluster) {
+    this.cluster = cluster;
+  }
+
+  void measure(int rounds) {
+    cluster.start();
+    cluster.execute(cluster.keepersIn("eu").getFirst(), "declare local");
+    Lab.sh("\"$LAB\" delay " + ROUND_TRIP_MS / 2);
+    cluster.execute("us", "time-arrivals");
+    repeat(rounds, this::measureLatencies);
+    cluster.execute("us", "end-arrivals");
+
+    cluster.startNats("eu", new SourceProcess.Setup("eu", ""));
+    cluster.startNats(
+        "us",
+        new SourceProcess.Setup(
+            "us", cluster.network.outerHostOf(cluster.network.nodesIn("eu").getLast())));
+    repeat(rounds, this::measureBacklogs);
+    Lab.sh("\"$LAB\" delay 0");
+  }
+
+  private void repeat(int rounds, Runnable round) {
+    round.run();
+    figures.clear();
+    for (int i = 0; i < rounds; i++) {
+      round.run();
+    }
+    figures.forEach(
+        (name, values) ->
+            System.out.println(
+                "  "
+                    + name
+                    + ": "
+                    + values.stream()
+                        .map(value -> String.format(Locale.ROOT, "%.2f", value))
+                        .collect(Collectors.joining(", "))));
+  }
+
+  private void put(String name, double value) {
+    figures.computeIfAbsent(name, same -> new ArrayList<>()).add(value);
+  }
+
+  private void measureLatencies() {
+    double plain = sample("eu", "local").path("acknowledgementP50").asDouble();
+    cluster.execute("us", "latencies");
+    double replicated = sample("eu", ReplicatedService.TOPIC).path("acknowledgementP50").asDouble();
+    double arrival = cluster.execute("us", "latencies").path("arrivalP50").asDouble();
+    put("median acknowledgement without sites, in ms", plain / 1e6);
+    put("the same with sites, as a ratio (target 1.2)", replicated / plain);
+    put(
+        "round trips until the median event is handled in us (target 1.4)",
+        arrival / 1e6 / ROUND_TRIP_MS);
+  }
+
+  private JsonNode sample(String site, String topic) {
+    cluster.execute(site, "load " + topic + " " + EVENT_BYTES + " JSON");
+    cluster.execute(site, "latencies");
+    cluster.execute(site, "rate " + RATE);
+    cluster.hold(SAMPLE);
+    cluster.execute(site, "drain");
+    return cluster.execute(site, "latencies");
+  }
+
+  private void measureBacklogs() {
+    cluster.execute("eu-nats", "fill orders " + BACKLOG + " " + EVENT_BYTES);
+    cluster.execute("us-nats", "source orders");
+    double rival = rateOf("us-nats", "status orders", 0, () -> {});
+    cluster.execute("us-nats", "delete orders");
+    cluster.execute("eu-nats", "delete orders");
+
+    double own = rateOf("us", "status", buildBacklog(), () -> {});
+    put("events a second of JetStream's backlog", rival);
+    put("the rate of Kaiku's, as a ratio (target 1)", own / rival);
+
+    double quiet = sample("us", ReplicatedService.TOPIC).path("acknowledgementP99").asDouble();
+    long before = buildBacklog();
+    cluster.execute("us", "rate " + RATE);
+    double busy = rateOf("us", "status", before, () -> cluster.execute("us", "latencies"));
+    double loaded = cluster.execute("us", "latencies").path("acknowledgementP99").asDouble();
+    cluster.execute("us", "drain");
+    cluster.await(
+        "us has caught up", () -> cluster.execute("eu", "status").path("lag").asLong() == 0);
+    put("p99 of acknowledgements without a catch-up, in ms", quiet / 1e6);
+    put("the same during a catch-up, as a ratio (target 2)", loaded / quiet);
+    put("the rate of that catch-up, as a ratio to JetStream's alone", busy / rival);
+  }
+
+  /** Publishes in eu during a cut, and returns how many events us had before. */
+  private long buildBacklog() {
+    cluster.setCut("us", true);
+    cluster.execute("eu", "burst " + BACKLOG);
+    cluster.execute("eu", "drain");
+    long stored = cluster.execute("us", "status").path("stored").asLong();
+    cluster.setCut("us", false);
+    return stored;
+  }
+
+  /** Returns the events a second after the first twentieth, so that reconnecting is not timed. */
+  private double rateOf(String process, String command, long before, Runnable onStart) {
+    JsonNode first = awaitStored(process, command, before + BACKLOG / 20);
+    onStart.run();
+    JsonNode last = awaitStored(process, command, before + BACKLOG);
+    return (last.path("stored").asDouble() - first.path("stored").asDouble())
+        * 1e9
+        / (last.path("nanos").asLong() - first.path("nanos").asLong());
+  }
+
+  private JsonNode awaitStored(String process, String command, long events) {
+    cluster.await(
+        process + " has " + events + " events",
+        () -> cluster.execute(process, command).path("stored").asLong() >= events);
+    return cluster.on(process).state();
+  }
+}
