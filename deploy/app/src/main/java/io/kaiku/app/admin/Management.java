@@ -41,10 +41,7 @@ final class Management {
       case CREATE_TOPIC -> create(topic, given);
       case CHANGE_TOPIC -> change(topic, given);
       case DELETE_TOPIC -> delete(topic, given);
-      case RESUME_TOPIC -> {
-        groups.resume(topic, required(given, "site"));
-        yield JsonFields.document().put("name", topic).put("site", given.single("site"));
-      }
+      case RESUME_TOPIC -> resume(topic, required(given, "site"));
       case CONVERT_TOPIC ->
           JsonFields.document()
               .put("name", topic)
@@ -110,10 +107,11 @@ final class Management {
   private JsonFields change(String name, HttpParameters given) {
     // Malformed settings fail before the keepers are asked.
     List<String> sites = TopicFormat.apply(given, TopicDefinition.of(name)).sites();
+    boolean isForced = given.flag("force");
     if (Collections.disjoint(given.names(), TopicFormat.PARAMETERS)) {
       throw new IllegalArgumentException("give at least one setting to change");
     }
-    if (given.flag("force")) {
+    if (isForced) {
       if (sites.isEmpty() || groups.isOnKafka(name)) {
         throw new IllegalArgumentException("force applies only to the sites of a topic at keepers");
       }
@@ -137,6 +135,15 @@ final class Management {
     boolean existed =
         isInSite ? groups.deleteInSite(name, site) : Blocking.join(catalogue.delete(name));
     return JsonFields.document().put("name", name).put("result", existed ? "deleted" : "absent");
+  }
+
+  private JsonFields resume(String name, String site) {
+    if (find(name).sites().isEmpty()) {
+      throw new IllegalArgumentException(
+          "the topic " + name + " is not replicated, so it waits for no site");
+    }
+    groups.resume(name, site);
+    return JsonFields.document().put("name", name).put("site", site);
   }
 
   /** Returns what deleting a topic would destroy. A manager need not be allowed to count it. */

@@ -232,7 +232,7 @@ final class CatalogueCommands {
     }
 
     private void printCatalogue(Output output) {
-      var table = new Table("topic", "max age", "max bytes", "when full", "deduplication");
+      var table = new Table("topic", "max age", "max bytes", "when full", "deduplication", "sites");
       for (JsonNode topic :
           keepers.send(ManagementRequest.LIST_TOPICS, "", JsonFields.document()).path("topics")) {
         table.add(
@@ -241,7 +241,8 @@ final class CatalogueCommands {
             Table.duration(topic.path("maxAgeMs").asLong()),
             TopicSettingOptions.sizeLimitOf(topic),
             topic.path("whenFull").asText(),
-            Table.duration(topic.path("deduplicationWindowMs").asLong()));
+            Table.duration(topic.path("deduplicationWindowMs").asLong()),
+            topic.path("sites").isEmpty() ? "-" : TopicSettingOptions.peersOf(topic.path("sites")));
       }
       table.print(output, "there are no ordered topics; `kaiku topics create` makes one");
     }

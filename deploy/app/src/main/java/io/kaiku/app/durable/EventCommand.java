@@ -49,6 +49,7 @@ public record EventCommand(String line, int attempts) {
         "EVENT_OFFSET", Long.toString(event.offset()),
         "EVENT_ATTEMPT", Integer.toString(event.attempt()),
         "EVENT_SERVICE", event.service(),
+        "EVENT_SITE", event.site(),
         "EVENT_HEADERS", headers.json());
   }
 

@@ -62,10 +62,10 @@ final class TopicSettingOptions {
       description = "The data centres that each acknowledgement must cover, or 0 for any majority.")
   private @Nullable Integer dataCentres;
 
+  // Picocli's split would drop an empty last name, so "eu,$UNSET" would remove the other sites.
   @Option(
       names = "--sites",
-      paramLabel = "DATA-CENTRE",
-      split = ",",
+      paramLabel = "DATA-CENTRE[,DATA-CENTRE...]",
       description =
           "Replicate it: each of these data centres keeps it at its own keepers, and imports the"
               + " events of the others.")
@@ -133,7 +133,7 @@ final class TopicSettingOptions {
     return topic.hasNonNull("maxBytes") ? Table.size(topic.path("maxBytes").asLong()) : "no limit";
   }
 
-  private static String peersOf(JsonNode list) {
+  static String peersOf(JsonNode list) {
     if (list.isEmpty()) {
       return list.isArray() ? "none" : "auto";
     }

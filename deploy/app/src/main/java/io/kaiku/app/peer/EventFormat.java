@@ -134,7 +134,8 @@ public final class EventFormat {
             + (message.ordered()
                 ? ", epoch " + message.epoch() + ", sequence " + message.sequence()
                 : ", not ordered")
-            + (message.offset() > 0 ? ", offset " + message.offset() : ""));
+            + (message.offset() > 0 ? ", offset " + message.offset() : "")
+            + (message.site().isEmpty() ? "" : ", site " + message.site()));
     if (!message.key().isEmpty()) {
       appendLine(lines, "key " + message.key());
     }
