@@ -7,6 +7,7 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -123,6 +124,7 @@ final class ConsumerApi {
                 throw cannotChange(field);
               });
     }
+    checkOrigins(config.origins(), existing, status);
     long offset = config.firstOffset(status.lastOffset());
     if (existing == null && offset > status.lastOffset() + 1) {
       throw ApiError.invalid(
@@ -147,6 +149,21 @@ final class ConsumerApi {
       throw cannotChange("filter");
     }
     return describe(stream, load(topic, opened));
+  }
+
+  /** The keepers' client checks the same, but its failure would look like an outage. */
+  private static void checkOrigins(
+      OriginFilter given, @Nullable Definition existing, LogStatus status) {
+    if (existing == null && !given.isStated() && status.site().isPresent()) {
+      throw ApiError.invalid(
+          "the stream is replicated, so a new consumer needs the metadata "
+              + ConsumerConfig.ORIGINS
+              + ": all, own or the name of a site");
+    }
+    OriginFilter current = existing == null ? given : existing.options().origins();
+    if (given.isStated() && current.isStated() && !given.equals(current)) {
+      throw cannotChange("metadata " + ConsumerConfig.ORIGINS);
+    }
   }
 
   private static ApiError cannotChange(String field) {

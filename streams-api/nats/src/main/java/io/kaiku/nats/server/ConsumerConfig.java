@@ -56,7 +56,7 @@ final class ConsumerConfig {
   private static final List<String> FIXED =
       List.of("deliver_policy", "opt_start_seq", "opt_start_time", "ack_policy");
 
-  private static final String ORIGINS = "kaiku.origins";
+  static final String ORIGINS = "kaiku.origins";
 
   private final String topic;
   private final ObjectNode json;
