@@ -67,7 +67,7 @@ public class KaikuAutoConfiguration {
       EventBus bus, ObjectProvider<TopicDefinition> beans, KaikuProperties properties) {
     return new TopicDeclarations(
         beans.orderedStream().toList(),
-        properties.getDurable().getDeclare(),
+        TopicDeclarations.definitionsIn(properties.getDurable()),
         topic -> bus.catalogue().declare(topic));
   }
 

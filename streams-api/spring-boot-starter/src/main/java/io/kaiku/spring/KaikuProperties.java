@@ -218,6 +218,9 @@ public class KaikuProperties {
      */
     private List<String> declare = new ArrayList<>();
 
+    /** Data centres in which the topics of "declare" are replicated. The default is none. */
+    private List<String> sites = new ArrayList<>();
+
     /** Directory in which the events are stored. The default is "events" in the data directory. */
     private @Nullable String directory;
 
@@ -252,6 +255,14 @@ public class KaikuProperties {
 
     public void setDeclare(List<String> declare) {
       this.declare = declare;
+    }
+
+    public List<String> getSites() {
+      return sites;
+    }
+
+    public void setSites(List<String> sites) {
+      this.sites = sites;
     }
 
     public @Nullable String getDirectory() {

@@ -45,7 +45,7 @@ final class TopicDeclarations implements SmartLifecycle {
 
   TopicDeclarations(
       List<TopicDefinition> beans,
-      List<String> names,
+      List<TopicDefinition> defaults,
       Function<TopicDefinition, CompletionStage<?>> catalogue) {
     this.catalogue = catalogue;
     for (TopicDefinition topic : beans) {
@@ -56,7 +56,22 @@ final class TopicDeclarations implements SmartLifecycle {
             "remove one of them");
       }
     }
-    names.forEach(name -> topics.computeIfAbsent(name, TopicDefinition::of));
+    defaults.forEach(topic -> topics.putIfAbsent(topic.name(), topic));
+  }
+
+  /** Returns the topics that the properties declare. */
+  static List<TopicDefinition> definitionsIn(KaikuProperties.Durable properties) {
+    String[] sites = properties.getSites().toArray(String[]::new);
+    if (sites.length > 0 && properties.getDeclare().isEmpty()) {
+      throw new KaikuException.Misconfigured(
+          "kaiku.bus.durable.sites",
+          "there are sites, but no topic to replicate in them",
+          "list the topics in kaiku.bus.durable.declare");
+    }
+    return properties.getDeclare().stream()
+        .map(TopicDefinition::of)
+        .map(topic -> sites.length == 0 ? topic : topic.withSites(sites))
+        .toList();
   }
 
   @Override

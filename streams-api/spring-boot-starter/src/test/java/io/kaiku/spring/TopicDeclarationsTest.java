@@ -9,6 +9,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
@@ -100,6 +101,47 @@ class TopicDeclarationsTest {
 
               assertThat(catalogue.find("orders").toCompletableFuture().join()).contains(changed);
             });
+  }
+
+  static class Index {
+    final Inbox<String> indexed = new Inbox<>();
+
+    @KaikuDurableListener(topic = "orders", subscription = "index", origins = "${index.origins}")
+    void index(Message<String> order) {
+      indexed.on(order);
+    }
+  }
+
+  @Test
+  void aListenerStatesItsOriginsInATopicThatIsDeclaredWithSites(@TempDir Path store) {
+    Sources.application()
+        .withPropertyValues(
+            "kaiku.bus.data-centre=eu",
+            "kaiku.bus.settings.durable.catalogue.enabled=on",
+            "kaiku.bus.durable.declare=orders",
+            "kaiku.bus.durable.sites=eu",
+            "kaiku.bus.durable.directory=" + store,
+            "index.origins=all")
+        .withBean(Index.class)
+        .run(
+            context -> {
+              var orders = context.getBean(EventBus.class).topic("orders", Codec.utf8()).durable();
+              orders.publish("tea").toCompletableFuture().join();
+
+              assertThat(context.getBean(Index.class).indexed.take().site()).isEqualTo("eu");
+              assertThat(orders.status().toCompletableFuture().join().subscriptions())
+                  .singleElement()
+                  .satisfies(index -> assertThat(index.origins()).contains(Origins.allSites()));
+            });
+  }
+
+  @Test
+  void sitesNeedADeclaredTopic() {
+    var properties = new KaikuProperties.Durable();
+    properties.setSites(List.of("eu", "us"));
+
+    assertThatThrownBy(() -> TopicDeclarations.definitionsIn(properties))
+        .hasMessageContaining("list the topics in kaiku.bus.durable.declare");
   }
 
   record Price(int cents) {}
