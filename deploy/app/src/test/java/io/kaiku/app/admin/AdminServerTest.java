@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.app.trust.CaDirectory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.records.Records;
 import io.kaiku.streams.CallException;
@@ -16,6 +17,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.topic.TopicRules;
 import java.io.BufferedReader;
@@ -202,12 +204,22 @@ class AdminServerTest {
     String border = "kaiku.border { enabled = on, allow-open-network = on }";
     try (Peer service =
             peer("eu").serviceCertificates(directory.resolve("billing")).startBlocking();
-        Peer eu = peer("eu").config(border).startBlocking();
-        Peer us = peer("us").config(border).startBlocking()) {
+        Peer eu = keeper("eu", directory).config(border).startBlocking();
+        Peer us = keeper("us", directory).config(border).startBlocking()) {
       assertThat(service.service(service.id())).isEqualTo("billing");
       us.seeds(eu.addresses().getFirst().toString());
+      var replicated = TopicDefinition.of("stock").withSites("eu", "us");
+      Wait.untilAsserted(() -> Wait.value(EventBus.of(us).catalogue().declare(replicated)));
+      telemetry.observe(us);
+      Wait.value(EventBus.of(us).topic("stock", Codec.utf8()).durable().publish("tea"));
       compareMetrics();
     }
+  }
+
+  private static PeerBuilder keeper(String site, Path directory) {
+    return peer(site)
+        .dataFolder(directory.resolve(site))
+        .config("kaiku.durable.catalogue { enabled = on, managers = all }");
   }
 
   private static void compareMetrics() throws Exception {

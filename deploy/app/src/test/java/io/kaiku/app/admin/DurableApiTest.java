@@ -107,7 +107,7 @@ class DurableApiTest {
     assertThat(created.path("oldestMs")).isEqualTo(stored.path("publishedMs"));
     assertThat(reset)
         .hasToString(
-            "{\"name\":\"billing\",\"consumers\":0,\"lag\":0,\"oldestMs\":null,"
+            "{\"name\":\"billing\",\"origins\":null,\"consumers\":0,\"lag\":0,\"oldestMs\":null,"
                 + "\"stalled\":false,\"blockedCount\":0,\"pendingRetries\":0,\"members\":[]}");
     assertThat(subscriptionsOf("managed")).isEmpty();
     assertFails(node.send("DELETE", billing, ""), 404, "does not exist");

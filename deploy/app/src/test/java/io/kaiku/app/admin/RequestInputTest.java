@@ -295,7 +295,8 @@ class RequestInputTest {
   @Test
   void everyParameterIsRepeatableOrRejectsASecondValue() {
     var lists =
-        Set.of("header", "delivery", "letter", "keeper", "publishers", "readers", "managers");
+        Set.of(
+            "header", "delivery", "letter", "keeper", "sites", "publishers", "readers", "managers");
     assertThat(checkedRoutes())
         .allSatisfy(
             route -> {

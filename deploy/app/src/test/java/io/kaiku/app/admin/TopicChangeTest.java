@@ -47,6 +47,10 @@ class TopicChangeTest {
           new Change("readers", "auto", topic -> topic.withReaders(null)),
           new Change("managers", "none", topic -> topic.withManagers(Set.of())));
 
+  /** Sites cannot be taken back, and may have numbers as names. ReplicatedTopicsTest has them. */
+  private static final List<String> PARAMETERS =
+      TopicFormat.PARAMETERS.stream().filter(name -> !name.equals("sites")).toList();
+
   private static KeeperNode node;
   private static Path token;
 
@@ -85,10 +89,10 @@ class TopicChangeTest {
 
   @Test
   void theChangesCoverEveryProperty() {
-    assertThat(CHANGES).map(Change::parameter).isEqualTo(TopicFormat.PARAMETERS);
+    assertThat(CHANGES).map(Change::parameter).isEqualTo(PARAMETERS);
     assertThat(TopicDefinition.class.getMethods())
         .filteredOn(method -> method.getName().startsWith("with"))
-        .hasSameSizeAs(CHANGES);
+        .hasSameSizeAs(TopicFormat.PARAMETERS);
   }
 
   @ParameterizedTest
@@ -176,7 +180,7 @@ class TopicChangeTest {
   @ParameterizedTest
   @ValueSource(strings = {"0.5", "-0.5", "1e-99", "1e-999", "1e30", "\"1e99999999\"", "\"NaN\""})
   void noPropertyTakesANumberThatWouldBecomeAnother(String number) {
-    assertThat(TopicFormat.PARAMETERS)
+    assertThat(PARAMETERS)
         .allSatisfy(
             name ->
                 assertThat(

@@ -96,11 +96,12 @@ class IneffectiveOptionsTest {
       interval json kafka kafka-config kafka-topic keep keeper leader limited listen literal
       log-format log-level managers max-age max-batch max-bytes max-events-per-publisher mdns metric
       metrics-port min-batch name nats nats-websocket network network-key not-before offline once
-      others output period periods persona policy-file port-mapping prefer profile proxy public
-      publishers purpose rate readers records relay-service relayed rendezvous rendezvous-point
-      renew seconds settings slot standby static-relay steps stun subject subscription sum telemetry
-      to to-kafka topic trusted-peer type union unlimited uplink uplink-service upload valid-days
-      valid-for verbose version via when-full without-log writer yes
+      origins others output period periods persona policy-file port-mapping prefer profile proxy
+      public publishers purpose rate readers records relay-service relayed rendezvous
+      rendezvous-point renew seconds settings site sites slot standby static-relay steps stun
+      subject subscription sum telemetry to to-kafka topic trusted-peer type union unlimited uplink
+      uplink-service upload valid-days valid-for verbose version via when-full without-log writer
+      yes
       """;
 
   private final Logger logger = (Logger) LoggerFactory.getLogger(OptionDefaults.class);
