@@ -83,6 +83,15 @@ class KafkaSettingsTest extends TopicFixture {
   }
 
   @Test
+  void refusesSites() {
+    TopicDefinition replicated = TopicDefinition.of(name).withSites("eu", "us");
+
+    assertThat(Wait.failure(start("shop").catalogue().declare(replicated)))
+        .isInstanceOf(DurableException.Refused.class)
+        .hasMessageContaining("cannot have sites, because it is on Kafka");
+  }
+
+  @Test
   void refusesRulesInCode() {
     EventBus bus = start("shop");
     TopicDefinition definition = TopicDefinition.of(name).withReaders(Set.of(bus.peer().id()));

@@ -336,6 +336,34 @@ class DurableConsoleTest {
     awaitText("The events are given up if");
   }
 
+  /** The page receives the real status with the other sites of a replicated topic. */
+  @Test
+  void theOtherSitesAreShown() {
+    browser.open(url);
+    browser.await("document.querySelector('nav')");
+    browser.evaluate(
+        """
+        const realFetch = fetch;
+        fetch = async (path, request) => {
+          const response = await realFetch(path, request);
+          if (!path.startsWith('api/durable?')) return response;
+          const list = await response.json();
+          const { status } = list.topics.find(({ name }) => name === 'orders');
+          status.site = 'eu';
+          status.otherSites = [
+            { name: 'ap', lag: 0, oldestMs: null, awaited: 7, problem: null },
+            { name: 'us', lag: 12000, oldestMs: Date.now() - 2 * 864e5, awaited: 0, problem: 'its keepers do not respond' },
+          ];
+          return Response.json(list);
+        };
+        location.hash = 'durable=orders';\
+        """);
+
+    awaitRow("Durable topics", "orders .*1 site with a problem");
+    awaitRow(
+        "Other sites", "ap in contact 0 none 7 us its keepers do not respond 12,000 2 d old 0");
+  }
+
   /**
    * Checks that the page is accessible, fits a phone, and has interpreted no markup. The system
    * property {@code screenshots.directory} makes it save what it sees.
