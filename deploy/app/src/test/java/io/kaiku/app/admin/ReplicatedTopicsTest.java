@@ -117,6 +117,7 @@ class ReplicatedTopicsTest {
     String inUs = " --data-centre us --seed " + us.bus.peer().addresses().getFirst();
     run(ExitCode.OK, "topics create news --sites us,eu" + admin).containsPattern("sites +eu,us");
     run(ExitCode.USAGE, "topics change news --sites eu," + admin).contains("name of a site");
+    run(ExitCode.OK, "topics list" + admin).containsPattern("news .* eu,us");
     run(ExitCode.OK, "topics resume news --site us" + admin).contains("no longer waits");
     eu.call("POST", "/api/durable/news/events", "x");
 
