@@ -231,7 +231,15 @@ public class EventLog<T> {
       case OUTCOME_UNKNOWN -> new DurableException.OutcomeUnknown(name, reason);
       case NOT_FOUND -> new DurableException.NoSubscription(name, reason);
       case STOPPED -> new KaikuException.Stopped(operation + " of topic " + name);
-      case UNAVAILABLE -> unavailable(operation, reason, isDenied);
+      case UNAVAILABLE ->
+          cause instanceof DurableFailure known
+                  && known.isRefused()
+                  && !(backend instanceof ExternalBackend)
+              ? new DurableException.Refused(
+                  operation + " of topic " + name + " failed: " + reason,
+                  "correct the request",
+                  false)
+              : unavailable(operation, reason, isDenied);
     };
   }
 

@@ -101,7 +101,12 @@ class TopicSitesTest {
         .extracting(TopicDefinition::sites)
         .isEqualTo(List.of("eu", "us"));
     assertThatThrownBy(() -> Poll.done(orders(eu).createSubscription("audit", Start.now())))
-        .hasMessageContaining("must state its origins");
+        .hasMessageContaining("must state its origins")
+        .hasMessageContaining("correct the request");
+    assertThatThrownBy(
+            () ->
+                Poll.done(orders(eu).createSubscription("audit", Start.now(), Origins.site("ALL"))))
+        .hasMessageContaining("ALL is not among its sites [eu, us]");
     assertThatThrownBy(
             () -> Poll.done(orders(us).createSubscription("index", Start.now(), Origins.ownSite())))
         .hasMessageContaining("handles the events of all sites");

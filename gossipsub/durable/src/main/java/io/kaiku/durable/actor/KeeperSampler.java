@@ -118,7 +118,9 @@ final class KeeperSampler {
 
   private void record(String topic, KeeperStatus status, Manifest.Retention retention) {
     boolean isUsed =
-        status.report().getHeld() > 0 || !status.report().getSubscriptionsList().isEmpty();
+        status.report().getHeld() > 0
+            || !status.report().getSubscriptionsList().isEmpty()
+            || (status.report().getSitesCount() > 0 && !DeadLetterRecord.isDeadLetters(topic));
     KeeperMetrics metrics = isUsed ? admit(topic) : own.get(topic);
     if (metrics != null) {
       metrics.update(status, retention);

@@ -114,6 +114,31 @@ class SiteChangesSimTest {
   }
 
   @Test
+  void aSiteThatWasRemovedInItsAbsenceStopsAndCanBeAddedAgain() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1, 3);
+    SimPublisher ap = sites.addPublisher("ap");
+    sites.isolate("ap");
+    ap.store(3);
+    sites.perform(SiteWorld.setSites(true, "eu", "us"));
+
+    sites.heal();
+    sites.world.run(25_000);
+
+    assertThat(ap.refusal()).contains("the site has been removed");
+    sites.perform(SiteWorld.setSites(false, "eu", "us", "ap"));
+    sites.world.run(25_000);
+    sites.addPublisher("ap").store(1);
+    sites.assertFlawless();
+  }
+
+  @Test
+  void aTopicDoesNotLeaveAllItsSitesAtOnce() {
+    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
+
+    assertThat(sites.refusalOf(SiteWorld.setSites(false, "us"))).contains("first add the new site");
+  }
+
+  @Test
   void aSiteIsRemovedOnlyWhenTheOthersHaveItsEvents() {
     SiteWorld sites = SiteWorld.of(1, 1, 1);
     SimPublisher us = sites.addPublisher("us");

@@ -270,6 +270,17 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
               + " must state its origins: all, if each site needs every event; own, if each event"
               + " must be handled in only one site; or the name of a site");
     }
+    String named = given.origins.site();
+    List<String> sites = Objects.requireNonNull(view.manifest()).site().all();
+    if (existing == null && named != null && needsOrigins() && !sites.contains(named)) {
+      return new RequestEvent.Failed<>(
+          Outcome.REFUSED,
+          named
+              + " is not among its sites "
+              + sites
+              + "; the origins are all, own or one of those, and the events of a removed site come"
+              + " only with all");
+    }
     if (phase == Phase.CHECK) {
       var generation =
           new Generation(

@@ -59,6 +59,7 @@ final class SiteFeed {
   private @Nullable PeerId keeper;
   private Shipment.@Nullable Inventory inventory;
   private String trouble = "";
+  private boolean isDisowned;
   private long session;
   private long number;
   private long received;
@@ -147,6 +148,11 @@ final class SiteFeed {
   /** Returns whether the site has announced another definition of the topic. */
   boolean differsFrom(TopicEntry entry) {
     return inventory != null && inventory.definition() != entry.definitionDigest();
+  }
+
+  /** Returns whether the site's latest response says that this site is not one of the topic's. */
+  boolean isDisowned() {
+    return isDisowned;
   }
 
   /** Returns why the site is not live. */
@@ -295,6 +301,7 @@ final class SiteFeed {
   void onSupply(Supply supply) {
     PeerId from = Objects.requireNonNull(keeper);
     Refusal refusal = supply.refusal();
+    isDisowned = refusal == Refusal.SITE_REMOVED;
     if (refusal == Refusal.BUSY || (refusal == null && supply.number() != number)) {
       restart();
     } else if (refusal != null) {

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +47,7 @@ final class SiteMonitor {
     @Nullable OriginVector searched;
     long searchedMs;
     boolean hadProblem;
+    boolean hadDisowned;
   }
 
   SiteMonitor(GroupContext context) {
@@ -102,7 +104,32 @@ final class SiteMonitor {
       if (records) {
         remotes.getOrDefault(topic, new HashMap<>()).keySet().retainAll(entry.site().all());
         entry.site().others().forEach(site -> record(site, tables, barriers));
+        leaveIfDisowned(entry, barriers);
       }
+    }
+  }
+
+  /**
+   * Stops a site that was removed in its absence from taking events which nobody imports. The
+   * refusals must last for an interval, because a site that is added again briefly gets them too.
+   */
+  private void leaveIfDisowned(TopicEntry entry, Barriers barriers) {
+    Collection<SiteFeed> feeds = Objects.requireNonNull(importers.get(entry.name())).feeds.values();
+    boolean isLasting = false;
+    for (SiteFeed feed : feeds) {
+      Remote remote = remoteOf(entry.name(), feed.site);
+      isLasting |= remote.hadDisowned && feed.isDisowned();
+      remote.hadDisowned = feed.isDisowned();
+    }
+    if (isLasting && feeds.stream().noneMatch(SiteFeed::isLive)) {
+      context.warn(
+          entry.name(),
+          "the other sites have removed this one, so it takes no more events; add it again to hand"
+              + " over those that only it has");
+      barriers.proposeOnce(
+          List.of(entry.name(), entry.version()),
+          new LogCommand.Put(
+              entry.version(), entry.with(entry.site().with(entry.site().others()))));
     }
   }
 

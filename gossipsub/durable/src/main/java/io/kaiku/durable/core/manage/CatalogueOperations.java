@@ -69,7 +69,8 @@ public final class CatalogueOperations {
               + GroupSurvey.authorOf(groups.get(1))
               + " could both create the topic "
               + session.topic
-              + "; give each its own kaiku.durable.catalogue.prefixes, or make them one group");
+              + "; send the request from the data centre of one, give the topic sites, give each"
+              + " its own kaiku.durable.catalogue.prefixes, or make them one group");
     } else {
       PeerId member = GroupSurvey.authorOf(groups.getFirst());
       session.askGroup(

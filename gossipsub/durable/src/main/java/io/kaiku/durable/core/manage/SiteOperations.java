@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -59,15 +60,35 @@ public final class SiteOperations {
                     found, found.topics().stream().findFirst(), entry -> complete(session, entry));
               }
             },
-            () -> {
-              if (requireGroups(session, sites)) {
-                var steps = new Steps<>(session, new TreeMap<>(), declare(spec, sites));
-                TopicSpec created = spec.apply(session.defaults);
-                TopicSite.sorted(sites).forEach(site -> steps.create(site, created, sites));
-                steps.run(
-                    () -> session.complete(Optional.of(representative(session, steps.copies))));
-              }
-            });
+            () -> create(session, spec, sites));
+  }
+
+  /**
+   * A peer that has just connected may not have heard of all sites, any of which may have the
+   * topic.
+   */
+  private static void create(
+      CatalogueSession<Optional<TopicEntry>> session,
+      Function<Optional<TopicSpec>, TopicSpec> spec,
+      List<String> sites) {
+    BooleanSupplier isKnown =
+        () ->
+            sites.stream()
+                .noneMatch(site -> CatalogueOperations.candidatesIn(session, site).isEmpty());
+    if (!isKnown.getAsBoolean()) {
+      session.await(
+          () -> isKnown.getAsBoolean() || session.isGraceOver(),
+          () -> {
+            if (requireGroups(session, sites)) {
+              declare(spec, sites).begin(session);
+            }
+          });
+    } else if (requireGroups(session, sites)) {
+      var steps = new Steps<>(session, new TreeMap<>(), declare(spec, sites));
+      TopicSpec created = spec.apply(session.defaults);
+      TopicSite.sorted(sites).forEach(site -> steps.create(site, created, sites));
+      steps.run(() -> session.complete(Optional.of(representative(session, steps.copies))));
+    }
   }
 
   /** It needs no other site, because services declare their topics also during an outage. */
@@ -163,6 +184,18 @@ public final class SiteOperations {
           "the keepers of the topic "
               + session.topic
               + " are not all in one named data centre; move the group there first");
+      return;
+    }
+    if (added.equals(wanted) && !steps.isForced) {
+      session.fail(
+          Outcome.REFUSED,
+          "none of the sites "
+              + wanted
+              + " responds with the topic "
+              + session.topic
+              + ", which is in "
+              + copies.keySet()
+              + "; to move it, first add the new site, and then remove the old one");
       return;
     }
     if (!requireGroups(session, added) || !requireResponse(steps, leaving)) {
