@@ -26,6 +26,10 @@ use_kafka() {
   export COMPOSE_FILE=docker-compose.yml:docker-compose.kafka.yml
 }
 
+use_sites() {
+  export COMPOSE_FILE=docker-compose.yml:docker-compose.sites.yml COMPOSE_PROJECT_NAME=${COMPOSE_PROJECT_NAME:-kaiku-shop-sites}
+}
+
 use_nats() {
   export COMPOSE_PROFILES=nats
   if [[ -n ${local_image:-} ]]; then
@@ -55,8 +59,9 @@ up() {
 }
 
 await_ready() {
-  local containers
-  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q keeper-keys certificates shipping page)")
+  local containers one_off=(keeper-keys certificates)
+  [[ ${COMPOSE_FILE:-} != *sites* ]] || one_off+=(topics)
+  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q "${one_off[@]}" shipping page)")
   await "the services to be ready" are_healthy "${containers[@]}"
 }
 

@@ -23,7 +23,11 @@ class Audit {
   }
 
   /** Never gives up, so a full disk delays orders but skips none. */
-  @KaikuDurableListener(topic = Order.TOPIC, subscription = "audit", attempts = Integer.MAX_VALUE)
+  @KaikuDurableListener(
+      topic = Order.TOPIC,
+      subscription = "audit",
+      origins = "${shop.origins:}",
+      attempts = Integer.MAX_VALUE)
   void add(Order order) throws IOException {
     orders.append(order);
   }

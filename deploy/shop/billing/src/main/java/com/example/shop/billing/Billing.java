@@ -8,10 +8,12 @@ import io.kaiku.streams.bus.Meta;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Value;
+import org.springframework.context.annotation.Profile;
 import org.springframework.stereotype.Component;
 
 /** Issues an invoice for each order. The replicas of this service share the orders. */
 @Component
+@Profile("!sites")
 class Billing {
   private static final Logger log = LoggerFactory.getLogger(Billing.class);
 

@@ -4,6 +4,7 @@ import com.example.shop.api.Inventory;
 import com.example.shop.api.Order;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.codec.Codec;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -22,9 +23,14 @@ record StockCheck(Inventory inventory, ActorSystem<Buyer.Stock> buyer) {
   static CompletionStage<Done> run(EventBus bus, ActorSystem<Buyer.Stock> buyer) {
     var check = new StockCheck(bus.rpc().client(Inventory.class), buyer);
     var orders = bus.topic(Order.TOPIC, Codec.json(Order.class)).durable();
+    var consumer = orders.consumer(SUBSCRIPTION);
+    String origins = buyer.settings().config().getString("shop.origins");
+    if (!origins.isEmpty()) {
+      consumer.origins(Origins.parse(origins));
+    }
     return RestartSource.onFailuresWithBackoff(
             RestartSettings.create(Duration.ofMillis(100), Duration.ofSeconds(10), 0.2),
-            () -> orders.consumer(SUBSCRIPTION).source().mapAsync(1, check::handle))
+            () -> consumer.source().mapAsync(1, check::handle))
         .run(buyer);
   }
 
