@@ -66,10 +66,13 @@ nats:
   # The subjects on which clients answer the requests of other peers and gateways.
   requests: []
 
-# A group of three keepers.
+# A group of three keepers, or a lone one. For replicated topics, each cluster is a site with keepers of its own: create their
+# identities with `create-identities --site DATA-CENTRE`.
 keepers:
   enabled: true
-  # The topics in their settings. Services can create further ones at run time.
+  # Runs one keeper without a group. It needs the identities of `create-identities --site DATA-CENTRE --lone`.
+  lone: false
+  # The topics in their settings. Services can create further ones at run time. Do not list a replicated topic.
   topics: [orders]
   # No two keepers share a value of this label. With fewer than three zones, use kubernetes.io/hostname, or on a single node
   # an empty string; an event may then have all its copies in one zone.

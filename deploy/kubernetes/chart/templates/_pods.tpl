@@ -4,6 +4,11 @@
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
+{{/* The number of keepers. Takes the root's values. */}}
+{{- define "kaiku.keepers" -}}
+{{ if not .keepers.enabled }}0{{ else if .keepers.lone }}1{{ else }}3{{ end }}
+{{- end }}
+
 {{/* The fields of a pod that meet the restricted Pod Security level. Takes the root and a role. */}}
 {{- define "kaiku.pod" -}}
 automountServiceAccountToken: false

@@ -1,5 +1,5 @@
 {{- if .Values.external.domain }}
-{{- $sets := dict "kaiku" .Values.nodes.replicas "kaiku-keeper" (ternary 3 0 (and .Values.keepers.enabled (not .Values.external.border))) }}
+{{- $sets := dict "kaiku" .Values.nodes.replicas "kaiku-keeper" (ternary (include "kaiku.keepers" .Values) 0 (not .Values.external.border)) }}
 {{- range $set, $replicas := $sets }}
 {{- range until (int $replicas) }}
 {{- $pod := printf "%s-%d" $set . }}

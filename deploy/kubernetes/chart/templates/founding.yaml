@@ -44,7 +44,7 @@ spec:
       emptyDir: {medium: Memory, sizeLimit: 64Mi}
 {{- end }}
 
-{{- if .Values.keepers.enabled }}
+{{- if and .Values.keepers.enabled (not .Values.keepers.lone) }}
 {{- $pod := include "kaiku.foundingPod" . }}
 {{- /* create-identities grants its only right, so that an upgrade needs no right to create roles. */}}
 apiVersion: v1

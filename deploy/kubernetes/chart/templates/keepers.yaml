@@ -1,6 +1,6 @@
 {{- if .Values.keepers.enabled }}
 {{- /* A keeper recovers its store before it listens. */}}
-{{- $parts := dict "root" . "role" .Values.keepers "replicas" 3 "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
+{{- $parts := dict "root" . "role" .Values.keepers "replicas" (include "kaiku.keepers" .Values) "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
 {{- $_ := set $parts "env" (dict "KAIKU_CONFIG" "/etc/kaiku/keeper.conf" "KAIKU_KEEP" (join " " .Values.keepers.topics)) -}}
 {{ include "kaiku.serviceAndBudget" "kaiku-keeper" }}
 ---

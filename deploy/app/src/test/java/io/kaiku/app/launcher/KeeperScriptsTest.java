@@ -42,6 +42,8 @@ class KeeperScriptsTest {
       if [[ $1 = key ]]; then echo "peer$$" | tee "$3"; else echo founded >> "$STATE/founded"; fi
       """;
 
+  private static final String CREATE_IDENTITIES = "../kubernetes/create-identities";
+
   @TempDir Path state;
   @TempDir Path tools;
 
@@ -97,6 +99,38 @@ class KeeperScriptsTest {
 
     assertThat(state.resolve("configmap")).hasContent("of release 1.0");
     assertThat(state.resolve("founded")).doesNotExist();
+  }
+
+  @Test
+  void theGroupOfASiteIsListedInItsDataCentre() throws Exception {
+    assertThat(run(0, CREATE_IDENTITIES, "--site", "us", "keepers")).isZero();
+
+    assertThat(Files.readAllLines(state.resolve("configmap")))
+        .filteredOn(line -> line.contains(".keepers."))
+        .hasSize(3)
+        .allMatch(line -> line.contains(".keepers.us "));
+    assertThat(state.resolve("permit")).exists();
+  }
+
+  @Test
+  void theLoneKeeperOfASiteGetsNoPermit() throws Exception {
+    assertThat(run(0, CREATE_IDENTITIES, "--site", "us", "--lone", "keepers")).isZero();
+
+    assertThat(state.resolve("configmap"))
+        .content()
+        .containsOnlyOnce(".keepers.")
+        .contains(".keepers.us ", "kaiku-keeper-0");
+    assertThat(state.resolve("permit")).doesNotExist();
+    assertThat(state.resolve("role")).doesNotExist();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"--lone", "--site", "--site --lone", "--site a=b"})
+  void identitiesWithoutAValidSiteAreRefused(String arguments) throws Exception {
+    assertThat(run(0, (CREATE_IDENTITIES + " " + arguments).split(" "))).isEqualTo(2);
+
+    assertThat(tools.resolve("stderr")).content().contains("--site");
+    assertThat(state).isEmptyDirectory();
   }
 
   @Test
