@@ -42,6 +42,7 @@ class DeploymentFilesTest {
             "deploy/images/kaiku-keepers",
             // These call kaiku-keepers.
             "deploy/compose/docker-compose.yml",
+            "deploy/compose/docker-compose.groups.yml",
             "deploy/shop/docker-compose.yml");
   }
 
