@@ -15,7 +15,6 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.KeptBatch;
-import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.Shipment;
@@ -181,8 +180,8 @@ final class SiteWorld {
         .filter(
             keeper ->
                 keeper.isAlive()
-                    && keeper.groupStatus().leader() instanceof Leadership leader
-                    && leader.peer().equals(keeper.id))
+                    && keeper.groupStatus().leader() != null
+                    && keeper.groupStatus().leader().peer().equals(keeper.id))
         .max(Comparator.comparingLong(keeper -> keeper.groupStatus().leader().term()));
   }
 
@@ -294,7 +293,13 @@ final class SiteWorld {
                                     + " "
                                     + keeper.status().report().getSitesList().stream()
                                         .map(
-                                            report -> report.toString().replaceAll("#.*|\\s+", " "))
+                                            report ->
+                                                List.of(
+                                                        report.getSite(),
+                                                        report.getUnconfirmed(),
+                                                        report.getAwaited(),
+                                                        report.getProblem())
+                                                    .toString())
                                         .toList())
                         .orElse("no leader"))
         .collect(Collectors.joining());

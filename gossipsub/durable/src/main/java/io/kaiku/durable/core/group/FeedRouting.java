@@ -99,10 +99,10 @@ final class FeedRouting {
     boolean hasRelay =
         holders.stream().anyMatch(feed -> feed.relayed.contains(origin) && !feed.isAtGap());
     Predicate<SiteFeed> waits =
-        feed ->
-            feed.head() instanceof SiteFeed.Item head
-                && head.record() == null
-                && head.end().origin() == origin;
+        feed -> {
+          SiteFeed.Item head = feed.head();
+          return head != null && head.record() == null && head.end().origin() == origin;
+        };
     holders.stream()
         .filter(feed -> !feed.relayed.contains(origin) && (!hasRelay || waits.test(feed)))
         .filter(feed -> feed.relayed.size() < OriginVector.MAX_ORIGINS)

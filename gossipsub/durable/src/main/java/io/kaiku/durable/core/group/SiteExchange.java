@@ -132,7 +132,8 @@ final class SiteExchange {
     exporting.add(topic);
     monitor.onPull(topic, pull);
     Importer importer = importers.get(topic);
-    if (importer != null && importer.feeds.get(pull.site()) instanceof SiteFeed feed) {
+    SiteFeed feed = importer == null ? null : importer.feeds.get(pull.site());
+    if (importer != null && feed != null) {
       feed.onContact(from);
       importing.add(importer);
     }
