@@ -57,10 +57,10 @@ public final class ReplicatedService implements Workload {
   private final List<DurableConsumer> consumers = new ArrayList<>();
   private final AtomicLong acknowledged;
 
-  private volatile Load load = new Load(TOPIC, 0, new byte[0]);
+  private volatile Load load = new Load(TOPIC, 0, Bytes.EMPTY);
   private volatile boolean isRecording;
 
-  private record Load(String topic, int eventBytes, byte[] sample) {}
+  private record Load(String topic, int eventBytes, Bytes sample) {}
 
   private ReplicatedService(Worker worker, SiteProcess.Setup setup) throws IOException {
     this.worker = worker;
@@ -87,7 +87,7 @@ public final class ReplicatedService implements Workload {
               new Load(
                   arguments.get(0),
                   Integer.parseInt(arguments.get(1)),
-                  EventContent.valueOf(arguments.get(2)).sample());
+                  Bytes.wrap(EventContent.valueOf(arguments.get(2)).sample()));
       case "rate" -> pacer.setRate(Integer.parseInt(arguments.getFirst()));
       case "burst" -> publish(Integer.parseInt(arguments.getFirst()));
       case "drain" -> drain();
@@ -164,7 +164,7 @@ public final class ReplicatedService implements Workload {
 
   private void publish(int bus, long number, Load current) {
     long startNanos = System.nanoTime();
-    byte[] payload = Payload.create(current.sample, current.eventBytes, number);
+    byte[] payload = Payload.create(current.sample.array(), current.eventBytes, number);
     ByteBuffer.wrap(payload)
         .put((site + bus).getBytes(StandardCharsets.US_ASCII))
         .putLong(number)

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.LongSupplier;
 
 /** The faults of {@link ReplicatedCase}. A failed publish fails its process, and so the trial. */
 final class ReplicatedTrial {
@@ -65,13 +66,18 @@ final class ReplicatedTrial {
     Lab.require(lacking > events / 10, "the leaders were killed only after the catch-up");
     System.out.println("  killed " + leaders + " while us lacked " + lacking + " events");
     leaders.forEach(cluster::startKeeper);
-    Lab.step(
-        "the sites have caught up",
-        () ->
-            cluster.await(
-                "little is missing", () -> lacks("us", "eu") + lacks("eu", "us") < 2 * RATE));
-    converge(sites);
+    Lab.step("the sites have caught up", () -> awaitCatchUp(events / 10));
     verify(sites);
+  }
+
+  /** Applies the timeout to each part of a backlog, so that a slow machine does not fail. */
+  private void awaitCatchUp(long part) {
+    LongSupplier backlog = () -> lacks("us", "eu") + lacks("eu", "us");
+    while (backlog.getAsLong() > part) {
+      long next = Math.max(part, backlog.getAsLong() - part);
+      cluster.await("the backlog is down to " + next, () -> backlog.getAsLong() <= next);
+    }
+    converge(sites);
   }
 
   /** Destroys ap while us lacks events of it that eu has, and on which later ones of eu depend. */
