@@ -81,7 +81,6 @@ public final class ReplicatedService implements Workload {
     switch (command) {
       case "record" -> record();
       case "time-arrivals" -> consume(0, "timed", this::timeArrival);
-      case "end-arrivals" -> consumers.removeLast().close();
       case "load" ->
           load =
               new Load(
@@ -90,6 +89,7 @@ public final class ReplicatedService implements Workload {
                   Bytes.wrap(EventContent.valueOf(arguments.get(2)).sample()));
       case "rate" -> pacer.setRate(Integer.parseInt(arguments.getFirst()));
       case "burst" -> publish(Integer.parseInt(arguments.getFirst()));
+      case "singly" -> publishSingly(Integer.parseInt(arguments.getFirst()));
       case "drain" -> drain();
       case "latencies" -> {
         acknowledgements.report(worker, "acknowledgement");
@@ -159,6 +159,14 @@ public final class ReplicatedService implements Workload {
         int bus = numbers[0] <= numbers[1] ? 0 : 1;
         publish(bus, numbers[bus]++, current);
       }
+    }
+  }
+
+  /** Waits for each pair of events, so that each batch has one event, as at a low rate. */
+  private void publishSingly(int count) throws InterruptedException {
+    for (int i = 0; i < count; i += buses.size()) {
+      publish(buses.size());
+      drain();
     }
   }
 

@@ -17,11 +17,26 @@ final class ReplicatedSpeed {
   private static final int ROUND_TRIP_MS = 80;
   private static final int EVENT_BYTES = 1_024;
   private static final int RATE = 200;
-  private static final int BACKLOG = 300_000;
   private static final Duration SAMPLE = Duration.ofSeconds(5);
 
   private final ReplicatedCluster cluster;
   private final Map<String, List<Double>> figures = new LinkedHashMap<>();
+
+  /** Records cross as they were published, so their size decides the cost of an event. */
+  private enum Backlog {
+    BURST("a backlog of full batches", "burst", 300_000),
+    TRICKLE("a backlog of single events", "singly", 60_000);
+
+    final String text;
+    final String command;
+    final int events;
+
+    Backlog(String text, String command, int events) {
+      this.text = text;
+      this.command = command;
+      this.events = events;
+    }
+  }
 
   ReplicatedSpeed(ReplicatedCluster cluster) {
     this.cluster = cluster;
@@ -30,17 +45,16 @@ final class ReplicatedSpeed {
   void measure(int rounds) {
     cluster.start();
     cluster.execute(cluster.keepersIn("eu").getFirst(), "declare local");
+    cluster.execute("eu", "load " + ReplicatedService.TOPIC + " " + EVENT_BYTES + " JSON");
     Lab.sh("\"$LAB\" delay " + ROUND_TRIP_MS / 2);
-    cluster.execute("us", "time-arrivals");
-    repeat(rounds, this::measureLatencies);
-    cluster.execute("us", "end-arrivals");
-
     cluster.startNats("eu", new SourceProcess.Setup("eu", ""));
     cluster.startNats(
         "us",
         new SourceProcess.Setup(
             "us", cluster.network.outerHostOf(cluster.network.nodesIn("eu").getLast())));
     repeat(rounds, this::measureBacklogs);
+    cluster.execute("us", "time-arrivals");
+    repeat(rounds, this::measureLatencies);
     Lab.sh("\"$LAB\" delay 0");
   }
 
@@ -87,33 +101,36 @@ final class ReplicatedSpeed {
   }
 
   private void measureBacklogs() {
-    cluster.execute("eu-nats", "fill orders " + BACKLOG + " " + EVENT_BYTES);
+    cluster.execute("eu-nats", "fill orders " + Backlog.BURST.events + " " + EVENT_BYTES);
     cluster.execute("us-nats", "source orders");
-    double rival = rateOf("us-nats", "status orders", 0, () -> {});
+    double rival = rateOf("us-nats", "status orders", 0, Backlog.BURST.events, () -> {});
     cluster.execute("us-nats", "delete orders");
     cluster.execute("eu-nats", "delete orders");
-
-    double own = rateOf("us", "status", buildBacklog(), () -> {});
     put("events a second of JetStream's backlog", rival);
-    put("the rate of Kaiku's, as a ratio (target 1)", own / rival);
 
     double quiet = sample("us", ReplicatedService.TOPIC).path("acknowledgementP99").asDouble();
-    long before = buildBacklog();
-    cluster.execute("us", "rate " + RATE);
-    double busy = rateOf("us", "status", before, () -> cluster.execute("us", "latencies"));
-    double loaded = cluster.execute("us", "latencies").path("acknowledgementP99").asDouble();
-    cluster.execute("us", "drain");
-    cluster.await(
-        "us has caught up", () -> cluster.execute("eu", "status").path("lag").asLong() == 0);
     put("p99 of acknowledgements without a catch-up, in ms", quiet / 1e6);
-    put("the same during a catch-up, as a ratio (target 2)", loaded / quiet);
-    put("the rate of that catch-up, as a ratio to JetStream's alone", busy / rival);
+    for (Backlog backlog : Backlog.values()) {
+      double alone = rateOf("us", "status", build(backlog), backlog.events, () -> {});
+      put(backlog.text + ", as a ratio to JetStream's (target 1)", alone / rival);
+
+      long before = build(backlog);
+      cluster.execute("us", "rate " + RATE);
+      double busy =
+          rateOf("us", "status", before, backlog.events, () -> cluster.execute("us", "latencies"));
+      double loaded = cluster.execute("us", "latencies").path("acknowledgementP99").asDouble();
+      cluster.execute("us", "drain");
+      cluster.await(
+          "us has caught up", () -> cluster.execute("eu", "status").path("lag").asLong() == 0);
+      put(backlog.text + " beside local events, as such a ratio", busy / rival);
+      put("p99 beside " + backlog.text + ", as a ratio (target 2)", loaded / quiet);
+    }
   }
 
   /** Publishes in eu during a cut, and returns how many events us had before. */
-  private long buildBacklog() {
+  private long build(Backlog backlog) {
     cluster.setCut("us", true);
-    cluster.execute("eu", "burst " + BACKLOG);
+    cluster.execute("eu", backlog.command + " " + backlog.events);
     cluster.execute("eu", "drain");
     long stored = cluster.execute("us", "status").path("stored").asLong();
     cluster.setCut("us", false);
@@ -121,10 +138,10 @@ final class ReplicatedSpeed {
   }
 
   /** Returns the events a second after the first twentieth, so that reconnecting is not timed. */
-  private double rateOf(String process, String command, long before, Runnable onStart) {
-    JsonNode first = awaitStored(process, command, before + BACKLOG / 20);
+  private double rateOf(String process, String command, long before, int events, Runnable onStart) {
+    JsonNode first = awaitStored(process, command, before + events / 20);
     onStart.run();
-    JsonNode last = awaitStored(process, command, before + BACKLOG);
+    JsonNode last = awaitStored(process, command, before + events);
     return (last.path("stored").asDouble() - first.path("stored").asDouble())
         * 1e9
         / (last.path("nanos").asLong() - first.path("nanos").asLong());

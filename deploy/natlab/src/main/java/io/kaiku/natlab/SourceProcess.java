@@ -57,9 +57,13 @@ public final class SourceProcess implements Workload {
     connection = NatsConnections.open(server.url(), credentials);
   }
 
-  /** Runs until its input ends. */
-  public static void main(String[] arguments) {
-    Worker.run(arguments, Setup.class, SourceProcess::new);
+  /** Runs until its input ends. Without arguments, it only builds the server. */
+  public static void main(String[] arguments) throws IOException {
+    if (arguments.length == 0) {
+      NatsServer.build();
+    } else {
+      Worker.run(arguments, Setup.class, SourceProcess::new);
+    }
   }
 
   @Override
