@@ -1,6 +1,7 @@
 package io.kaiku.node.carrier;
 
 import com.github.luben.zstd.Zstd;
+import com.github.luben.zstd.ZstdCompressCtx;
 import com.github.luben.zstd.ZstdException;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -58,17 +59,19 @@ final class ZstdFrames {
     }
     byte[] target = new byte[Math.toIntExact(bound)];
     int end = HEADER_BYTES;
-    for (Bytes section : sections) {
-      end +=
-          (int)
-              Zstd.compressByteArray(
-                  target,
-                  end,
-                  target.length - end,
-                  section.array(),
-                  section.offset(),
-                  section.size(),
-                  LEVEL);
+    // Each frame starts afresh, so the sections share only the compressor's memory.
+    try (var compressor = new ZstdCompressCtx()) {
+      compressor.setLevel(LEVEL);
+      for (Bytes section : sections) {
+        end +=
+            compressor.compressByteArray(
+                target,
+                end,
+                target.length - end,
+                section.array(),
+                section.offset(),
+                section.size());
+      }
     }
     if (end > size - size / 16) {
       return null;
