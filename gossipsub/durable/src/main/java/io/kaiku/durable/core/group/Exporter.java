@@ -175,6 +175,12 @@ final class Exporter {
   }
 
   private boolean advance(PeerId to, Session session, OriginIndex index) {
+    if (tables.origins().held().ends().stream().allMatch(session.known::has)) {
+      // It need not read the records that this site has just imported from the session's.
+      session.place = index.end();
+      session.followsGap = false;
+      return false;
+    }
     long read = 0;
     long shipped = session.sent;
     while (session.sent < session.limit && read < STEP_BYTES) {

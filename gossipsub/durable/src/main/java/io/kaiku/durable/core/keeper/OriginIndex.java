@@ -71,6 +71,12 @@ public final class OriginIndex {
     return Math.max(1, context.horizonMs);
   }
 
+  /** Returns the place of the next record. */
+  public Place end() {
+    Map.Entry<Integer, StreamEnd> last = ends.lastEntry();
+    return last == null ? Place.START : new Place(last.getKey(), last.getValue().last() + 1);
+  }
+
   public Found find(Place place) {
     StreamEnd end = ends.get(place.term);
     if (end == null || place.number > end.last()) {
