@@ -26,6 +26,8 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A replicated topic while its sites are cut off, lost or full. */
 class ReplicatedTopicSimTest {
@@ -326,7 +328,22 @@ class ReplicatedTopicSimTest {
   }
 
   @Test
-  void aRecordWithoutTheSignatureOfItsAuthorIsNotImported() {
+  void aBacklogOfSmallBatchesNeedsFewChecksOfSignatures() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    List<SimPublisher> publishers = List.of(sites.addPublisher("eu"), sites.addPublisher("eu"));
+    sites.isolate("us");
+    for (int i = 0; i < 1_000; i++) {
+      publishers.get(i % 2).store(1);
+    }
+    sites.heal();
+
+    sites.assertFlawless();
+    assertThat(sites.keeper("us").signatureChecks).isBetween(2L, 100L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2, 4})
+  void aRecordWithoutTheSignatureOfItsAuthorIsNotImported(int forged) {
     SiteWorld sites = SiteWorld.of(1, 1, 1);
     sites.keeper("eu").tamper =
         SiteWorld.onShipments(
@@ -342,11 +359,15 @@ class ReplicatedTopicSimTest {
                         .toList(),
                     shipment.needs()));
     SimPublisher eu = sites.addPublisher("eu");
-    eu.paddingBytes = 4;
-    eu.store(1);
-    sites.world.run(5_000);
+    sites.isolate("us");
+    for (int i = 0; i < 5; i++) {
+      eu.paddingBytes = i == forged ? 4 : 0;
+      eu.store(1);
+    }
+    sites.heal();
+    sites.world.run(10_000);
 
-    assertThat(sites.log("us")).isEmpty();
+    assertThat(sites.log("us")).hasSizeLessThanOrEqualTo(forged);
     assertThat(sites.keeper("us").events)
         .contains(new KeeperEvent.Rejected(sites.keeper("eu").id, Refusal.INVALID));
     sites.keeper("eu").tamper = message -> message;

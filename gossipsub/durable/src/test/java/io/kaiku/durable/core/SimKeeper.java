@@ -26,6 +26,7 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -48,6 +49,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
 
   final List<KeeperEvent> events = new ArrayList<>();
   SimDisk disk;
+  long signatureChecks;
   @Nullable SimLogFiles logFiles;
   @Nullable SimGroupLog log;
   Order order = Order.PUBLISHER;
@@ -178,7 +180,12 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
 
   private Keeper.Config configOf(String name, Manifest rules) {
     return new Keeper.Config(
-        name, id, rules, succession, world.leaseDelayMs, DurableWorld::isSigned, this::clockMs);
+        name, id, rules, succession, world.leaseDelayMs, this::isSigned, this::clockMs);
+  }
+
+  private boolean isSigned(GossipMessage message) {
+    signatureChecks++;
+    return DurableWorld.isSigned(message);
   }
 
   private CatalogueConfig catalogueConfig() {

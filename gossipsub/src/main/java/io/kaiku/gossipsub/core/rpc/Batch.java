@@ -246,16 +246,18 @@ public final class Batch {
   public static boolean areAuthentic(List<Batch> batches, Predicate<GossipMessage> isSigned) {
     Batch successor = null;
     for (Batch batch : batches.reversed()) {
-      boolean linked =
-          successor != null
-              && successor.stream.equals(batch.stream)
-              && successor.header.previousLink.equals(batch.message.link());
+      boolean linked = successor != null && successor.vouchesFor(batch);
       if (!linked && !isSigned.test(batch.message)) {
         return false;
       }
       successor = batch;
     }
     return true;
+  }
+
+  /** Returns whether it links to a batch, which is then authentic if this one is. */
+  public boolean vouchesFor(Batch previous) {
+    return stream.equals(previous.stream) && header.previousLink.equals(previous.message.link());
   }
 
   public GossipMessage message() {

@@ -83,7 +83,7 @@ final class FeedRouting {
         || !direct.isLive()
         || !direct.isDelivering()
         || direct.held().lastOf(origin) < end.last()
-        || direct.goneUpTo(origin) > progress.lastOf(origin);
+        || direct.queue.goneUpTo(origin) > progress.lastOf(origin);
   }
 
   /**
@@ -97,10 +97,10 @@ final class FeedRouting {
             .filter(feed -> !feed.site.equals(end.site()) && feed.mayContinue(origin, last))
             .toList();
     boolean hasRelay =
-        holders.stream().anyMatch(feed -> feed.relayed.contains(origin) && !feed.isAtGap());
+        holders.stream().anyMatch(feed -> feed.relayed.contains(origin) && !feed.queue.isAtGap());
     Predicate<SiteFeed> waits =
         feed -> {
-          SiteFeed.Item head = feed.head();
+          FeedQueue.Item head = feed.queue.head();
           return head != null && head.record() == null && head.end().origin() == origin;
         };
     holders.stream()
@@ -119,19 +119,19 @@ final class FeedRouting {
    * Returns events to give up, or null while a site may still send them. If each site that has some
    * has them only behind a gap of its own, one of those gaps must be taken to reach them.
    */
-  SiteFeed.@Nullable Item nextGap(long nowMs) {
+  FeedQueue.@Nullable Item nextGap(long nowMs) {
     if (!feeds.values().stream().allMatch(SiteFeed::isLive)
         && feeds.values().stream().anyMatch(feed -> nowMs - feed.changedMs() < GRACE_MS)) {
       return null;
     }
-    List<SiteFeed.Item> gaps =
+    List<FeedQueue.Item> gaps =
         feeds.values().stream()
-            .flatMap(feed -> feed.leadingGaps().stream())
+            .flatMap(feed -> feed.queue.leadingGaps())
             .filter(gap -> !progress.has(gap.end()))
             .sorted(Comparator.comparingLong(gap -> gap.end().last()))
             .toList();
     boolean isDeadlock = !gaps.isEmpty();
-    for (SiteFeed.Item gap : gaps) {
+    for (FeedQueue.Item gap : gaps) {
       long origin = gap.end().origin();
       List<SiteFeed> holders =
           feeds.values().stream()
@@ -140,7 +140,7 @@ final class FeedRouting {
       if (holders.isEmpty()) {
         return gap;
       }
-      isDeadlock &= holders.stream().allMatch(SiteFeed::isAtGap);
+      isDeadlock &= holders.stream().allMatch(feed -> feed.queue.isAtGap());
     }
     return isDeadlock ? gaps.getFirst() : null;
   }

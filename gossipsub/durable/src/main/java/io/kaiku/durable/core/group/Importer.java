@@ -14,6 +14,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,9 @@ final class Importer implements FeedRouting.Progress {
 
   /** The bytes whose transfer costs about as much as the check of a signature. */
   private static final int SIGNATURE_BYTES = 8 << 10;
+
+  /** The same for the other work on a record. */
+  private static final int RECORD_BYTES = 1 << 10;
 
   final SequencedMap<String, SiteFeed> feeds = new LinkedHashMap<>();
 
@@ -84,7 +88,8 @@ final class Importer implements FeedRouting.Progress {
 
   /** Returns whether it must advance in each round. */
   boolean isBusy() {
-    return !proposed.isEmpty() || feeds.values().stream().anyMatch(feed -> feed.head() != null);
+    return !proposed.isEmpty()
+        || feeds.values().stream().anyMatch(feed -> feed.queue.head() != null);
   }
 
   /** Returns why the imports wait, or null. */
@@ -140,7 +145,7 @@ final class Importer implements FeedRouting.Progress {
 
   /** Returns whether it has removed the head of a feed. */
   private boolean takeHead(SiteFeed feed) {
-    SiteFeed.Item item = feed.head();
+    FeedQueue.Item item = feed.queue.head();
     if (item == null) {
       return false;
     }
@@ -152,10 +157,13 @@ final class Importer implements FeedRouting.Progress {
       OriginPlace place = OriginPlace.of(record, feed.site);
       if (place.first() > lastOf(place.origin()) + 1) {
         // The sender has counted the earlier events as present, because this site forgot them.
-        feed.insertGap(item.end().upTo(place.first() - 1), record.timeMs());
+        feed.queue.insertGap(item.end().upTo(place.first() - 1), record.timeMs());
         return false;
       }
-      if (!context.topics.isSigned(record.signed())) {
+      FeedQueue.Run run = Objects.requireNonNull(item.run());
+      long cost = item.weight() + RECORD_BYTES + (run.isAuthentic ? 0 : SIGNATURE_BYTES);
+      run.isAuthentic = run.isAuthentic || context.topics.isSigned(run.last);
+      if (!run.isAuthentic) {
         feed.onInvalid();
         return false;
       }
@@ -168,7 +176,8 @@ final class Importer implements FeedRouting.Progress {
               record.signed(),
               header.acknowledged(),
               header.duplicates()),
-          item,
+          item.end(),
+          cost,
           feed);
     }
     feed.removeHead();
@@ -176,12 +185,18 @@ final class Importer implements FeedRouting.Progress {
   }
 
   private boolean skipGap() {
-    SiteFeed.Item gap =
-        feeds.values().stream().anyMatch(SiteFeed::isAtGap) ? routing.nextGap(context.nowMs) : null;
+    FeedQueue.Item gap =
+        feeds.values().stream().anyMatch(feed -> feed.queue.isAtGap())
+            ? routing.nextGap(context.nowMs)
+            : null;
     if (gap != null) {
       TopicEntry entry = tables.entry();
       boolean isLoss = gap.goneMs() > entry.site().joinedMs();
-      add(new LogCommand.Skip(topic, entry.id(), digest(), gap.end(), isLoss), gap, null);
+      add(
+          new LogCommand.Skip(topic, entry.id(), digest(), gap.end(), isLoss),
+          gap.end(),
+          RECORD_BYTES,
+          null);
     }
     return gap != null;
   }
@@ -190,11 +205,9 @@ final class Importer implements FeedRouting.Progress {
     return proposed.isEmpty() ? tables.origins().digest() : proposed.getLast().digest;
   }
 
-  private void add(LogCommand command, SiteFeed.Item item, @Nullable SiteFeed feed) {
-    long cost = item.weight() + SIGNATURE_BYTES;
-    proposed.add(
-        new Proposed(OriginTable.digestAfter(digest(), item.end()), cost, feed, context.nowMs));
-    pending.raise(item.end());
+  private void add(LogCommand command, OriginEnd end, long cost, @Nullable SiteFeed feed) {
+    proposed.add(new Proposed(OriginTable.digestAfter(digest(), end), cost, feed, context.nowMs));
+    pending.raise(end);
     pendingCost += cost;
     proposer.add(command, context.medianClockMs());
   }

@@ -5,20 +5,13 @@ import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.order.OriginTable;
 import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.DurableMessage.Supply;
-import io.kaiku.durable.core.rpc.KeptBatch;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginEnd;
-import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Shipment;
-import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.Objects;
@@ -47,6 +40,7 @@ final class SiteFeed {
   private static final long IDLE_PULL_MS = 3_000;
 
   final String site;
+  final FeedQueue queue;
 
   /** The origins of third sites that it asks for. */
   final Set<Long> relayed = new TreeSet<>();
@@ -54,8 +48,6 @@ final class SiteFeed {
   private final GroupContext context;
   private final String topic;
   private final ImportWindows.Window window;
-  private final Deque<Item> queue = new ArrayDeque<>();
-
   private @Nullable PeerId keeper;
   private Shipment.@Nullable Inventory inventory;
   private String trouble = "";
@@ -84,22 +76,12 @@ final class SiteFeed {
   /** When a response last took so long that a lesser patience might not have sufficed. */
   private long slowMs;
 
-  /**
-   * A record, or else a need.
-   *
-   * @param goneMs see {@link Shipment.Need}
-   */
-  record Item(OriginEnd end, @Nullable KeptBatch record, long goneMs, long weight) {
-    boolean isGone() {
-      return goneMs > 0;
-    }
-  }
-
   SiteFeed(GroupContext context, String topic, String site, ImportWindows.Window window) {
     this.context = context;
     this.topic = topic;
     this.site = site;
     this.window = window;
+    this.queue = new FeedQueue(topic, site, this::onDecoded);
     this.awaitedSinceMs = context.nowMs;
     restart();
   }
@@ -165,46 +147,19 @@ final class SiteFeed {
 
   /** Returns whether the site has recently sent records, or some are waiting here. */
   boolean isDelivering() {
-    return !queue.isEmpty() || context.nowMs - deliveredMs < STALL_MS;
-  }
-
-  @Nullable Item head() {
-    return queue.peek();
-  }
-
-  boolean isAtGap() {
-    return !queue.isEmpty() && queue.getFirst().isGone();
-  }
-
-  /** Returns the gaps that precede its next record or other need. */
-  List<Item> leadingGaps() {
-    return queue.stream().takeWhile(Item::isGone).toList();
-  }
-
-  /** Returns the number up to which the leading gaps include an origin, or 0. */
-  long goneUpTo(long origin) {
-    return queue.stream()
-        .takeWhile(Item::isGone)
-        .filter(gap -> gap.end.origin() == origin)
-        .mapToLong(gap -> gap.end.last())
-        .max()
-        .orElse(0);
+    return queue.head() != null || context.nowMs - deliveredMs < STALL_MS;
   }
 
   /** Returns whether the site may send or relay the event that follows a number. */
   boolean mayContinue(long origin, long last) {
-    return isLive() && held().lastOf(origin) > last && goneUpTo(origin) <= last;
+    return isLive() && held().lastOf(origin) > last && queue.goneUpTo(origin) <= last;
   }
 
   void removeHead() {
-    long weight = queue.remove().weight;
+    long weight = queue.remove();
     consumed += weight;
     window.onConsumed(weight);
-  }
-
-  /** Puts a gap before the head, whose record does not follow what this site has. */
-  void insertGap(OriginEnd end, long goneMs) {
-    queue.addFirst(new Item(end, null, goneMs, 0));
+    decode();
   }
 
   /** Chooses another keeper if the present one is of no use. */
@@ -366,36 +321,22 @@ final class SiteFeed {
       return false;
     }
     received += shipment.weight();
-    List<Shipment.Need> needs = shipment.needs();
-    for (int at = 0, need = 0; at <= shipment.batches().size(); at++) {
-      for (; need < needs.size() && needs.get(need).before() == at; need++) {
-        add(new Item(needs.get(need).end(), null, needs.get(need).goneMs(), Shipment.ITEM_BYTES));
-      }
-      if (at < shipment.batches().size() && !addRecord(shipment.batches().get(at))) {
-        onInvalid();
-        return false;
-      }
-    }
-    return true;
+    deliveredMs = shipment.weight() > 0 ? context.nowMs : deliveredMs;
+    queue.add(shipment);
+    return decode();
   }
 
-  private boolean addRecord(Bytes encoded) {
-    List<KeptBatch> decoded =
-        SignedBatches.verify(topic, List.of(encoded), author -> true, message -> true);
-    if (decoded == null || !decoded.getFirst().isRecord()) {
-      return false;
+  private boolean decode() {
+    boolean isValid = queue.decode();
+    if (!isValid) {
+      onInvalid();
     }
-    KeptBatch record = decoded.getFirst();
-    OriginEnd end = OriginPlace.of(record, site).endAfter(record.count());
-    add(new Item(end, record, 0, encoded.size() + Shipment.ITEM_BYTES));
-    return record.signed().largestEventBytes() <= Manifest.MAX_EVENT_BYTES;
+    return isValid;
   }
 
-  private void add(Item item) {
-    queue.add(item);
-    deliveredMs = context.nowMs;
+  private void onDecoded(OriginEnd end) {
     if (held().ends().size() < 2 * OriginVector.MAX_ORIGINS) {
-      held().raise(item.end);
+      held().raise(end);
     }
   }
 
