@@ -385,8 +385,9 @@ public final class KeeperPeer
     }
     if (!context.isStopped() && applier.hasPassedRecords()) {
       admission.acknowledge();
-      if (exchange.send()) {
-        scheduleRound(0);
+      long delayMs = exchange.send();
+      if (delayMs >= 0) {
+        scheduleRound(delayMs);
       }
       context.checkpoints.advance();
     }

@@ -36,6 +36,9 @@ final class SiteExchange {
 
   private static final long BUSY_MS = 2_000;
 
+  /** The longest rest after a round of imports. */
+  private static final long MAX_REST_MS = 50;
+
   private final GroupContext context;
   private final Proposer proposer;
   private final SiteMonitor monitor;
@@ -53,6 +56,11 @@ final class SiteExchange {
 
   /** Whether the last round has left imports for which the next one has room. */
   private boolean isCutShort;
+
+  /** When a round began that calls for a rest, or {@link Long#MAX_VALUE}. */
+  private long workedSinceMs = Long.MAX_VALUE;
+
+  private long restUntilMs = Long.MIN_VALUE;
 
   /**
    * The state in which it has last adapted. The store can lag behind the log, or delete ahead of
@@ -196,15 +204,15 @@ final class SiteExchange {
   /** Proposes the imports that the budget allows. */
   void propose() {
     follow();
+    boolean isResting = isResting();
     if (importing.isEmpty()) {
       return;
     }
     importing.forEach(Importer::settle);
     long pending = importing.stream().mapToLong(Importer::pendingCost).sum();
-    long total =
-        context.nowMs < busyUntilMs
-            ? Math.max(BUSY_BUDGET, proposer.openBytes() - pending)
-            : IDLE_BUDGET;
+    boolean isBusy = context.nowMs < busyUntilMs;
+    long least = isResting ? 0 : BUSY_BUDGET;
+    long total = isBusy ? Math.max(least, proposer.openBytes() - pending) : IDLE_BUDGET;
     long budget = Math.min(ROUND_BUDGET, total - pending);
     for (int turns = importing.size(); turns > 0 && budget > 0; turns--) {
       Importer importer = importing.removeFirst();
@@ -212,13 +220,28 @@ final class SiteExchange {
       budget -= importer.propose(budget);
     }
     isCutShort = budget <= 0 && (context.isLone() || total - pending > ROUND_BUDGET);
+    if (isCutShort && isBusy && !isResting) {
+      workedSinceMs = context.nowMs;
+    }
+  }
+
+  /**
+   * No commit paces the rounds of a lone keeper, so its imports would take all of its time. Beside
+   * local events, they rest for as long as they have worked.
+   */
+  private boolean isResting() {
+    if (workedSinceMs != Long.MAX_VALUE) {
+      restUntilMs = context.nowMs + Math.min(MAX_REST_MS, context.nowMs - workedSinceMs);
+      workedSinceMs = Long.MAX_VALUE;
+    }
+    return context.nowMs < restUntilMs;
   }
 
   /**
    * Sends the records and the pulls that are due, after the round's records are durable. Returns
-   * whether another round should follow at once.
+   * the delay in milliseconds after which it needs another round, or -1.
    */
-  boolean send() {
+  long send() {
     follow();
     for (Importer importer : importing) {
       importer.settle();
@@ -226,6 +249,11 @@ final class SiteExchange {
     }
     importing.removeIf(importer -> !importer.isBusy());
     exporting.removeIf(topic -> !Objects.requireNonNull(exporters.get(topic)).advance());
-    return !exporting.isEmpty() || (isCutShort && !importing.isEmpty());
+    if (!exporting.isEmpty()) {
+      return 0;
+    }
+    return isCutShort && !importing.isEmpty()
+        ? Math.max(context.nowMs, restUntilMs) - context.nowMs
+        : -1;
   }
 }
