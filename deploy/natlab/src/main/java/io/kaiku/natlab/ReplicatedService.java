@@ -125,7 +125,12 @@ public final class ReplicatedService implements Workload {
   }
 
   private void consume(int bus, String name, MessageHandler<Bytes> handler) {
-    consumers.add(topicOf(bus, TOPIC).consumer(name).origins(Origins.allSites()).start(handler));
+    consumers.add(
+        topicOf(bus, TOPIC)
+            .consumer(name)
+            .origins(Origins.allSites())
+            .from(Start.now())
+            .start(handler));
     consumers.forEach(consumer -> consumer.ready().toCompletableFuture().join());
   }
 

@@ -101,19 +101,14 @@ final class ReplicatedSpeed {
   }
 
   private void measureBacklogs() {
-    cluster.execute("eu-nats", "fill orders " + Backlog.BURST.events + " " + EVENT_BYTES);
-    cluster.execute("us-nats", "source orders");
-    double rival = rateOf("us-nats", "status orders", 0, Backlog.BURST.events, () -> {});
-    cluster.execute("us-nats", "delete orders");
-    cluster.execute("eu-nats", "delete orders");
-    put("events a second of JetStream's backlog", rival);
-
-    double quiet = sample("us", ReplicatedService.TOPIC).path("acknowledgementP99").asDouble();
-    put("p99 of acknowledgements without a catch-up, in ms", quiet / 1e6);
+    put("events a second of a new source of JetStream", measureSource(false));
+    put("events a second of a source of JetStream after a cut", measureSource(true));
     for (Backlog backlog : Backlog.values()) {
-      double alone = rateOf("us", "status", build(backlog), backlog.events, () -> {});
-      put(backlog.text + ", as a ratio to JetStream's (target 1)", alone / rival);
+      put(
+          "events a second of " + backlog.text,
+          rateOf("us", "status", build(backlog), backlog.events, () -> {}));
 
+      double quiet = sample("us", ReplicatedService.TOPIC).path("acknowledgementP99").asDouble();
       long before = build(backlog);
       cluster.execute("us", "rate " + RATE);
       double busy =
@@ -122,9 +117,32 @@ final class ReplicatedSpeed {
       cluster.execute("us", "drain");
       cluster.await(
           "us has caught up", () -> cluster.execute("eu", "status").path("lag").asLong() == 0);
-      put(backlog.text + " beside local events, as such a ratio", busy / rival);
+      put("events a second of " + backlog.text + " beside local events", busy);
+      put("p99 of acknowledgements before " + backlog.text + ", in ms", quiet / 1e6);
       put("p99 beside " + backlog.text + ", as a ratio (target 2)", loaded / quiet);
     }
+  }
+
+  /** After a cut, the rate includes the seconds in which TCP regains its own, as Kaiku's does. */
+  private double measureSource(boolean isCut) {
+    int events = Backlog.BURST.events;
+    cluster.execute("eu-nats", "create orders");
+    cluster.execute("eu-nats", "fill orders 1 " + EVENT_BYTES);
+    if (isCut) {
+      cluster.execute("us-nats", "source orders");
+      awaitStored("us-nats", "status orders", 1);
+      cluster.setCut("us", true);
+    }
+    cluster.execute("eu-nats", "fill orders " + events + " " + EVENT_BYTES);
+    if (isCut) {
+      cluster.setCut("us", false);
+    } else {
+      cluster.execute("us-nats", "source orders");
+    }
+    double rate = rateOf("us-nats", "status orders", 1, events, () -> {});
+    cluster.execute("us-nats", "delete orders");
+    cluster.execute("eu-nats", "delete orders");
+    return rate;
   }
 
   /** Publishes in eu during a cut, and returns how many events us had before. */

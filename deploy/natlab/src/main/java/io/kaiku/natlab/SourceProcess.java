@@ -73,10 +73,9 @@ public final class SourceProcess implements Workload {
     var management = connection.jetStreamManagement();
     var config = StreamConfiguration.builder().name(stream).storageType(StorageType.File);
     switch (command) {
-      case "fill" -> {
-        management.addStream(config.subjects(stream).build());
-        fill(stream, Integer.parseInt(arguments.get(1)), Integer.parseInt(arguments.get(2)));
-      }
+      case "create" -> management.addStream(config.subjects(stream).build());
+      case "fill" ->
+          fill(stream, Integer.parseInt(arguments.get(1)), Integer.parseInt(arguments.get(2)));
       case "source" ->
           management.addStream(
               config.sources(Source.builder().name(stream).domain("eu").build()).build());
