@@ -173,7 +173,7 @@ final class Consumers {
    * Passes a report of the keepers to a durable consumer if it runs here, and returns its progress.
    */
   JetStreamConsumer.Progress progressOf(Key key, ConsumerApi.Durable reported) {
-    if (running.get(key) instanceof DurablePullConsumer consumer) {
+    if (running.get(key) instanceof SubscribedConsumer consumer) {
       consumer.onReport(reported);
       return consumer.progress();
     }
@@ -240,7 +240,7 @@ final class Consumers {
     JetStreamConsumer consumer = running.get(key);
     if (consumer == null) {
       requireRoom();
-      consumer = new DurablePullConsumer(gateway, api, key, stream, found);
+      consumer = new SubscribedConsumer(gateway, api, key, stream, found);
       running.put(key, consumer);
     }
     return consumer;

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * client, and unsent ones are released after {@link #MAX_HOLD_MS}. Waiting for a pull therefore
  * neither counts as an attempt nor delays a hand-over for long.
  */
-final class DurablePullConsumer extends JetStreamConsumer {
+final class SubscribedConsumer extends JetStreamConsumer {
   private static final long MAX_HOLD_MS = 2_000;
   private static final long IDLE_MS = 3_000;
 
@@ -90,7 +90,7 @@ final class DurablePullConsumer extends JetStreamConsumer {
     }
   }
 
-  DurablePullConsumer(
+  SubscribedConsumer(
       Gateway gateway,
       ConsumerApi api,
       Consumers.Key key,
