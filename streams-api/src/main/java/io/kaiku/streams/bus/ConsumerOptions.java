@@ -120,13 +120,18 @@ final class ConsumerOptions {
   }
 
   QueuePolicy policy(int maxBatch, int maxUnacknowledged) {
+    return policy(maxBatch, maxUnacknowledged, false);
+  }
+
+  QueuePolicy policy(int maxBatch, int maxUnacknowledged, boolean countsFailed) {
     return new QueuePolicy(
         concurrency,
         checkCount("startBatch", "the size of a batch", maxBatch),
         maxUnacknowledged,
         maxAttempts,
         backoffMs,
-        timeoutMs);
+        timeoutMs,
+        countsFailed);
   }
 
   static int checkCount(String setting, String description, int count) {

@@ -9,6 +9,7 @@ import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.internal.ConsumerDefaults;
+import io.kaiku.streams.internal.CountsFailed;
 import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.jdbc.EffectLog;
@@ -289,7 +290,10 @@ public final class DurableConsumerBuilder<T> {
       Object handler, int maxBatch, int unacknowledged, DurableApplication.Target<T> target) {
     ConsumerOptions fixed = currentOptions();
     return join(
-        memberOptions(fixed, fixed.policy(maxBatch, unacknowledged), HandlerRole.of(handler)),
+        memberOptions(
+            fixed,
+            fixed.policy(maxBatch, unacknowledged, handler instanceof CountsFailed),
+            HandlerRole.of(handler)),
         fixed,
         target);
   }

@@ -26,7 +26,8 @@ public final class KeyedQueue<J extends Job<J>> {
 
   /**
    * The number of failing keys at which a bucket starts no other key. When every call fails, this
-   * bounds the rate of dead letters and the state that a source stores for the attempts.
+   * bounds the rate of dead letters and the state that a source stores for the attempts. It does
+   * not apply if the policy {@linkplain QueuePolicy#countsFailed limits them itself}.
    */
   public static final int MAX_FAILING_KEYS = 16;
 
@@ -39,6 +40,7 @@ public final class KeyedQueue<J extends Job<J>> {
   private static final String UNACKNOWLEDGED = "it was not acknowledged before its deadline";
 
   private final QueuePolicy policy;
+  private final int maxFailingKeys;
   private final ProgressTracker<J> progress;
   private final JobIndex<J> index = new JobIndex<>();
   private final Backlog<J> backlog;
@@ -68,6 +70,7 @@ public final class KeyedQueue<J extends Job<J>> {
 
   public KeyedQueue(QueuePolicy policy, ProgressTracker<J> progress) {
     this.policy = policy;
+    this.maxFailingKeys = policy.countsFailed() ? Integer.MAX_VALUE : MAX_FAILING_KEYS;
     this.progress = progress;
     this.backlog = new Backlog<>(policy);
     this.tasks = new OpenTasks<>(policy, backlog);
@@ -96,7 +99,7 @@ public final class KeyedQueue<J extends Job<J>> {
       int before = index.bucket(job.bucket).failing--;
       if (before == 1) {
         failing &= ~(1L << job.bucket);
-      } else if (before == MAX_FAILING_KEYS) {
+      } else if (before == maxFailingKeys) {
         index.jobs(job.bucket).forEach(this::schedule);
       }
     }
@@ -181,9 +184,11 @@ public final class KeyedQueue<J extends Job<J>> {
   }
 
   private @Nullable J takeNext(long nowMs) {
-    boolean retries = isDue(retrying, nowMs) && (!hasJustRetried || ready.isEmpty());
+    boolean mayBegin =
+        !ready.isEmpty() && !(policy.countsFailed() && running + failed() >= policy.maxInFlight());
+    boolean retries = isDue(retrying, nowMs) && !(hasJustRetried && mayBegin);
     NavigableSet<J> source = retries ? retrying : ready;
-    if (source.isEmpty() || !progress.admit(source.first(), nowMs)) {
+    if (!(retries || mayBegin) || !progress.admit(source.first(), nowMs)) {
       return null;
     }
     hasJustRetried = retries;
@@ -429,13 +434,13 @@ public final class KeyedQueue<J extends Job<J>> {
       if (!job.failing) {
         job.failing = true;
         failing |= 1L << job.bucket;
-        if (++bucket.failing == MAX_FAILING_KEYS) {
+        if (++bucket.failing == maxFailingKeys) {
           index.jobs(job.bucket).stream()
               .filter(other -> other.state == Job.State.READY)
               .forEach(this::unschedule);
         }
       }
-    } else if (bucket.failing < MAX_FAILING_KEYS) {
+    } else if (bucket.failing < maxFailingKeys) {
       job.state = Job.State.READY;
       ready.add(job);
     }
@@ -517,6 +522,11 @@ public final class KeyedQueue<J extends Job<J>> {
   /** Returns the number of jobs in unsettled tasks. */
   public int running() {
     return running;
+  }
+
+  /** Returns the number of jobs that wait for a retry, or to be stored as dead letters. */
+  public int failed() {
+    return retrying.size() + dead.size();
   }
 
   /** Returns the buckets that have a job in an unsettled task. */

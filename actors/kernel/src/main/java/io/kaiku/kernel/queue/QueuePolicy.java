@@ -13,6 +13,8 @@ import io.kaiku.kernel.limit.Backoff;
  *     #UNLIMITED}
  * @param backoffMs the delay after the first failed attempt; it doubles up to a minute
  * @param timeoutMs the time in which a call must return and be settled, or 0 for no limit
+ * @param countsFailed whether failed events count as unacknowledged until they are finished, so
+ *     that a limit of 1 keeps the order of all keys
  */
 public record QueuePolicy(
     int concurrency,
@@ -20,13 +22,30 @@ public record QueuePolicy(
     int maxUnacknowledged,
     int maxAttempts,
     long backoffMs,
-    long timeoutMs) {
+    long timeoutMs,
+    boolean countsFailed) {
   public static final int UNLIMITED = Integer.MAX_VALUE;
 
   /** How long an interrupted call may take to return before it counts as stuck. */
   static final long GRACE_MS = 5_000;
 
   private static final long MAX_BACKOFF_MS = 60_000;
+
+  /** Creates a policy in which a failed event delays only its key. */
+  public QueuePolicy(
+      int concurrency,
+      int maxBatch,
+      int maxUnacknowledged,
+      int maxAttempts,
+      long backoffMs,
+      long timeoutMs) {
+    this(concurrency, maxBatch, maxUnacknowledged, maxAttempts, backoffMs, timeoutMs, false);
+  }
+
+  /** Returns whether one event at a time is unfinished, whatever its key. */
+  public boolean isSerial() {
+    return countsFailed && maxInFlight() == 1;
+  }
 
   /** Creates a policy for single events without a timeout. */
   public QueuePolicy(int concurrency, int maxAttempts, long backoffMs) {
