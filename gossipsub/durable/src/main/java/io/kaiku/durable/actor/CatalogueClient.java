@@ -144,7 +144,8 @@ public final class CatalogueClient {
         spec.copies(),
         spec.dataCentres(),
         spec.deduplicationMs(),
-        spec.settingsVersion());
+        spec.settingsVersion(),
+        spec.options());
   }
 
   private <R> CompletableFuture<R> run(

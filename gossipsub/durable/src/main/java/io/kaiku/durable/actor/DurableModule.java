@@ -407,6 +407,14 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     membersOf(topic, subscription).forEach(member -> member.pause(isPaused));
   }
 
+  /** Returns the outlook of this peer's member of a subscription at keepers. */
+  public SubscriptionMember.Outlook outlookOf(String topic, String subscription) {
+    return membersOf(topic, subscription)
+        .findAny()
+        .map(member -> member.outlook.get())
+        .orElse(SubscriptionMember.Outlook.UNKNOWN);
+  }
+
   private Stream<SubscriptionClient> membersOf(String topic, String subscription) {
     return clients.stream()
         .filter(client -> client.topic.equals(topic))

@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -60,7 +61,20 @@ final class Managers {
     }
   }
 
+  /** A topic that takes the events of others would otherwise show them to its own readers. */
   boolean includes(
+      PeerId peer, CatalogueRequest request, @Nullable Roster roster, ProtocolContext context) {
+    TopicSpec spec = request.spec();
+    return mayRequest(peer, request, roster, context)
+        && (spec == null
+            || spec.options().sources().stream()
+                .allMatch(
+                    source ->
+                        mayRequest(
+                            peer, CatalogueRequest.change(source, 0, spec), roster, context)));
+  }
+
+  private boolean mayRequest(
       PeerId peer, CatalogueRequest request, @Nullable Roster roster, ProtocolContext context) {
     boolean isSelf = peer.equals(context.localPeer());
     if (!settings.catalogue.enabled()

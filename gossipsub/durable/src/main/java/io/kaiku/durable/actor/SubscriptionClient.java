@@ -14,6 +14,7 @@ import io.kaiku.node.consumer.HandlerRunner;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,8 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
 
   /** The callers that wait for a commit, by token. Only the actor uses them. */
   private final NavigableMap<Long, CompletableFuture<Void>> commits = new TreeMap<>();
+
+  volatile Supplier<SubscriptionMember.Outlook> outlook = () -> SubscriptionMember.Outlook.UNKNOWN;
 
   private long lastToken;
   private CoalescedHeartbeat.@Nullable Slot slot;
@@ -78,7 +81,9 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
 
   @Override
   long newId(RandomGenerator random) {
-    return BucketShares.newMemberId(random);
+    return options.policy().isSerial()
+        ? BucketShares.newExclusiveId(random)
+        : BucketShares.newMemberId(random);
   }
 
   @Override
@@ -89,6 +94,7 @@ final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, 
     place = module.joins.placeFor(wakeUp);
     var member = new SubscriptionMember(config, options, random, host.trialLock(), slot, place);
     HandlerRunner<MemberJob> runner = host.run(member.queue(), wakeUp);
+    outlook = () -> runner.read(member::outlook);
     return (in, nowMs, out) -> {
       member.prepare(in);
       runner.update(() -> member.handle(in, nowMs, out));

@@ -20,6 +20,9 @@ import java.util.random.RandomGenerator;
  * field.
  */
 public final class BucketShares {
+  /** The IDs below this belong to members that need the order of all keys. */
+  private static final long EXCLUSIVE_BELOW = Long.MIN_VALUE + (1L << 48);
+
   private record Choice(long member, int bucket) {}
 
   private BucketShares() {}
@@ -29,9 +32,16 @@ public final class BucketShares {
     return random.nextLong(Long.MIN_VALUE, -1);
   }
 
+  /** Returns the ID of a new member that takes all buckets or none, if all others do so too. */
+  public static long newExclusiveId(RandomGenerator random) {
+    return random.nextLong(Long.MIN_VALUE, EXCLUSIVE_BELOW);
+  }
+
   /** Returns the bit mask of the buckets that {@code member} owns among {@code members}. */
   static long of(long member, SortedSet<Long> members) {
-    if (members.last() >= 0) {
+    if (members.last() < EXCLUSIVE_BELOW) {
+      return member == members.first() ? -1 : 0;
+    } else if (members.last() >= 0) {
       return BucketOffsets.filter(
           -1,
           bucket ->

@@ -172,6 +172,19 @@ public final class SubscriptionMember
     }
   }
 
+  /**
+   * What a member knows of the events that are left.
+   *
+   * @param waiting those in its queue that have not been started
+   * @param running those whose attempt has no result yet
+   * @param failed those that wait for another attempt
+   * @param ownsAll whether no other member can have any
+   * @param hasReadAll whether the keepers have announced no further ones
+   */
+  public record Outlook(int waiting, int running, int failed, boolean ownsAll, boolean hasReadAll) {
+    public static final Outlook UNKNOWN = new Outlook(0, 0, 0, false, false);
+  }
+
   /** An input from the application. */
   public sealed interface Command {}
 
@@ -370,6 +383,19 @@ public final class SubscriptionMember
   /** Returns the queue of the member's events. It must not be used during a step. */
   public KeyedQueue<MemberJob> queue() {
     return dispatcher.queue;
+  }
+
+  /** Like the queue, this must not be used during a step. */
+  public Outlook outlook() {
+    KeyedQueue<MemberJob> queue = dispatcher.queue;
+    return new Outlook(
+        queue.size() - queue.running() - queue.failed(),
+        queue.running(),
+        queue.failed(),
+        leases.owned() == -1,
+        leases.owned() != 0
+            && dispatcher.window.reading() == leases.owned()
+            && reader.isCaughtUp());
   }
 
   /**
@@ -633,13 +659,16 @@ public final class SubscriptionMember
         isStuck || isPaused
             ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
             : share;
-    long wanted = stopping ? 0 : needed;
+    boolean isSerial = options.policy().isSerial();
+    // A successor with the other buckets would overtake the unfinished event.
+    long wanted =
+        stopping ? 0 : isSerial && needed != 0 && (isStuck || isPaused) ? leases.owned() : needed;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
     dispatcher.deactivate(leaving);
     long done = releasable(nowMs);
     long unowned = leases.claimed() & ~leases.owned() & ~wanted;
-    leases.release((nowMs < holdsAllUntilMs && done != leaving ? 0 : done) | unowned);
+    leases.release(((isSerial || nowMs < holdsAllUntilMs) && done != leaving ? 0 : done) | unowned);
     leaving &= leases.owned();
     boolean released = leases.claimed() != claimedBefore;
     long missing = wanted & ~leases.claimed() & ~dispatcher.draining();

@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * it requires.
  */
 final class CatalogueRules {
-  /** The most entries in the access lists of all topics, and in those of one reply. */
+  /** The most {@linkplain TopicSpec#weight weight} of all topics, and of those in one reply. */
   private static final int MAX_LISTED_PEERS = 131_072;
 
   private static final int MAX_LISTED_PEERS_IN_REPLY = 16_384;
@@ -83,8 +84,16 @@ final class CatalogueRules {
     };
   }
 
-  static TopicSpec specOf(CatalogueRequest request) {
-    return Objects.requireNonNull(request.spec()).withSettingsVersion(0);
+  /** It drops the options while a member would, so that the client learns of that. */
+  TopicSpec specOf(CatalogueRequest request) {
+    TopicSpec spec = Objects.requireNonNull(request.spec()).withSettingsVersion(0);
+    boolean hasEarlierMember =
+        context.contacts.entrySet().stream()
+            .anyMatch(
+                other ->
+                    context.isFellow(other.getKey())
+                        && other.getValue().pulse().logVersion() < LogEntry.VERSION);
+    return hasEarlierMember ? spec.with(TopicSpec.Options.NONE) : spec;
   }
 
   private static Decision list(Collection<TopicEntry> entries) {
@@ -95,7 +104,7 @@ final class CatalogueRules {
         break;
       }
       page.add(entry);
-      peers += entry.spec().listedPeers();
+      peers += entry.spec().weight();
     }
     return Decision.done(page);
   }
@@ -211,23 +220,23 @@ final class CatalogueRules {
               + " cannot be ordered by these keepers, because "
               + shortfall);
     }
-    if (spec.listedPeers() > 0
-        && spec.listedPeers()
+    if (spec.weight() > 0
+        && spec.weight()
                 + sequencer.entries().values().stream()
                     .filter(other -> !other.name().equals(entry.name()))
-                    .mapToInt(other -> other.spec().listedPeers())
+                    .mapToInt(other -> other.spec().weight())
                     .sum()
             > MAX_LISTED_PEERS) {
       return Decision.refused(
           "the access lists of all topics can have at most "
               + MAX_LISTED_PEERS
-              + " entries together");
+              + " entries together, and their options for gateways count as one for each 40 bytes");
     }
     return Decision.needs(new LogCommand.Put(expectedVersion, entry));
   }
 
   private Decision change(TopicEntry entry, CatalogueRequest request, Sequencer sequencer) {
-    TopicSpec spec = specOf(request);
+    TopicSpec spec = specOf(request).replacing(entry.spec());
     if (entry.spec().withSettingsVersion(0).equals(spec)) {
       return Decision.done(List.of(entry));
     }

@@ -392,6 +392,13 @@ final class GroupContext implements GroupView {
   }
 
   @Override
+  public long purgedOf(String topic) {
+    TopicEntry entry = catalogue.entries().get(topic);
+    // Offsets differ between sites, and so a purge would.
+    return entry == null || entry.site().isReplicated() ? 0 : entry.spec().options().purged();
+  }
+
+  @Override
   public List<Limit.Usage> usageOf(String topic) {
     return limits.usageOf(topic);
   }

@@ -54,8 +54,7 @@ final class SiteRules {
     }
     var site = new TopicSite(home, sites, context.medianClockMs(), TopicSite.State.ACTIVE);
     return entry == null
-        ? rules.declare(
-            name, CatalogueRules.specOf(request), site.with(TopicSite.State.NEW), sequencer)
+        ? rules.declare(name, rules.specOf(request), site.with(TopicSite.State.NEW), sequencer)
         : rules.put(entry.version(), entry.with(site), sequencer);
   }
 

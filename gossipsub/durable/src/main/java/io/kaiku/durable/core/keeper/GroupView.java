@@ -48,6 +48,9 @@ public interface GroupView {
    */
   long deletableBeforeMs(long horizonMs);
 
+  /** Returns the offset up to which a topic has been purged, or 0. */
+  long purgedOf(String topic);
+
   /** Returns the usage of the limits that a topic shares with the others. */
   List<Limit.Usage> usageOf(String topic);
 

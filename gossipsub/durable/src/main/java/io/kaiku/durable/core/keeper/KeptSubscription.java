@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -42,6 +43,9 @@ final class KeptSubscription {
 
   /** When its position has last changed, by the monotonic clock. */
   long progressMs;
+
+  /** When its options have last changed, by the same clock. That ends its idle time too. */
+  long changedMs = Long.MIN_VALUE;
 
   private final KeeperContext context;
   private final StreamIndex streams;
@@ -93,7 +97,18 @@ final class KeptSubscription {
         .setStreams(offsets.size())
         .setDetails(details)
         .setOrigins(definition.options().origins().text())
+        .setOptionsTag(definition.optionsTag())
+        .setIdleMs(context.nowMs - Math.max(Math.max(progressMs, changedMs), leases.heardMs()))
+        .setUnfinishedOffset(unfinishedOffset())
         .build();
+  }
+
+  private long unfinishedOffset() {
+    return streams.all().stream()
+        .filter(stream -> positionIn(stream.id).lag(stream.stable) > 0)
+        .mapToLong(stream -> LogStream.offsetOf(stream.id, positionIn(stream.id).lowest(-1) + 1))
+        .min()
+        .orElse(0);
   }
 
   /**

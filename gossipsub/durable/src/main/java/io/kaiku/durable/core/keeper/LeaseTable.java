@@ -43,6 +43,7 @@ final class LeaseTable {
   private final long[] untilMs = new long[BucketOffsets.BUCKETS];
   private final Map<Long, Member> members = new LinkedHashMap<>();
   private boolean changed;
+  private long heardMs = Long.MIN_VALUE;
 
   /** Until when members may hold leases that a lone keeper has lost with its store. */
   private long forgottenUntilMs = Long.MIN_VALUE;
@@ -161,6 +162,7 @@ final class LeaseTable {
     state.request = heartbeat.request();
     state.available = heartbeat.available() && isCurrent;
     state.heardMs = nowMs;
+    heardMs = nowMs;
     state.load = heartbeat.load();
     if (isAlone && forgottenUntilMs == Long.MIN_VALUE && renewsUnknownLease(heartbeat)) {
       forgottenUntilMs = nowMs + Leases.DURATION_MS;
@@ -208,6 +210,7 @@ final class LeaseTable {
   void renew(long client, long nowMs) {
     Member member = Objects.requireNonNull(members.get(client));
     member.heardMs = nowMs;
+    heardMs = nowMs;
     for (long rest = member.granted; rest != 0; rest &= rest - 1) {
       untilMs[Long.numberOfTrailingZeros(rest)] = nowMs + Leases.DURATION_MS;
     }
@@ -256,6 +259,11 @@ final class LeaseTable {
    */
   void raiseToken(int bucket, long token) {
     set(bucket, holders[bucket], Math.max(tokens[bucket], token));
+  }
+
+  /** Returns when any member was last heard, or {@link Long#MIN_VALUE}. */
+  long heardMs() {
+    return heardMs;
   }
 
   /** Returns the member that holds a lease, or 0. */

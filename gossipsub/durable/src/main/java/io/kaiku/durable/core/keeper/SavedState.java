@@ -158,6 +158,12 @@ final class SavedState {
         ProtoBytes.encode(ValueEncoder.definition(definition)));
   }
 
+  /** Removes what is left of a deleted subscription. */
+  static void removeSubscription(TopicStore store, String name) {
+    store.put(key(LEASES, Bytes.utf8(name)), null);
+    store.put(key(DEFINITION, Bytes.utf8(name)), null);
+  }
+
   static void putLeases(TopicStore store, String name, Bytes leases) {
     store.put(key(LEASES, Bytes.utf8(name)), leases);
   }

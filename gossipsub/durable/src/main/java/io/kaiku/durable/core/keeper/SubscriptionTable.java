@@ -48,10 +48,13 @@ final class SubscriptionTable {
   private static final int MAX_SUBSCRIPTIONS = 1_024;
 
   /**
-   * The same for all names. A deleted one is remembered for good, or a stale keeper could bring it
-   * back. Replication can double this.
+   * The same for all names. A deleted one is remembered, or a stale keeper could bring it back.
+   * Replication can double this.
    */
   private static final int MAX_NAMES = 16_384;
+
+  /** The deletions of {@linkplain Definition#EPHEMERAL_PREFIX ephemeral} ones that it remembers. */
+  private static final int MAX_EPHEMERAL_DELETIONS = 256;
 
   /**
    * The most by which a manager can raise the number of changes, so that it cannot use up their
@@ -227,6 +230,7 @@ final class SubscriptionTable {
       Definition changed = entry.definition.with(definition.options());
       SavedState.putDefinition(context.store, changed);
       entry.definition = changed;
+      entry.changedMs = context.nowMs;
       context.changes.touch(new KeeperContext.DefinitionChange(name));
       return;
     }
@@ -245,6 +249,30 @@ final class SubscriptionTable {
     if (entry != null) {
       entry.failures.save();
     }
+    if (isForgettable(definition)) {
+      forgetDeletions();
+    }
+  }
+
+  private boolean isForgettable(Definition definition) {
+    return definition.deleted() && definition.name().startsWith(Definition.EPHEMERAL_PREFIX);
+  }
+
+  /** All keepers forget the oldest first, so they do not keep reminding each other of any. */
+  private void forgetDeletions() {
+    entries.values().stream()
+        .map(entry -> entry.definition)
+        .filter(this::isForgettable)
+        .sorted(Comparator.comparingLong(definition -> -definition.generation().createdMs()))
+        .skip(MAX_EPHEMERAL_DELETIONS)
+        .map(Definition::name)
+        .toList()
+        .forEach(
+            name -> {
+              SavedState.removeSubscription(context.store, name);
+              entries.remove(name);
+              context.changes.remove(new KeeperContext.DefinitionChange(name));
+            });
   }
 
   private void clearProgress(KeptSubscription entry) {

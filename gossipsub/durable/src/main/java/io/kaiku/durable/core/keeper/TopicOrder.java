@@ -11,10 +11,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
@@ -240,7 +242,38 @@ final class TopicOrder implements Order {
         streams.markGone(stream, Ranges.of(1, stream.stable));
       }
     }
-    return group.deletableBeforeMs(context.horizonMs);
+    return Math.max(group.deletableBeforeMs(context.horizonMs), purge());
+  }
+
+  /**
+   * Marks the purged events as gone, and returns a time before which the store has only those. The
+   * horizon stays, because a later event can have the same timestamp as a purged one.
+   */
+  private long purge() {
+    long purged = group.purgedOf(context.topic);
+    long newestMs = -1;
+    for (StreamIndex.KeptStream stream :
+        purged == 0 ? List.<StreamIndex.KeptStream>of() : streams.all()) {
+      Ranges events = Ranges.of(1, Math.min(stream.stable, lastPurgedIn(stream.id, purged)));
+      streams.markGone(stream, events);
+      Ranges held = context.store.held(stream.id).intersect(events);
+      if (!held.isEmpty()) {
+        newestMs = Math.max(newestMs, context.store.timeOf(stream.id, held.highest()));
+      }
+    }
+    for (long beforeMs = newestMs + 1; beforeMs > 0 && beforeMs >= newestMs; beforeMs--) {
+      long deletableMs = group.deletableBeforeMs(beforeMs);
+      if (context.store.expiring(deletableMs).entrySet().stream()
+          .allMatch(last -> last.getValue() <= lastPurgedIn(last.getKey(), purged))) {
+        return deletableMs;
+      }
+    }
+    return 0;
+  }
+
+  private static long lastPurgedIn(StreamId stream, long purged) {
+    LogStream fields = LogStream.of(stream);
+    return fields == null ? Long.MAX_VALUE : Math.max(0, purged - fields.base());
   }
 
   @Override

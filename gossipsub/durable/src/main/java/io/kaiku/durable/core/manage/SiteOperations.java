@@ -149,7 +149,8 @@ public final class SiteOperations {
   private static void change(Steps<TopicEntry> steps, UnaryOperator<TopicEntry> change) {
     CatalogueSession<TopicEntry> session = steps.session;
     Map<String, Copy> copies = steps.copies;
-    TopicEntry changed = change.apply(representative(session, copies));
+    TopicEntry model = representative(session, copies);
+    TopicEntry changed = change.apply(model);
     List<String> wanted = changed.site().all();
     for (Map.Entry<String, Copy> copy : copies.entrySet()) {
       TopicEntry entry = copy.getValue().entry;
@@ -211,7 +212,7 @@ public final class SiteOperations {
       }
     }
     // The sites that have the topic come first, so that none takes a new one for a rival.
-    added.forEach(site -> steps.create(site, changed.spec(), both));
+    added.forEach(site -> steps.create(site, changed.spec().replacing(model.spec()), both));
     leaving.stream().filter(copies::containsKey).forEach(site -> steps.setSites(site, wanted));
     for (String site : wanted) {
       steps.setSites(site, wanted);

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.rpc;
 
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,12 @@ public record Definition(
   public static final int MAX_OPTIONS_BYTES = 8 << 10;
 
   /**
+   * Begins the name of a subscription that its gateways delete when it is idle. No harm is done if
+   * a stale keeper brings it back, so keepers may forget its deletion.
+   */
+  public static final String EPHEMERAL_PREFIX = "ephemeral.";
+
+  /**
    * What keepers only store.
    *
    * @param revision rises with each change; the text decides between concurrent ones
@@ -48,6 +55,17 @@ public record Definition(
     return generation.equals(other.generation)
         ? options.replaces(other.options)
         : generation.replaces(other.generation);
+  }
+
+  /** Returns a number that changes with its generation and options, or 0 if those have no text. */
+  public long optionsTag() {
+    return options.text.isEmpty()
+        ? 0
+        : Sha256.of(
+                    Bytes.utf8(
+                        generation.changes() + " " + generation.createdMs() + " " + options.text))
+                .beLong(0)
+            | 1;
   }
 
   /** Returns this generation with other options. */

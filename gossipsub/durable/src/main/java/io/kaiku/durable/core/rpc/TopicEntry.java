@@ -45,7 +45,9 @@ public record TopicEntry(
 
   /** Returns a hash of what should be equal in all sites. The copies depend on each one's group. */
   public long definitionDigest() {
-    var common = new TopicSpec(spec.retention(), spec.access(), 0, 0, spec.deduplicationMs(), 0);
+    var common =
+        new TopicSpec(
+            spec.retention(), spec.access(), 0, 0, spec.deduplicationMs(), 0, spec.options());
     return Sha256.of(
             ProtoBytes.encode(
                 Wire.TopicEntry.newBuilder()

@@ -2,7 +2,9 @@ package io.kaiku.durable.core.rpc;
 
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
@@ -14,6 +16,7 @@ import java.util.stream.Stream;
  * @param deduplicationMs how long an event's ID is remembered at least, or 0 to ignore IDs
  * @param settingsVersion the version of the keepers' settings from which it comes, or 0 if it was
  *     given at run time
+ * @param options a change without a text leaves the present one, and no change undoes a purge
  */
 public record TopicSpec(
     Manifest.Retention retention,
@@ -21,7 +24,8 @@ public record TopicSpec(
     int copies,
     int dataCentres,
     long deduplicationMs,
-    long settingsVersion) {
+    long settingsVersion,
+    Options options) {
   /** The header that carries the ID of an event. */
   public static final String ID_HEADER = DeviceEvents.ID_HEADER;
 
@@ -35,6 +39,57 @@ public record TopicSpec(
 
   /** The shortest retention. */
   public static final long MIN_AGE_MS = 3_600_000;
+
+  /** What an entry of an access list takes, about. */
+  private static final int PEER_BYTES = 40;
+
+  /**
+   * What gateways add to a topic. Keepers of release 1.1 drop it.
+   *
+   * @param text tells gateways how to present the topic
+   * @param sources the other topics whose events gateways also store in it. Only a manager of those
+   *     may name them.
+   * @param purged the offset up to which keepers treat its events as expired
+   */
+  public record Options(String text, List<String> sources, long purged) {
+    public static final Options NONE = new Options("", List.of(), 0);
+    public static final int MAX_BYTES = 16 << 10;
+    public static final int MAX_SOURCES = 256;
+
+    /** Checks the limits. */
+    public Options {
+      sources = List.copyOf(sources);
+      if (Bytes.utf8(text).size() > MAX_BYTES || sources.size() > MAX_SOURCES) {
+        throw new IllegalArgumentException(
+            "the options of a topic can have "
+                + MAX_BYTES
+                + " bytes, and name "
+                + MAX_SOURCES
+                + " other topics");
+      }
+      for (String source : sources) {
+        String objection = TopicEntry.objectionTo(source);
+        if (objection != null) {
+          throw new IllegalArgumentException(objection);
+        }
+      }
+    }
+
+    private int size() {
+      return Bytes.utf8(text + String.join(" ", sources)).size();
+    }
+  }
+
+  /** Creates a specification without options. */
+  public TopicSpec(
+      Manifest.Retention retention,
+      Manifest.Access access,
+      int copies,
+      int dataCentres,
+      long deduplicationMs,
+      long settingsVersion) {
+    this(retention, access, copies, dataCentres, deduplicationMs, settingsVersion, Options.NONE);
+  }
 
   /** Checks the limits. */
   public TopicSpec {
@@ -51,18 +106,32 @@ public record TopicSpec(
   }
 
   public TopicSpec withSettingsVersion(long version) {
-    return new TopicSpec(retention, access, copies, dataCentres, deduplicationMs, version);
+    return new TopicSpec(retention, access, copies, dataCentres, deduplicationMs, version, options);
   }
 
   public TopicSpec withAccess(Manifest.Access lists) {
-    return new TopicSpec(retention, lists, copies, dataCentres, deduplicationMs, settingsVersion);
+    return new TopicSpec(
+        retention, lists, copies, dataCentres, deduplicationMs, settingsVersion, options);
   }
 
-  /** Returns the number of entries in its access lists. */
-  public int listedPeers() {
-    return Stream.of(access.publishers(), access.readers(), access.managers())
-        .mapToInt(list -> list == null ? 0 : list.size())
-        .sum();
+  public TopicSpec with(Options other) {
+    return new TopicSpec(
+        retention, access, copies, dataCentres, deduplicationMs, settingsVersion, other);
+  }
+
+  /** Returns what a change to this specification makes of another. */
+  public TopicSpec replacing(TopicSpec present) {
+    Options next = options.text.isEmpty() ? present.options : options;
+    return with(
+        new Options(next.text, next.sources, Math.max(options.purged, present.options.purged)));
+  }
+
+  /** Returns the number of entries in its access lists, plus as many as its options would fill. */
+  public int weight() {
+    return Math.ceilDiv(options.size(), PEER_BYTES)
+        + Stream.of(access.publishers(), access.readers(), access.managers())
+            .mapToInt(list -> list == null ? 0 : list.size())
+            .sum();
   }
 
   Wire.TopicSpec toWire() {
@@ -73,6 +142,9 @@ public record TopicSpec(
                 .setDataCentres(dataCentres)
                 .setVersion(settingsVersion))
         .setDeduplicationMs(deduplicationMs)
+        .setOptions(options.text)
+        .addAllSources(options.sources)
+        .setPurged(options.purged)
         .build();
   }
 
@@ -85,7 +157,9 @@ public record TopicSpec(
           rules.getCopies(),
           rules.getDataCentres(),
           wire.getDeduplicationMs(),
-          ValueDecoder.number(rules.getVersion()));
+          ValueDecoder.number(rules.getVersion()),
+          new Options(
+              wire.getOptions(), wire.getSourcesList(), ValueDecoder.number(wire.getPurged())));
     } catch (IllegalArgumentException e) {
       throw new MalformedException("the settings of a topic are invalid: " + e.getMessage(), e);
     }
