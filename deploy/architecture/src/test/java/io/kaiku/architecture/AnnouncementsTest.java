@@ -19,7 +19,8 @@ class AnnouncementsTest {
   void eachKindOfClaimIsMadeInOnePlace() {
     assertThat(callersOf(Claim.class, "<init>"))
         .containsExactlyInAnyOrder(
-            "ServiceHandle.<init>",
+            "ServiceProtocols.serverOf",
+            "ServiceProtocols.<clinit>",
             "ServiceProtocols.memberOf",
             "DirectoryDestinations.hintOf",
             "DurableModule.keeperOf",
@@ -35,8 +36,9 @@ class AnnouncementsTest {
   }
 
   @Test
-  void theTopicsOfAnOfferOnlyCauseDials() {
-    assertThat(callersOf(OfferIndex.class, "subscribers")).containsExactly("LiveView.offers");
+  void theTopicsOfAnOfferOnlyCauseDialsAndSealing() {
+    assertThat(callersOf(OfferIndex.class, "subscribers"))
+        .containsExactlyInAnyOrder("LiveView.offers", "Audience.mayBeRemote");
   }
 
   @Test

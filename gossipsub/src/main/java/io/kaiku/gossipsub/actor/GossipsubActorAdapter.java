@@ -69,7 +69,7 @@ final class GossipsubActorAdapter
   private final Gossipsub router;
 
   private final LinkCarrier<Rpc> carrier;
-  private final RouterMetrics metrics;
+  final RouterMetrics metrics;
   private final OrderingMetrics orderingMetrics;
   private final DeliveryPipeline pipeline;
   private final TopicReconciler topics;

@@ -468,6 +468,21 @@ public final class PubSub {
     return counters;
   }
 
+  /** Returns the number of this peer's subscriptions of a topic. */
+  public int countSinks(String topic) {
+    return topics.get(topic).sinks.size();
+  }
+
+  /** Records events that their publisher has never sealed, because no subscriber has come. */
+  public void recordUnclaimed(String topic, int count) {
+    GossipsubActorAdapter current = router.get();
+    if (current != null) {
+      counters.of(topic).succeeded.add(count);
+      current.metrics.onDelivered(topic, count, true, isPublic(topic));
+      current.metrics.onUnclaimed(topic, count);
+    }
+  }
+
   /** Records events that local subscribers have lost. */
   public void recordMissed(String topic, long count) {
     if (count > 0) {

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.ConsumerDefaults;
 import java.util.Arrays;
 import java.util.List;
 
@@ -20,7 +21,7 @@ final class SubjectPattern {
 
   /** Parses a pattern. */
   static SubjectPattern of(String pattern) {
-    String[] tokens = split(pattern);
+    String[] tokens = pattern.equals(ConsumerDefaults.NO_SUBJECT) ? new String[0] : split(pattern);
     for (int i = 0; i < tokens.length; i++) {
       boolean valid =
           tokens[i].equals("*")
@@ -72,7 +73,7 @@ final class SubjectPattern {
       }
       start = end + 1;
     }
-    return start > subject.length();
+    return tokens.length == 0 ? subject.isEmpty() : start > subject.length();
   }
 
   private static String[] split(String text) {

@@ -16,6 +16,7 @@ import io.kaiku.services.call.ClientCall;
 import io.kaiku.services.call.Deadline;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceClient;
+import io.kaiku.services.call.ServiceProtocols;
 import io.kaiku.services.core.Status;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
@@ -79,7 +80,7 @@ final class ServiceHandle {
       Peer peer, String name, String protocol, ServiceRules rules, Declaration declaration) {
     this.peer = peer;
     this.name = name;
-    this.claim = new Claim(Claim.Kind.SERVER, protocol, name);
+    this.claim = ServiceProtocols.serverOf(protocol, name);
     this.declaration = declaration;
     this.serving = claim.permission();
     this.calling = new Permission(Right.CALL, name);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.kernel.access.Claim;
+import io.kaiku.services.GatewayCalls;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.peer.PeerRuntime;
@@ -14,6 +15,7 @@ import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.uplink.actor.Destinations;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -73,6 +75,9 @@ class ClaimsTest {
               "serve prices",
               () ->
                   Poll.done(prices(admin).request("").handle((reply, failure) -> failure == null)));
+      case GATEWAY ->
+          new Case(
+              "serve prices", () -> !new GatewayCalls(observer.services(), 1).offers().isEmpty());
       case QUEUE_MEMBER ->
           new Case(
               "consume news as workers",
@@ -103,6 +108,10 @@ class ClaimsTest {
     var unused = prices(claimant).respond(request -> "");
     var unusedMember =
         claimant.topic("news", Codec.utf8()).consumer().group("workers").start(event -> {});
+
+    var unusedGateway =
+        new GatewayCalls(PeerAccess.servicesOf(claimant.peer()), 1)
+            .serve(call -> {}, () -> CompletableFuture.completedFuture(null));
 
     for (Claim.Kind kind : Claim.Kind.values()) {
       Case claim = caseOf(kind, claimant);

@@ -13,6 +13,8 @@ public record Claim(Kind kind, String protocol, String target, String subscripti
   public enum Kind {
     /** Responds to the calls of a request topic or an RPC service. */
     SERVER(Right.SERVE),
+    /** Passes the requests of other NATS gateways to its clients. */
+    GATEWAY(Right.SERVE),
     /** Takes a share of the events of a queue group. */
     QUEUE_MEMBER(Right.CONSUME),
     /** Subscribes to a topic, but discards the messages that belong to no ordered stream. */

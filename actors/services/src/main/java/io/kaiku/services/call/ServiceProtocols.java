@@ -11,6 +11,9 @@ public final class ServiceProtocols {
   private static final String RPC = "/kaiku/rpc/";
   private static final String GROUP = "/kaiku/group/";
 
+  /** What a NATS gateway announces. Each request needs the right to its own subject too. */
+  public static final Claim GATEWAY = new Claim(Claim.Kind.GATEWAY, "/kaiku/nats/1.0.0", "");
+
   private ServiceProtocols() {}
 
   /** Returns the protocol of a request topic. A name that starts with a slash is one itself. */
@@ -34,6 +37,11 @@ public final class ServiceProtocols {
             .hex();
   }
 
+  /** Returns what the servers of a request topic or an RPC service announce. */
+  public static Claim serverOf(String protocol, String name) {
+    return new Claim(Claim.Kind.SERVER, protocol, name);
+  }
+
   /** Returns what the members of a queue group announce. */
   public static Claim memberOf(String topic, String group) {
     return new Claim(Claim.Kind.QUEUE_MEMBER, group(topic, group), topic, group);
@@ -41,7 +49,10 @@ public final class ServiceProtocols {
 
   /** Returns whether a protocol has Kaiku's frames, and so headers, deadlines and status codes. */
   public static boolean isFramed(String protocol) {
-    return protocol.startsWith(REQUEST) || protocol.startsWith(RPC) || isGroup(protocol);
+    return protocol.startsWith(REQUEST)
+        || protocol.startsWith(RPC)
+        || isGroup(protocol)
+        || protocol.equals(GATEWAY.protocol());
   }
 
   /** Returns whether a protocol carries the status of a queue group. */

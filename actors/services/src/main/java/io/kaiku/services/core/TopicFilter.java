@@ -73,7 +73,8 @@ public record TopicFilter(String network, Bytes bits) {
     return BitSet.valueOf(bits.toArray()).cardinality() <= bits.size() * Byte.SIZE / 2;
   }
 
-  boolean mayContain(Key topic) {
+  /** Returns false if the peer certainly does not subscribe to a topic. */
+  public boolean mayContain(Key topic) {
     for (int offset = 0; offset < topic.digest.size() && !isEmpty(); offset += Integer.BYTES) {
       int position = topic.position(offset, bits.size());
       if ((bits.unsignedAt(position / Byte.SIZE) & (1 << (position % Byte.SIZE))) == 0) {

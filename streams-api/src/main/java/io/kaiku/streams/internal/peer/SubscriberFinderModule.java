@@ -143,6 +143,11 @@ public final class SubscriberFinderModule
     peers.forEach(peer -> protections.computeIfAbsent(peer, context.swarm()::protect));
   }
 
+  static TopicFilter.Key keyOf(String topic, PubSub pubSub) {
+    boolean isRestricted = pubSub.topicConfig(topic).access().subscribers() != null;
+    return isRestricted ? TopicFilter.Key.RESTRICTED : TopicFilter.Key.of(topic);
+  }
+
   private final class LiveView implements SubscriberFinder.View {
     @Override
     public List<Topic> topics() {
@@ -157,12 +162,7 @@ public final class SubscriberFinderModule
 
     private static Topic topicOf(TopicState state, PubSub pubSub) {
       String name = state.topic();
-      boolean isRestricted = pubSub.topicConfig(name).access().subscribers() != null;
-      return new Topic(
-          name,
-          isRestricted ? TopicFilter.Key.RESTRICTED : TopicFilter.Key.of(name),
-          state.joined(),
-          Set.copyOf(state.peers()));
+      return new Topic(name, keyOf(name, pubSub), state.joined(), Set.copyOf(state.peers()));
     }
 
     @Override
