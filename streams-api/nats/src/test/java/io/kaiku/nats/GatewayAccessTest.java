@@ -202,6 +202,64 @@ class GatewayAccessTest extends GatewayFixture {
   }
 
   @Test
+  void anotherGatewayAndAnotherStreamGiveNoFurtherRights() throws Exception {
+    apply(
+        POLICY
+            + "edge may act-for shop, billing\n"
+            + "billing may subscribe prices\n"
+            + "billing may manage, subscribe copy");
+    start("edge", "");
+    Path own = directory.resolve("edge");
+    NatsGateway edge =
+        gateway(
+            "edge",
+            builder ->
+                builder.tls(own.resolve("tls.crt"), own.resolve("tls.key")).tokens(Optional::of));
+    SSLContext context = tls(List.of());
+    Connection shop =
+        connect(edge, options -> options.sslContext(context).token("shop".toCharArray()));
+    Connection billing = withToken("billing-token");
+    Subscription watcher = subscribe(billing, "prices");
+    Subscription requests = subscribe(withToken("prices-token"), "prices");
+    Subscription inbox = subscribe(shop, "_INBOX.shop");
+
+    shop.publish("prices", "_INBOX.shop", bytes("tea"));
+    Message request = requests.nextMessage(TIMEOUT);
+    Connection prices = withToken("prices-token");
+    prices.publish(request.getReplyTo() + "x", bytes("forged"));
+    prices.publish(request.getReplyTo(), bytes("3"));
+
+    assertThat(request.getHeaders().getFirst("Kaiku-Service")).isEqualTo("shop");
+    Message reply = inbox.nextMessage(TIMEOUT);
+    assertThat(text(reply) + " " + reply.getHeaders().getFirst("Kaiku-Service"))
+        .isEqualTo("3 prices");
+    billing.flush(TIMEOUT);
+    assertThat(watcher.getPendingMessageCount()).isZero();
+    assertThatThrownBy(
+            () ->
+                billing
+                    .jetStreamManagement()
+                    .addStream(
+                        StreamConfiguration.builder().name("copy").subjects("secrets.>").build()))
+        .hasMessageContaining("billing may not manage secrets");
+    assertThatThrownBy(() -> billing.jetStreamManagement().purgeStream("orders"))
+        .hasMessageContaining("billing may not manage orders");
+  }
+
+  @Test
+  void aGatewayThatOnlyActsForOthersDeletesTheirInactiveConsumers() throws Exception {
+    var config =
+        ConsumerConfiguration.builder()
+            .durable("billing")
+            .inactiveThreshold(Duration.ofMillis(500));
+
+    withToken("billing-token").jetStreamManagement().addOrUpdateConsumer("orders", config.build());
+
+    var orders = admin.topic("orders", Codec.utf8()).durable();
+    Wait.until("it has expired", () -> Wait.value(orders.status()).subscriptions().isEmpty());
+  }
+
+  @Test
   void anInboxIsHiddenFromOtherServices() throws Exception {
     Connection shop = withToken("shop-token");
     Connection billing = withToken("billing-token");

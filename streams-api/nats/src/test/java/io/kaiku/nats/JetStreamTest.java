@@ -13,12 +13,10 @@ import io.nats.client.ConsumerContext;
 import io.nats.client.FetchConsumeOptions;
 import io.nats.client.FetchConsumer;
 import io.nats.client.IterableConsumer;
-import io.nats.client.JetStream;
 import io.nats.client.JetStreamManagement;
 import io.nats.client.JetStreamSubscription;
 import io.nats.client.Message;
 import io.nats.client.PushSubscribeOptions;
-import io.nats.client.api.AckPolicy;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.DeliverPolicy;
 import io.nats.client.api.KeyValueConfiguration;
@@ -34,15 +32,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-class JetStreamTest extends GatewayFixture {
-  private NatsGateway gateway;
-  private Connection client;
-
+class JetStreamTest extends StreamFixture {
   @BeforeEach
   void createStream() throws Exception {
-    network.keepOrdered();
-    gateway = gateway("a");
-    client = connect(gateway);
     client.jetStreamManagement().addStream(stream().build());
   }
 
@@ -59,11 +51,7 @@ class JetStreamTest extends GatewayFixture {
   }
 
   private void publish(int count) throws Exception {
-    JetStream jetStream = client.jetStream();
-    numbers(count).stream()
-        .map(number -> jetStream.publishAsync("orders.placed", bytes(number)))
-        .toList()
-        .forEach(Wait::value);
+    publish("orders.placed", count);
   }
 
   private DurableTopic<String> atJava() {
@@ -282,14 +270,10 @@ class JetStreamTest extends GatewayFixture {
         .hasMessageContaining("max_msgs");
     assertThatThrownBy(() -> manager.addStream(stream().replicas(3).build()))
         .hasMessageContaining("num_replicas");
-    assertThatThrownBy(() -> manager.addStream(stream().subjects("sales.>").build()))
-        .hasMessageContaining("such as orders.>");
+    assertThatThrownBy(() -> manager.addStream(stream().subjects("*.placed").build()))
+        .hasMessageContaining("a wildcard as the first token");
     assertThatThrownBy(() -> manager.addStream(stream().maxAge(Duration.ofDays(1)).build()))
         .hasMessageContaining("10058");
-    assertThatThrownBy(() -> manager.purgeStream("ORDERS")).hasMessageContaining("STREAM.PURGE");
-    assertThatThrownBy(() -> manager.getMessage("ORDERS", 1)).hasMessageContaining("by sequence");
-    assertThatThrownBy(() -> create(billing().ackPolicy(AckPolicy.All)))
-        .hasMessageContaining("ack_policy all");
     assertThatThrownBy(() -> create(billing().filterSubject("orders.paid")))
         .hasMessageContaining("filter of a consumer cannot change");
     assertThatThrownBy(

@@ -7,13 +7,11 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicCatalogue;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.nats.client.Connection;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -25,16 +23,11 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
 /** Tests that an update of a stream or a consumer changes what it names, and nothing else. */
-class JetStreamUpdateTest extends GatewayFixture {
-  private static final JsonMapper JSON = new JsonMapper();
-
-  private Connection client;
+class JetStreamUpdateTest extends StreamFixture {
   private TopicCatalogue catalogue;
 
   @BeforeEach
   void createStream() throws Exception {
-    network.keepOrdered();
-    client = connect(gateway("a"));
     catalogue = network.bus("a").catalogue();
     call("STREAM.CREATE.t", json("{'discard': 'new'}"));
   }
@@ -120,7 +113,8 @@ class JetStreamUpdateTest extends GatewayFixture {
   }
 
   @Test
-  void ignoredOptionsCauseOneWarningHoweverOftenTheyAreSent() throws IOException {
+  void ignoredOptionsCauseOneWarningHoweverOftenTheyAreSent() throws Exception {
+    client = connect(gateway("b")); // The first has already warned.
     Wait.until(
         "SLF4J is initialised", () -> LoggerFactory.getLogger("io.kaiku.nats") instanceof Logger);
     var logger = (Logger) LoggerFactory.getLogger("io.kaiku.nats");
@@ -140,10 +134,12 @@ class JetStreamUpdateTest extends GatewayFixture {
       call(
           "STREAM.CREATE.warned",
           json(
-              "{'max_bytes': 5000000, 'discard': 'new', 'storage': 'file', 'compression': 'none',"
-                  + " 'allow_direct': false}"));
+              "{'max_age': 7200000000000, 'max_bytes': 5000000, 'discard': 'new', 'storage':"
+                  + " 'file', 'compression': 'none', 'allow_direct': false}"));
       for (int i = 0; i < 2; i++) {
-        call("STREAM.UPDATE.warned", json("{'compression': 's2', 'discard': 'old'}"));
+        call(
+            "STREAM.UPDATE.warned",
+            json("{'max_age': 7200000000000, 'compression': 's2', 'discard': 'old'}"));
         call(
             "CONSUMER.CREATE.t.warned",
             json(
@@ -156,9 +152,11 @@ class JetStreamUpdateTest extends GatewayFixture {
       logger.detachAppender(appender);
     }
     assertThat(lines)
-        .filteredOn(line -> line.contains("warned"))
+        .filteredOn(line -> line.contains("warned") || line.contains("compression"))
         .containsExactly(
-            "the gateway ignores the options [compression, discard] of the stream warned",
+            "the gateway ignores the stream options [compression]",
+            "the stream warned has {\"discard\":\"new\"}, although its client has asked for"
+                + " {\"discard\":\"old\"}",
             "the gateway ignores the options [opt_start_seq] of the consumer warned; set the"
                 + " matching deliver_policy");
   }
@@ -169,19 +167,5 @@ class JetStreamUpdateTest extends GatewayFixture {
 
   private ObjectNode configOf(String operation) throws IOException {
     return call(operation, json("{}")).withObjectProperty("config");
-  }
-
-  private JsonNode call(String operation, JsonNode body) throws IOException {
-    JsonNode response = send(operation, body);
-    assertThat(response.has("error")).as("%s", response).isFalse();
-    return response;
-  }
-
-  private JsonNode send(String operation, JsonNode body) throws IOException {
-    return JSON.readTree(request(client, "$JS.API." + operation, body.toString()).getData());
-  }
-
-  private static ObjectNode json(String text) throws IOException {
-    return (ObjectNode) JSON.readTree(text.replace('\'', '"'));
   }
 }

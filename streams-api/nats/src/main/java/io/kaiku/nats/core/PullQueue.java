@@ -18,6 +18,9 @@ public final class PullQueue<R> {
   /** The status of a request beyond a limit. */
   public static final String TOO_MANY = "409 Exceeded MaxWaiting";
 
+  /** The status after which clients repeat a request. They match its text. */
+  public static final String PULL_AGAIN = "409 Leadership Change";
+
   /** How long no message must have been available before a request ends early. */
   public static final long QUIET_MS = 100;
 
@@ -55,6 +58,8 @@ public final class PullQueue<R> {
     EXPECTED,
     /** It has delivered all that it knows of. */
     DRAINED,
+    /** It has delivered its share, but another gateway has more. */
+    ELSEWHERE,
     /**
      * Further messages may wait for acknowledgements, which a client may send only after its batch.
      */
@@ -100,7 +105,8 @@ public final class PullQueue<R> {
           limits.noWait
               ? supply != Supply.EXPECTED && (messages > 0 || limits.expiresMs == 0)
               : supply == Supply.BLOCKED && messages > 0;
-      return ends ? deliveredMs + QUIET_MS : Long.MAX_VALUE;
+      boolean isComplete = supply == Supply.DRAINED && messages > 0;
+      return ends ? deliveredMs + (isComplete ? 0 : QUIET_MS) : Long.MAX_VALUE;
     }
   }
 
@@ -110,6 +116,11 @@ public final class PullQueue<R> {
 
   public int size() {
     return pulls.size();
+  }
+
+  /** Returns whether a request asks if any message is left. */
+  public boolean asksForEnd() {
+    return pulls.stream().anyMatch(pull -> pull.limits.noWait && pull.limits.expiresMs == 0);
   }
 
   public void add(R receiver, Limits limits, long nowMs) {
@@ -173,7 +184,9 @@ public final class PullQueue<R> {
         receivers.onRemoved(pull.receiver);
       } else if (nowMs >= endMs) {
         all.remove();
-        if (pull.messages == 0 && pull.limits.expiresMs == 0) {
+        if (pull.messages == 0 && pull.limits.expiresMs == 0 && supply == Supply.ELSEWHERE) {
+          end(pull, PULL_AGAIN);
+        } else if (pull.messages == 0 && pull.limits.expiresMs == 0) {
           receivers.sendStatus(pull.receiver, HeaderBlock.ofStatus("404 No Messages"));
           receivers.onRemoved(pull.receiver);
         } else {

@@ -45,6 +45,25 @@ public final class Subjects {
     return wanted.length == tokens.length;
   }
 
+  /** Returns whether some subject matches two patterns. */
+  public static boolean overlap(String one, String other) {
+    String[] some = split(one);
+    String[] others = split(other);
+    for (int i = 0; i < some.length && i < others.length; i++) {
+      if (some[i].equals(">") || others[i].equals(">")) {
+        return true;
+      } else if (!some[i].equals("*") && !others[i].equals("*") && !some[i].equals(others[i])) {
+        return false;
+      }
+    }
+    return some.length == others.length;
+  }
+
+  /** Returns whether a pattern matches all subjects that another does. */
+  public static boolean covers(String pattern, String other) {
+    return matches(pattern, other) && (pattern.endsWith(">") || !other.endsWith(">"));
+  }
+
   public static String[] split(String subject) {
     return subject.split("\\.", -1);
   }

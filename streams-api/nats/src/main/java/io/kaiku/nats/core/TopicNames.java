@@ -11,6 +11,9 @@ import java.util.stream.Stream;
  * subject of the event, unless the subject begins with a topic whose name has dots. Immutable.
  */
 public final class TopicNames {
+  /** Begins the subject of an event that is stored in another topic than its NATS subject names. */
+  private static final String FOREIGN = "$NATS.";
+
   private final List<String> dotted;
 
   /**
@@ -38,6 +41,22 @@ public final class TopicNames {
     return end < 0 || end == subject.length()
         ? new Address(subject, "")
         : new Address(subject.substring(0, end), subject.substring(end + 1));
+  }
+
+  /** Returns the subject or the pattern with which a topic stores those of NATS. */
+  public String storedIn(String topic, String subject) {
+    Address address = addressOf(subject);
+    return address.topic.equals(topic) && !address.subject.startsWith(FOREIGN)
+        ? address.subject
+        : FOREIGN + subject;
+  }
+
+  /** Reverses {@link #storedIn}. */
+  public static String subjectOf(String topic, String stored) {
+    if (stored.startsWith(FOREIGN)) {
+      return stored.substring(FOREIGN.length());
+    }
+    return stored.isEmpty() ? topic : topic + "." + stored;
   }
 
   /** Returns whether some NATS subject maps to this topic. */

@@ -1,18 +1,24 @@
 package io.kaiku.nats.server;
 
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Policy;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.trust.PeerTrust;
 import io.kaiku.node.trust.TrustModule;
+import io.kaiku.services.Services;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.security.cert.X509Certificate;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the service of a client, and asks the peer's authorizer for its rights. Thread-safe. */
@@ -23,6 +29,7 @@ final class Access {
   private final @Nullable PeerTrust trust;
 
   private final String ownService;
+  private final Services services;
 
   /** What a client has presented. Each part may be empty. */
   record Credentials(String token, List<X509Certificate> chain) {
@@ -37,6 +44,7 @@ final class Access {
 
   Access(EventBus bus, GatewayConfig config) {
     this.config = config;
+    this.services = PeerAccess.servicesOf(bus.peer());
     this.trust = PeerAccess.trustOf(bus.peer()).map(TrustModule::trust).orElse(null);
     this.ownService = trust == null ? "" : trust.certificate().service();
   }
@@ -106,6 +114,45 @@ final class Access {
   /** Returns whether a service has a permission, without logging that it has not. */
   boolean allows(String service, Permission wanted) {
     return trust == null || trust.authorizer().allowsActing(ownService, service, wanted);
+  }
+
+  /** Returns whether the client of another gateway may get the requests on a subject. */
+  boolean mayServe(PeerId gateway, String service, String subject) {
+    Authorizer authorizer = services.authorizer();
+    var serving = new Permission(Right.SERVE, subject);
+    String node = authorizer.serviceOf(gateway);
+    return listOf(subject, "servers").test(gateway)
+        && authorizer.allows(gateway, serving)
+        && (node == null || authorizer.allowsActing(node, service, serving));
+  }
+
+  /** Returns why another gateway may not send a request, which is also logged, or null. */
+  @Nullable Denial denialOfCall(PeerId gateway, String subject) {
+    return services
+        .authorizer()
+        .check(gateway, new Permission(Right.CALL, subject), listOf(subject, "callers"));
+  }
+
+  private Predicate<PeerId> listOf(String subject, String role) {
+    return services
+        .names()
+        .matcher(services.settings().access().getOrDefault(subject, Map.of()).get(role));
+  }
+
+  /** Returns the service that a message of another gateway comes from, or an empty string. */
+  String attribute(PeerId gateway, String claimed, Permission used) {
+    Authorizer authorizer = services.authorizer();
+    return Objects.requireNonNullElse(
+        authorizer.attribute(authorizer.serviceOf(gateway), claimed, used), "");
+  }
+
+  /** Returns whether a gateway has a permission, also through a service that it acts for. */
+  boolean allowsGateway(PeerId gateway, Permission wanted) {
+    return services.authorizer().allows(gateway, wanted);
+  }
+
+  boolean allowsItself(Permission wanted) {
+    return allowsGateway(services.environment().peer().id(), wanted);
   }
 
   /**

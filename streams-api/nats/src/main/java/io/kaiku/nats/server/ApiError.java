@@ -78,6 +78,7 @@ final class ApiError extends RuntimeException {
       case DurableFailure absent when absent.kind() == DurableFailure.Kind.NOT_FOUND ->
           noConsumer();
       case DurableFailure refused when refused.isDenied() -> denied(text);
+      case DurableFailure refused when refused.isRefused() -> invalid(text);
       case KaikuException.Misconfigured wrong -> invalid(text);
       case KaikuException.TopicRefused wrong -> invalid(text);
       case KaikuException.PublishRefused wrong -> invalid(text);

@@ -14,6 +14,7 @@ import io.kaiku.nats.transport.Link;
 import io.netty.buffer.ByteBuf;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -53,6 +54,9 @@ final class Client implements Session.Host, Link.Listener {
   int pulls;
 
   int patternTokens;
+
+  /** Completes when the gateway is a member of the queue groups that it has joined. */
+  CompletableFuture<?> joined = CompletableFuture.completedFuture(true);
 
   private final Gateway gateway;
   private final long id;
@@ -107,6 +111,7 @@ final class Client implements Session.Host, Link.Listener {
             .put("jetstream", true)
             .put("max_payload", ProtocolParser.MAX_PAYLOAD_BYTES)
             .put("client_id", id)
+            .put("client_ip", link.remoteHost())
             .put("auth_required", gateway.access.needsCredentials())
             .put("tls_required", link.upgradesToTls());
     link.greet("INFO " + info + "\r\n");

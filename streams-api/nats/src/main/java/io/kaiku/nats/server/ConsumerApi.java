@@ -6,30 +6,40 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.bus.DurableTopic;
-import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves JetStream's requests about consumers. A durable one is a named subscription, and an
- * ordered one is a replay that only this gateway knows. Its methods block.
+ * Serves JetStream's requests about consumers. One that is durable or has acknowledgements is a
+ * named subscription, and any other is a replay that only this gateway knows. Its methods block.
  */
 final class ConsumerApi {
+  private static final int MAX_NAME_CHARS = 128;
+
+  /** How long a request for information waits until the latest acknowledgements are stored. */
+  private static final long COMMIT_MS = 1_000;
+
   /** The names that both NATS and subscriptions allow. */
   private static final Pattern NAME = Pattern.compile("[\\p{L}\\p{N}_:-]{1,128}");
 
@@ -37,13 +47,22 @@ final class ConsumerApi {
   private final StreamApi streams;
   private final DurableModule module;
 
+  /** The workers of a group declare their consumer at once, and all but the first must find it. */
+  private final Object[] creations = Stream.generate(Object::new).limit(64).toArray();
+
   /** A subscription as its keepers have reported it. */
   record Durable(
+      StreamConfig stream,
       DurableTopic<Bytes> topic,
       Definition definition,
       ConsumerConfig config,
       long lastOffset,
-      long lag) {}
+      long lag,
+      long floor) {
+    Consumers.Key key() {
+      return Consumers.Key.durable(topic.name(), definition.name());
+    }
+  }
 
   ConsumerApi(Gateway gateway, StreamApi streams) {
     this.gateway = gateway;
@@ -52,7 +71,9 @@ final class ConsumerApi {
   }
 
   ObjectNode create(Client client, String stream, String nameInSubject, ObjectNode request) {
-    JsonNode given = request.path("config");
+    JsonNode given =
+        ApiFields.CONSUMER.check(
+            ApiFields.CREATE_CONSUMER.check(request, gateway).path("config"), gateway);
     String name =
         Stream.of(
                 given.path("durable_name").asText(""), given.path("name").asText(""), nameInSubject)
@@ -63,13 +84,22 @@ final class ConsumerApi {
       throw ApiError.invalid(
           "a consumer's name has up to 128 letters, digits, hyphens, underscores and colons");
     }
-    String topic = streams.topicOf(stream);
+    StreamConfig found = streams.find(stream);
+    String topic = found.topic;
     ConsumerConfig config = ConsumerConfig.of(topic, name, given);
-    List<String> subjects = config.subjectsIn(gateway.names);
-    if (config.isDurable()) {
-      requireOwner(client, topic, name);
+    config.checkFor(found);
+    if (config.isStored()) {
+      if (config.subscription().length() > MAX_NAME_CHARS) {
+        throw ApiError.invalid(
+            "the name of a consumer that is not durable has up to "
+                + (MAX_NAME_CHARS - Definition.EPHEMERAL_PREFIX.length())
+                + " characters");
+      }
+      requireOwner(client, topic, config.subscription());
       warnOfUnusedStarts(config);
-      return createDurable(stream, topic, config, subjects, request.path("action").asText(""));
+      synchronized (creations[Math.floorMod(Objects.hash(topic, name), creations.length)]) {
+        return createStored(stream, found, config, request.path("action").asText(""));
+      }
     }
     streams.require(client, new Permission(Right.SUBSCRIBE, topic));
     warnOfUnusedStarts(config);
@@ -104,10 +134,15 @@ final class ConsumerApi {
     streams.require(client, Permission.consume(topic, name), new Permission(Right.MANAGE, topic));
   }
 
-  private ObjectNode createDurable(
-      String stream, String topic, ConsumerConfig config, List<String> subjects, String action) {
-    LogStatus status = Gateway.await(streams.durable(topic).status());
-    Definition existing = findIfAny(topic, config.name());
+  private ObjectNode createStored(
+      String name, StreamConfig stream, ConsumerConfig config, String action) {
+    String topic = stream.topic;
+    List<String> subjects = config.subjectsIn(gateway.names);
+    Inspection.Reports status = inspect(topic);
+    Definition existing = findIfAny(topic, config.subscription());
+    if (existing == null && SubscriptionState.of(status).size() >= stream.limit("max_consumers")) {
+      throw new ApiError(400, 10_026, "maximum consumers limit reached");
+    }
     if (existing == null && action.equals("update")) {
       throw new ApiError(400, 10_149, "consumer does not exist");
     } else if (existing != null && !config.hasFiltersOf(ConsumerConfig.of(topic, existing))) {
@@ -123,9 +158,16 @@ final class ConsumerApi {
               field -> {
                 throw cannotChange(field);
               });
+      if (!current.deliverSubject().equals(config.deliverSubject())
+          && isBound(topic, current, status)) {
+        throw new ApiError(400, 10_013, "consumer name already in use");
+      }
     }
-    checkOrigins(config.origins(), existing, status);
-    long offset = config.firstOffset(status.lastOffset());
+    // An ephemeral consumer only looks at the stream, as an ordered one does.
+    OriginFilter origins =
+        config.isDurable() || config.origins().isStated() ? config.origins() : OriginFilter.ALL;
+    checkOrigins(origins, existing, status);
+    long offset = config.firstOffset(status.lastOffset(), stream.purged());
     if (existing == null && offset > status.lastOffset() + 1) {
       throw ApiError.invalid(
           "opt_start_seq is beyond the end of the stream, which is " + status.lastOffset());
@@ -140,21 +182,45 @@ final class ConsumerApi {
                 topic,
                 new SubscriptionChange.Request(
                     SubscriptionChange.Kind.OPEN,
-                    config.name(),
+                    config.subscription(),
                     subjects,
                     start,
                     config.toString(),
-                    config.origins())));
+                    origins)));
     if (!opened.subjects().equals(subjects)) {
       throw cannotChange("filter");
     }
-    return describe(stream, load(topic, opened));
+    if (existing == null
+        ? config.isPush() && config.isDurable()
+        : !existing.options().equals(opened.options())) {
+      gateway.links.announce(topic, config.subscription());
+    }
+    return describe(name, durableOf(stream, opened, inspect(topic)));
+  }
+
+  /** Returns whether a push consumer has a subscriber, which would miss a change of its subject. */
+  private boolean isBound(String topic, ConsumerConfig config, Inspection.Reports status) {
+    SubscriptionState state = SubscriptionState.of(status).get(config.subscription());
+    int members = state == null ? 0 : state.members();
+    return gateway.call(
+        () ->
+            gateway.subscribers.matching(config.deliverSubject()).stream()
+                    .anyMatch(one -> !one.isLeaving)
+                // A member elsewhere may only be about to leave, so its client must be able to
+                // move.
+                || (!config.deliverGroup().isEmpty()
+                    && members
+                        > (gateway.jetStream.consumers.running(
+                                    Consumers.Key.durable(topic, config.subscription()))
+                                == null
+                            ? 0
+                            : 1)));
   }
 
   /** The keepers' client checks the same, but its failure would look like an outage. */
   private static void checkOrigins(
-      OriginFilter given, @Nullable Definition existing, LogStatus status) {
-    if (existing == null && !given.isStated() && status.site().isPresent()) {
+      OriginFilter given, @Nullable Definition existing, Inspection.Reports status) {
+    if (existing == null && !given.isStated() && status.manifest().site().isReplicated()) {
       throw ApiError.invalid(
           "the stream is replicated, so a new consumer needs the metadata "
               + ConsumerConfig.ORIGINS
@@ -174,95 +240,153 @@ final class ConsumerApi {
   }
 
   ObjectNode info(Client client, String stream, String name) {
-    String topic = streams.topicOf(stream);
-    streams.requireReader(client, topic);
-    Optional<ObjectNode> ordered =
+    streams.requireReader(client, streams.known(stream).topic);
+    Optional<JetStreamConsumer> running =
         gateway.call(
-            () ->
+            () -> Optional.ofNullable(gateway.jetStream.consumers.find(client, stream, name)));
+    if (running.orElse(null) instanceof OrderedConsumer ordered) {
+      return gateway.call(ordered::describe);
+    }
+    running.ifPresent(
+        consumer ->
+            Gateway.await(
                 gateway
-                    .jetStream
-                    .consumers
-                    .ordered(client, topic, name)
-                    .map(OrderedConsumer::describe));
-    return ordered.orElseGet(() -> describe(stream, load(client, stream, name)));
+                    .call(consumer::commit)
+                    .handle((done, failure) -> true)
+                    .toCompletableFuture()
+                    .completeOnTimeout(false, COMMIT_MS, TimeUnit.MILLISECONDS)));
+    return describe(stream, load(client, stream, name));
   }
 
   ObjectNode delete(Client client, String stream, String name) {
-    String topic = streams.topicOf(stream);
+    String topic = streams.known(stream).topic;
     var key = new Consumers.Key(topic, name, client.service());
     if (!gateway.call(() -> gateway.jetStream.consumers.onDeleted(key::equals))) {
-      Durable found = load(client, stream, name);
-      requireOwner(client, topic, name);
-      var unused = Gateway.await(found.topic.deleteSubscription(name));
-      gateway.run(
-          () -> gateway.jetStream.consumers.onDeleted(Consumers.Key.durable(topic, name)::equals));
+      Consumers.Key found = load(client, stream, name).key();
+      requireOwner(client, topic, found.name());
+      delete(found);
+      gateway.links.announce(topic, found.name());
     }
     return Json.object().put("success", true);
   }
 
+  private void delete(Consumers.Key key) {
+    gateway.jetStream.consumers.delete(
+        key::equals, () -> streams.durable(key.topic()).deleteSubscription(key.name()));
+  }
+
+  /** Deletes an inactive subscription, unless it has been changed or used since a report. */
+  void expire(Consumers.Key key, SubscriptionState reported) {
+    SubscriptionState state = statesOf(key.topic()).get(key.name());
+    if (state != null
+        && state.tag() == reported.tag()
+        && state.idleMs() >= reported.idleMs()
+        && state.members() == 0
+        && gateway.call(() -> gateway.jetStream.consumers.running(key) == null)) {
+      delete(key);
+    }
+  }
+
   ObjectNode names(Client client, String stream, JsonNode request) {
-    return StreamApi.page("consumers", namesOf(client, stream), request, TextNode::valueOf);
+    return StreamApi.page(
+        "consumers", namesOf(client, stream, request), request, TextNode::valueOf);
   }
 
   ObjectNode list(Client client, String stream, JsonNode request) {
     return StreamApi.page(
-        "consumers", namesOf(client, stream), request, name -> info(client, stream, name));
+        "consumers", namesOf(client, stream, request), request, name -> info(client, stream, name));
   }
 
-  private List<String> namesOf(Client client, String stream) {
-    String topic = streams.topicOf(stream);
+  private List<String> namesOf(Client client, String stream, JsonNode request) {
+    String topic = streams.known(stream).topic;
     streams.requireReader(client, topic);
-    return Gateway.await(streams.durable(topic).status()).subscriptions().stream()
-        .map(LogStatus.Subscription::name)
+    ApiFields.CONSUMER_LIST.check(request, gateway);
+    List<String> ordered = gateway.call(() -> gateway.jetStream.consumers.orderedOf(client, topic));
+    return Stream.concat(
+            statesOf(topic).keySet().stream().map(ConsumerConfig::nameOf), ordered.stream())
         .filter(name -> NAME.matcher(name).matches())
+        .distinct()
+        .sorted()
         .toList();
   }
 
-  /** Returns a durable consumer for a client that may see the status of its stream. */
-  Durable load(Client client, String stream, String name) {
-    String topic = streams.topicOf(stream);
-    streams.requireReader(client, topic);
-    if (!NAME.matcher(name).matches()) {
+  /** Returns the subscription of a consumer, for a client that may see the status of its stream. */
+  Durable load(Client client, String name, String consumer) {
+    StreamConfig stream = streams.known(name);
+    streams.requireReader(client, stream.topic);
+    if (!NAME.matcher(consumer).matches()) {
       throw ApiError.noConsumer();
     }
-    return load(topic, name);
+    return load(stream, List.of(consumer, Definition.EPHEMERAL_PREFIX + consumer));
   }
 
-  /** Returns a durable consumer, or throws {@link ApiError} or a failure of the bus. */
-  Durable load(String topic, String name) {
-    DurableTopic<Bytes> log = streams.durable(topic);
-    CompletionStage<LogStatus> status = log.status();
-    Definition found;
+  /** Returns a subscription, or throws {@link ApiError} or a failure of the bus. */
+  Durable load(Consumers.Key key) {
+    StreamConfig stream = gateway.topics.known(key.topic());
+    if (stream == null) {
+      throw ApiError.noStream();
+    }
+    return load(stream, List.of(key.name()));
+  }
+
+  private Durable load(StreamConfig stream, List<String> names) {
+    Inspection.Reports status = inspect(stream.topic);
+    Set<String> reported = SubscriptionState.of(status).keySet();
+    // Keepers refuse to look up a name that the gateway could not consume, even an unused one.
+    return names.stream()
+        .filter(name -> name.length() <= MAX_NAME_CHARS)
+        .filter(
+            name ->
+                reported.contains(name)
+                    || (status.reports().size() < status.manifest().keepers().size()
+                        && gateway.access.allowsItself(Permission.consume(stream.topic, name))))
+        .flatMap(name -> Stream.ofNullable(findIfAny(stream.topic, name)))
+        .findFirst()
+        .map(found -> durableOf(stream, found, status))
+        .orElseThrow(ApiError::noConsumer);
+  }
+
+  /**
+   * Returns the configuration of a subscription, or null if it has none that this gateway can run.
+   */
+  @Nullable ConsumerConfig configOf(Consumers.Key key) {
+    Definition found = findIfAny(key.topic(), key.name());
     try {
-      found = findIfAny(topic, name);
+      return found == null ? null : ConsumerConfig.of(key.topic(), found);
+    } catch (ApiError e) {
+      return null;
+    }
+  }
+
+  Map<String, SubscriptionState> statesOf(String topic) {
+    return SubscriptionState.of(inspect(topic));
+  }
+
+  private Inspection.Reports inspect(String topic) {
+    try {
+      return Gateway.await(module.inspect(topic, new Inspection.Request(false)));
     } catch (DurableFailure e) {
-      // Keepers refuse to look up a name that the gateway could not consume, even an unused one.
-      if (e.isDenied() && subscriptionIn(Gateway.await(status), name).isEmpty()) {
-        throw ApiError.noConsumer();
+      if (gateway.topics.find(topic).isEmpty()) {
+        throw Causes.attach(ApiError.noStream(), e);
       }
       throw e;
     }
-    if (found == null) {
-      throw ApiError.noConsumer();
-    }
-    return durableOf(log, found, Gateway.await(status));
   }
 
-  private Durable load(String topic, Definition definition) {
-    DurableTopic<Bytes> log = streams.durable(topic);
-    return durableOf(log, definition, Gateway.await(log.status()));
-  }
-
-  private static Durable durableOf(
-      DurableTopic<Bytes> log, Definition definition, LogStatus status) {
-    long lag =
-        subscriptionIn(status, definition.name()).map(LogStatus.Subscription::lag).orElse(0L);
+  private Durable durableOf(StreamConfig stream, Definition definition, Inspection.Reports status) {
+    SubscriptionState state = SubscriptionState.of(status).get(definition.name());
     return new Durable(
-        log, definition, ConsumerConfig.of(log.name(), definition), status.lastOffset(), lag);
-  }
-
-  private static Optional<LogStatus.Subscription> subscriptionIn(LogStatus status, String name) {
-    return status.subscriptions().stream().filter(one -> one.name().equals(name)).findFirst();
+        stream,
+        streams.durable(stream.topic),
+        definition,
+        ConsumerConfig.of(stream.topic, definition),
+        status.lastOffset(),
+        state == null
+            ? 0
+            : Math.min(
+                state.lag(),
+                stream.purged() == 0 ? Long.MAX_VALUE : status.lastOffset() - stream.purged()),
+        Math.max(stream.purged(), state == null ? 0 : state.floor()));
   }
 
   private @Nullable Definition findIfAny(String topic, String name) {
@@ -288,26 +412,30 @@ final class ConsumerApi {
     return module.commit(key.topic(), key.name());
   }
 
+  /** Returns what this gateway's consumer of a subscription knows. It does not block. */
+  SubscriptionMember.Outlook outlookOf(Consumers.Key key) {
+    return module.outlookOf(key.topic(), key.name());
+  }
+
   /** Pauses or resumes the subscription's consumer here. It does not block. */
   void pause(Consumers.Key key, boolean isPaused) {
     module.pause(key.topic(), key.name(), isPaused);
   }
 
   private ObjectNode describe(String stream, Durable found) {
-    var key = Consumers.Key.durable(found.topic.name(), found.definition.name());
     JetStreamConsumer.Progress local =
-        gateway.call(() -> gateway.jetStream.consumers.progressOf(key, found));
-    long floor = Math.max(0, found.lastOffset - found.lag);
+        gateway.call(() -> gateway.jetStream.consumers.progressOf(found));
     return new JetStreamConsumer.Progress(
             local.delivered(),
-            Math.max(floor, local.streamSequence()),
+            Math.max(found.floor, local.streamSequence()),
             local.unacknowledged(),
+            local.redelivered(),
             local.waiting(),
             Math.max(0, found.lag - local.unacknowledged()))
         .describe(
             stream,
             found.config,
             Instant.ofEpochMilli(found.definition.generation().createdMs()),
-            floor);
+            found.floor);
   }
 }

@@ -23,25 +23,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The configuration of a JetStream consumer, with all defaults filled in. Keepers store the
- * configuration of a durable consumer with its subscription, so that every gateway runs it alike.
- * Immutable.
+ * configuration of a {@linkplain #isStored stored} one with its subscription, so that every gateway
+ * runs it alike. Immutable.
  */
 final class ConsumerConfig {
   private static final int MAX_ACK_PENDING = ConsumerDefaults.MAX_COUNT;
   private static final long MAX_ACK_WAIT_MS = ConsumerDefaults.MAX_DURATION.toMillis();
   private static final long MIN_HEARTBEAT_MS = 100;
 
-  private static final List<String> UNSUPPORTED =
-      List.of(
-          "deliver_group",
-          "rate_limit_bps",
-          "sample_freq",
-          "headers_only",
-          "max_batch",
-          "max_expires",
-          "max_bytes",
-          "pause_until",
-          "priority_groups");
+  /** How long a consumer without a durable name stays without a client, by default. */
+  private static final long INACTIVE_MS = 5_000;
 
   private static final List<String> COPIED =
       List.of(
@@ -50,7 +41,8 @@ final class ConsumerConfig {
           "opt_start_time",
           "filter_subject",
           "filter_subjects",
-          "deliver_subject");
+          "deliver_subject",
+          "deliver_group");
 
   /** The fields that cannot change after a consumer has been created. */
   private static final List<String> FIXED =
@@ -91,7 +83,6 @@ final class ConsumerConfig {
    * stored configuration with their own at each start.
    */
   static ConsumerConfig of(String topic, String name, JsonNode given) {
-    Json.refuseAny(given, "consumer", UNSUPPORTED);
     long ackWaitMs = Json.millis(given, "ack_wait");
     long maxDeliver = Json.positive(given, "max_deliver");
     long maxAckPending = Json.number(given, "max_ack_pending");
@@ -109,19 +100,31 @@ final class ConsumerConfig {
                     "last",
                     "by_start_sequence",
                     "by_start_time"))
-            .put("ack_policy", oneOf(given, "ack_policy", "none", "explicit"))
+            .put("ack_policy", oneOf(given, "ack_policy", "none", "explicit", "all"))
             .put("replay_policy", oneOf(given, "replay_policy", "instant"))
             .put("ack_wait", TimeUnit.MILLISECONDS.toNanos(ackWaitMs == 0 ? 30_000 : ackWaitMs))
             .put("max_deliver", maxDeliver == 0 ? -1 : maxDeliver)
             .put("max_ack_pending", maxAckPending == 0 ? 1_000 : Math.max(-1, maxAckPending))
             .put("num_replicas", Json.positive(given, "num_replicas"));
+    if (json.path("ack_policy").asText().equals("none") && !Json.isSet(given, "durable_name")) {
+      Stream.of("ack_wait", "max_ack_pending")
+          .filter(field -> Json.number(given, field) == 0)
+          .forEach(json::remove);
+    }
     for (String field : COPIED) {
       JsonNode value = given.path(field);
       if (!value.isEmpty() || !value.asText("").isEmpty()) {
         json.set(field, value);
       }
     }
-    for (String field : List.of("opt_start_seq", "idle_heartbeat", "inactive_threshold")) {
+    for (String field :
+        List.of(
+            "opt_start_seq",
+            "idle_heartbeat",
+            "inactive_threshold",
+            "max_batch",
+            "max_expires",
+            "max_bytes")) {
       if (Json.positive(given, field) > 0) {
         json.put(field, Json.positive(given, field));
       }
@@ -129,7 +132,7 @@ final class ConsumerConfig {
     if (!given.path("backoff").isEmpty()) {
       json.set("backoff", given.get("backoff"));
     }
-    Stream.of("flow_control", "mem_storage")
+    Stream.of("flow_control", "mem_storage", "headers_only")
         .filter(field -> given.path(field).asBoolean())
         .forEach(field -> json.put(field, true));
     if (!given.path("durable_name").asText("").isEmpty()) {
@@ -152,18 +155,10 @@ final class ConsumerConfig {
   }
 
   private ConsumerConfig checked() {
-    if (isDurable() && isPush()) {
-      throw ApiError.unsupported("push consumers other than ordered ones; use a pull consumer");
-    } else if (isDurable() && json.has("inactive_threshold")) {
-      throw ApiError.unsupported("an inactive_threshold for a durable consumer");
-    } else if (!isDurable() && isAcknowledged()) {
-      throw ApiError.unsupported(
-          "ephemeral consumers with acknowledgements; use a durable pull consumer or an ordered"
-              + " one");
-    } else if (isPush() && !Subjects.isLiteral(deliverSubject())) {
+    if (isPush() && !Subjects.isLiteral(deliverSubject())) {
       throw ApiError.invalid("the deliver_subject is invalid");
-    } else if (deliverPolicy().equals("last") && isSelective()) {
-      throw ApiError.unsupported("the deliver_policy last together with a filter");
+    } else if (hasFlowControl() && isPush() && isStored() && heartbeatMs() == 0) {
+      throw new ApiError(400, 10_108, "consumer with flow control also needs heartbeats");
     } else if (isAcknowledged()
         && IntStream.rangeClosed(1, Math.max(1, json.path("backoff").size()))
             .mapToLong(this::ackWaitMs)
@@ -173,38 +168,55 @@ final class ConsumerConfig {
     return this;
   }
 
-  private boolean isWholeTopic(String filter) {
-    return filter.equals(">") || filter.equals(topic + ".>");
-  }
-
   /**
    * Returns the configuration of a subscription, which has the defaults if no gateway has set one.
    */
   static ConsumerConfig of(String topic, Definition subscription) {
     String stored = subscription.options().text();
-    ObjectNode given = Json.parse(Bytes.utf8(stored)).put("durable_name", subscription.name());
+    String name = nameOf(subscription.name());
+    ObjectNode given = Json.parse(Bytes.utf8(stored));
+    if (name.equals(subscription.name())) {
+      given.put("durable_name", name);
+    }
     if (stored.isEmpty()) {
       ArrayNode filters = given.put("ack_policy", "explicit").putArray("filter_subjects");
-      subscription.subjects().forEach(subject -> filters.add(topic + "." + subject));
+      subscription.subjects().forEach(subject -> filters.add(TopicNames.subjectOf(topic, subject)));
     }
-    return of(topic, subscription.name(), given);
+    return of(topic, name, given);
   }
 
-  /**
-   * Returns the filter of the subscription, or throws {@link ApiError} if it is for another topic.
-   */
-  List<String> subjectsIn(TopicNames names) {
-    List<TopicNames.Address> addresses =
-        filters.stream().filter(filter -> !filter.equals(">")).map(names::addressOf).toList();
-    if (!filters.stream().allMatch(Subjects::isPattern)
-        || !addresses.stream().allMatch(address -> address.topic().equals(topic))) {
-      throw ApiError.invalid("each filter must be a valid subject that begins with " + topic);
+  /** Returns the name of the consumer that a subscription is. */
+  static String nameOf(String subscription) {
+    return subscription.startsWith(Definition.EPHEMERAL_PREFIX)
+        ? subscription.substring(Definition.EPHEMERAL_PREFIX.length())
+        : subscription;
+  }
+
+  /** Returns the name of its subscription. */
+  String subscription() {
+    return isDurable() ? name() : Definition.EPHEMERAL_PREFIX + name();
+  }
+
+  /** Throws {@link ApiError} unless it suits a stream. */
+  void checkFor(StreamConfig stream) {
+    if (!filters.stream().allMatch(Subjects::isPattern)) {
+      throw ApiError.invalid("each filter must be a valid subject");
+    } else if (!stream.isConfigured() && !filters.stream().allMatch(stream::overlaps)) {
+      throw ApiError.invalid("each filter must be a subject that begins with " + topic);
+    } else if (deliverPolicy().equals("last") && isSelectiveIn(stream)) {
+      throw ApiError.unsupported("the deliver_policy last together with a filter");
     }
+  }
+
+  /** Returns the filter of the subscription. */
+  List<String> subjectsIn(TopicNames names) {
+    List<String> stored = filters.stream().map(filter -> names.storedIn(topic, filter)).toList();
     // No bus filter matches an event without a subject. To get those, only the gateway filters.
-    return addresses.size() < filters.size()
-            || addresses.stream().anyMatch(address -> address.subject().isEmpty())
+    return stored.contains("")
+            || filters.stream()
+                .anyMatch(filter -> Subjects.hasWildcard(names.addressOf(filter).topic()))
         ? List.of()
-        : addresses.stream().map(TopicNames.Address::subject).distinct().sorted().toList();
+        : stored.stream().distinct().sorted().toList();
   }
 
   boolean accepts(String subject) {
@@ -212,13 +224,24 @@ final class ConsumerConfig {
         || filters.stream().anyMatch(filter -> Subjects.matches(filter, subject));
   }
 
-  /** Returns whether it may get only some events of its topic. */
-  boolean isSelective() {
-    return !filters.isEmpty() && filters.stream().noneMatch(this::isWholeTopic);
+  /** Returns whether it may get only some messages of its stream. */
+  boolean isSelectiveIn(StreamConfig stream) {
+    List<String> subjects = stream.isConfigured() ? stream.subjects : List.of(topic + ".>");
+    return !filters.isEmpty()
+        && !subjects.stream()
+            .allMatch(
+                subject -> filters.stream().anyMatch(filter -> Subjects.covers(filter, subject)));
   }
 
   /** Returns the offset of its first event, or 0 if it starts at the beginning or at a time. */
-  long firstOffset(long lastOffset) {
+  long firstOffset(long lastOffset, long purged) {
+    long wanted = firstOffset(lastOffset);
+    return purged == 0 || deliverPolicy().equals("by_start_time")
+        ? wanted
+        : Math.max(wanted, purged + 1);
+  }
+
+  private long firstOffset(long lastOffset) {
     return switch (deliverPolicy()) {
       case "new" -> lastOffset + 1;
       case "last" -> lastOffset;
@@ -244,6 +267,9 @@ final class ConsumerConfig {
 
   /** Returns the first of the {@link #FIXED} fields whose value differs in an existing consumer. */
   Optional<String> conflictWith(ConsumerConfig existing) {
+    if (isPush() != existing.isPush()) {
+      return Optional.of("deliver_subject");
+    }
     return FIXED.stream()
         .filter(field -> !json.path(field).equals(existing.json.path(field)))
         .findFirst();
@@ -275,7 +301,41 @@ final class ConsumerConfig {
   }
 
   boolean isAcknowledged() {
-    return json.path("ack_policy").asText().equals("explicit");
+    return !json.path("ack_policy").asText().equals("none");
+  }
+
+  /** Returns whether an acknowledgement also applies to all earlier messages. */
+  boolean acknowledgesEarlier() {
+    return json.path("ack_policy").asText().equals("all");
+  }
+
+  /** Returns whether it is a subscription, instead of a replay. */
+  boolean isStored() {
+    return isDurable() || isAcknowledged();
+  }
+
+  boolean sendsOnlyHeaders() {
+    return json.has("headers_only");
+  }
+
+  String deliverGroup() {
+    return json.path("deliver_group").asText("");
+  }
+
+  /** Returns the status with which it refuses a pull, or null. */
+  @Nullable String refusalOf(PullQueue.Limits pull, int waiting) {
+    if (isPush()) {
+      return "409 Consumer is push based";
+    } else if (pull.batch() > json.path("max_batch").asLong(Long.MAX_VALUE)) {
+      return "409 Exceeded MaxRequestBatch of " + json.get("max_batch");
+    } else if (json.has("max_expires") && pull.expiresMs() > Json.millis(json, "max_expires")) {
+      long ms = Json.millis(json, "max_expires");
+      return "409 Exceeded MaxRequestExpires of "
+          + (ms % 1_000 == 0 ? ms / 1_000 + "s" : ms + "ms");
+    } else if (pull.maxBytes() > json.path("max_bytes").asLong(Long.MAX_VALUE)) {
+      return "409 Exceeded MaxRequestMaxBytes of " + json.get("max_bytes");
+    }
+    return waiting >= json.path("max_waiting").asLong() ? PullQueue.TOO_MANY : null;
   }
 
   boolean isPush() {
@@ -303,9 +363,13 @@ final class ConsumerConfig {
     return intervalMs == 0 ? 0 : Math.max(intervalMs, MIN_HEARTBEAT_MS);
   }
 
-  /** Returns how long an ephemeral consumer stays without a client. */
-  long inactiveMs() {
-    return Math.clamp(Json.millis(json, "inactive_threshold"), 5_000, 300_000);
+  /** Returns how long it stays without a client, or 0 if it stays for good. */
+  long expiresMs() {
+    long givenMs = Json.millis(json, "inactive_threshold");
+    if (!isStored()) {
+      return Math.clamp(givenMs, INACTIVE_MS, 300_000);
+    }
+    return givenMs > 0 || isDurable() ? givenMs : INACTIVE_MS;
   }
 
   /** Returns how long a client has to acknowledge an attempt, counted from 1. */

@@ -1,6 +1,8 @@
 package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
@@ -14,11 +16,10 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -44,19 +45,22 @@ final class Consumers {
   /** How long a pull waits after a temporary failure, because clients repeat it at once. */
   private static final long RETRY_MS = 1_000;
 
+  /** The ended consumers whose numbers it remembers. */
+  private static final int MAX_ENDED = 4_096;
+
+  final Pushes pushes;
+  private final ConsumerSurvey survey;
   private final Gateway gateway;
   private final ConsumerApi api;
   private final Map<Key, JetStreamConsumer> running = new HashMap<>();
 
-  /** The push consumers whose client has yet to subscribe to their subject. */
-  private final Set<OrderedConsumer> unbound = new HashSet<>();
-
+  private final SequencedMap<Key, Ended> ended = new LinkedHashMap<>();
   private boolean isStopping;
 
   /**
-   * The name of a consumer.
+   * The name of an ordered consumer, or of a subscription.
    *
-   * @param service the only service that knows an ordered consumer; null for a durable one
+   * @param service the only service that knows an ordered consumer; null for a subscription
    */
   record Key(String topic, String name, @Nullable String service) {
     static Key durable(String topic, String name) {
@@ -70,7 +74,11 @@ final class Consumers {
     }
   }
 
+  private record Ended(Generation generation, JetStreamConsumer.Progress progress) {}
+
   Consumers(Gateway gateway, ConsumerApi api) {
+    this.pushes = new Pushes(gateway, this);
+    this.survey = new ConsumerSurvey(gateway, api);
     this.gateway = gateway;
     this.api = api;
   }
@@ -82,6 +90,9 @@ final class Consumers {
       ConsumerConfig config,
       long lastOffset) {
     var key = new Key(topic.name(), config.name(), client.service());
+    if (running.get(key) instanceof OrderedConsumer existing && existing.config.equals(config)) {
+      return existing;
+    }
     var unused = onDeleted(key::equals);
     if (running.values().stream()
             .filter(one -> one instanceof OrderedConsumer ordered && ordered.owner.equals(client))
@@ -100,9 +111,7 @@ final class Consumers {
     }
     var consumer = new OrderedConsumer(gateway, key, stream, config, client, topic, lastOffset);
     running.put(key, consumer);
-    if (config.isPush() && !consumer.bind()) {
-      unbound.add(consumer);
-    }
+    pushes.put(key, stream, config);
     return consumer;
   }
 
@@ -145,24 +154,55 @@ final class Consumers {
     }
   }
 
-  Optional<OrderedConsumer> ordered(Client client, String topic, String name) {
-    return Optional.ofNullable(
-        (OrderedConsumer) running.get(new Key(topic, name, client.service())));
+  /** Returns the names of the ordered consumers that a client can see. */
+  List<String> orderedOf(Client client, String topic) {
+    return running.keySet().stream()
+        .filter(key -> key.topic.equals(topic) && client.service().equals(key.service))
+        .map(Key::name)
+        .toList();
   }
 
-  void onSubscribed(Client client) {
-    unbound.removeIf(consumer -> consumer.owner.equals(client) && consumer.bind());
+  @Nullable JetStreamConsumer running(Key key) {
+    return running.get(key);
+  }
+
+  void tick() {
+    limitReadAhead();
+    pushes.tick();
+    survey.tick();
+  }
+
+  void onSubscribed(Client client, String pattern) {
+    if (!pushes.onSubscribed(pattern)) {
+      survey.onUnclaimed(client, pattern);
+    }
+  }
+
+  /** Reads a subscription that a client of another gateway has changed. */
+  CompletionStage<?> onChangedElsewhere(Key key) {
+    survey.readSoon(key.topic);
+    return running.get(key) instanceof SubscribedConsumer consumer
+        ? consumer.refresh(false)
+        : CompletableFuture.completedFuture(true);
   }
 
   void onEnded(JetStreamConsumer consumer) {
     running.remove(consumer.key, consumer);
-    if (consumer instanceof OrderedConsumer ordered) {
-      unbound.remove(ordered);
+    if (!(consumer instanceof SubscribedConsumer subscribed)) {
+      pushes.remove(consumer.key);
+      return;
     }
+    ended.putLast(consumer.key, new Ended(subscribed.generation, consumer.progress()));
+    if (ended.size() > MAX_ENDED) {
+      ended.pollFirstEntry();
+    }
+    survey.expect(consumer.key.topic, consumer.config);
+    gateway.execute(() -> pushes.bind(consumer.key));
   }
 
   /** Ends some consumers, and returns whether there were any. */
   boolean onDeleted(Predicate<Key> isDeleted) {
+    pushes.removeIf(isDeleted);
     List<JetStreamConsumer> deleted =
         running.values().stream().filter(one -> isDeleted.test(one.key)).toList();
     deleted.forEach(consumer -> consumer.end(JetStreamConsumer.DELETED));
@@ -170,23 +210,63 @@ final class Consumers {
   }
 
   /**
-   * Passes a report of the keepers to a durable consumer if it runs here, and returns its progress.
+   * Runs a deletion at the keepers, and ends the consumers that it concerns. Their members leave
+   * first, because they would log it as a failure. It blocks.
    */
-  JetStreamConsumer.Progress progressOf(Key key, ConsumerApi.Durable reported) {
+  void delete(Predicate<Key> isDeleted, Supplier<CompletionStage<?>> deletion) {
+    Map<SubscribedConsumer, CompletableFuture<?>> leaving = new HashMap<>();
+    gateway.run(
+        () ->
+            running.forEach(
+                (key, consumer) -> {
+                  if (isDeleted.test(key) && consumer instanceof SubscribedConsumer subscribed) {
+                    leaving.put(subscribed, subscribed.leave().toCompletableFuture());
+                  }
+                }));
+    try {
+      var unused =
+          Gateway.await(
+              CompletableFuture.allOf(leaving.values().toArray(CompletableFuture<?>[]::new))
+                  .handle((done, failure) -> true)
+                  .completeOnTimeout(false, RETRY_MS, TimeUnit.MILLISECONDS));
+      var unusedResult = Gateway.await(deletion.get());
+      gateway.run(() -> onDeleted(isDeleted));
+    } finally {
+      gateway.run(() -> leaving.keySet().forEach(one -> one.end(JetStreamConsumer.PULL_AGAIN)));
+    }
+  }
+
+  /** Applies a report of the keepers on a subscription, and returns its progress here. */
+  JetStreamConsumer.Progress progressOf(ConsumerApi.Durable reported) {
+    Key key = reported.key();
     if (running.get(key) instanceof SubscribedConsumer consumer) {
       consumer.onReport(reported);
       return consumer.progress();
     }
-    return new JetStreamConsumer.Progress(0, 0, 0, 0, 0);
+    pushes.put(key, reported.stream().name, reported.config());
+    survey.expect(key.topic, reported.config());
+    return earlierOf(reported);
   }
 
-  private @Nullable JetStreamConsumer find(Client client, String stream, String name) {
-    String topic = gateway.topics.knownTopicOf(stream);
-    if (topic == null) {
+  private JetStreamConsumer.Progress earlierOf(ConsumerApi.Durable found) {
+    Ended earlier = ended.get(found.key());
+    return earlier == null || !earlier.generation.equals(found.definition().generation())
+        ? JetStreamConsumer.Progress.NONE
+        : new JetStreamConsumer.Progress(
+            earlier.progress.delivered(), earlier.progress.streamSequence(), 0, 0, 0, 0);
+  }
+
+  /** Returns the consumer that a client means, if it runs here. */
+  @Nullable JetStreamConsumer find(Client client, String stream, String name) {
+    StreamConfig known = gateway.topics.called(stream);
+    if (known == null) {
       return null;
     }
-    JetStreamConsumer ordered = running.get(new Key(topic, name, client.service()));
-    return ordered != null ? ordered : running.get(Key.durable(topic, name));
+    JetStreamConsumer found = running.get(new Key(known.topic, name, client.service()));
+    found = found != null ? found : running.get(Key.durable(known.topic, name));
+    return found != null
+        ? found
+        : running.get(Key.durable(known.topic, Definition.EPHEMERAL_PREFIX + name));
   }
 
   void onPull(Client client, String stream, String name, Command.Publish request) {
@@ -207,8 +287,7 @@ final class Consumers {
         JetStream.REQUEST_WEIGHT,
         (found, failure) -> {
           if (failure == null) {
-            var key = Key.durable(found.topic().name(), name);
-            pull(client, key, request, () -> start(key, stream, found), limits);
+            pull(client, found.key(), request, () -> start(stream, found), limits);
           } else {
             onPullFailed(client, request, ApiError.of(failure));
           }
@@ -236,12 +315,24 @@ final class Consumers {
     }
   }
 
-  private JetStreamConsumer start(Key key, String stream, ConsumerApi.Durable found) {
-    JetStreamConsumer consumer = running.get(key);
+  /** Starts the member of a subscription, unless it runs. */
+  CompletableFuture<?> startInBackground(Key key, String stream) {
+    return Gateway.inBackground(
+        () -> {
+          ConsumerApi.Durable found = api.load(key);
+          return gateway.call(() -> start(stream, found));
+        });
+  }
+
+  private JetStreamConsumer start(String stream, ConsumerApi.Durable found) {
+    JetStreamConsumer consumer = running.get(found.key());
     if (consumer == null) {
       requireRoom();
-      consumer = new SubscribedConsumer(gateway, api, key, stream, found);
-      running.put(key, consumer);
+      consumer = new SubscribedConsumer(gateway, api, found.key(), stream, found);
+      consumer.continueAfter(earlierOf(found));
+      running.put(found.key(), consumer);
+      pushes.put(found.key(), stream, found.config());
+      consumer.wake();
     }
     return consumer;
   }
@@ -267,12 +358,11 @@ final class Consumers {
   }
 
   /** Parses the body of a pull, which older clients leave empty or make a number. */
-  private static PullQueue.Limits limitsOf(Bytes body) {
+  private PullQueue.Limits limitsOf(Bytes body) {
     String text = body.size() < 10 ? body.utf8().strip() : "";
     JsonNode given =
         text.matches("\\d+") ? Json.object().put("batch", Long.parseLong(text)) : Json.parse(body);
-    Json.refuseAny(
-        given, "pull", List.of("group", "min_pending", "min_ack_pending", "id", "priority"));
+    ApiFields.PULL.check(given, gateway);
     return new PullQueue.Limits(
         Math.max(1, Json.positive(given, "batch")),
         Json.positive(given, "max_bytes"),
@@ -300,8 +390,8 @@ final class Consumers {
           if (failure != null) {
             client.replyNoResponders(message.reply());
           } else {
-            var key = Key.durable(found.topic().name(), subject.consumer());
-            acknowledge(client, message, subject, key, () -> start(key, subject.stream(), found));
+            acknowledge(
+                client, message, subject, found.key(), () -> start(subject.stream(), found));
           }
         });
   }
@@ -353,7 +443,8 @@ final class Consumers {
   }
 
   void onFlowControl(Client client, String stream, String name, String subject) {
-    if (find(client, stream, name) instanceof OrderedConsumer consumer) {
+    JetStreamConsumer consumer = find(client, stream, name);
+    if (consumer != null) {
       consumer.onFlowControl(subject);
     }
   }

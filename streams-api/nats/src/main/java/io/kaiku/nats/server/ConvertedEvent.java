@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Subjects;
+import io.kaiku.nats.core.TopicNames;
 import io.kaiku.streams.bus.Message;
 
 /** A live event in the form in which clients get it. */
@@ -22,9 +23,15 @@ record ConvertedEvent(Delivery message, HeaderBlock headers) {
    * an invalid one, which could corrupt the frame, is replaced by the bare topic name.
    */
   static String subjectOf(Message<?> event) {
-    return event.subject().isEmpty() || !Subjects.isLiteral(event.subject())
-        ? event.topic()
-        : event.topic() + "." + event.subject();
+    String subject = TopicNames.subjectOf(event.topic(), event.subject());
+    return Subjects.isLiteral(subject) || Subjects.isLiteral(event.subject())
+        ? subject
+        : event.topic();
+  }
+
+  ConvertedEvent with(Bytes payload) {
+    return new ConvertedEvent(
+        new Delivery(message.subject(), "", message.headers(), payload), headers);
   }
 
   /** Sends it, and returns false if the subscriber takes no more. */

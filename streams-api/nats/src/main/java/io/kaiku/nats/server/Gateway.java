@@ -11,7 +11,6 @@ import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.security.SecureRandom;
 import java.util.HexFormat;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -53,8 +52,10 @@ public final class Gateway {
 
   final Access access;
   final Clients clients = new Clients(this);
+  final UnheardEvents unheard = new UnheardEvents(this);
   final Topics topics;
   final Subscribers subscribers;
+  final Links links;
   final Requests requests;
   final Publications publications;
   final JetStream jetStream;
@@ -72,6 +73,7 @@ public final class Gateway {
     this.access = new Access(bus, config);
     this.topics = new Topics(this);
     this.subscribers = new Subscribers(this);
+    this.links = new Links(this);
     this.requests = new Requests(this, config.services());
     this.publications = new Publications(this);
     this.jetStream = new JetStream(this);
@@ -80,15 +82,20 @@ public final class Gateway {
   }
 
   /**
-   * Learns which topics are ordered, so that the first plain publishes are stored too. It blocks.
+   * Learns which topics are ordered, so that the first plain publishes are stored too, and links
+   * the other gateways. It blocks.
    */
   public void awaitTopics() {
+    CompletableFuture<?> linked =
+        links
+            .start()
+            .toCompletableFuture()
+            .orTimeout(GatewayLink.PATIENCE_MS, TimeUnit.MILLISECONDS);
     var unused =
         await(
-            topics
-                .listInBackground()
-                .completeOnTimeout(List.of(), FIRST_LIST_MS, TimeUnit.MILLISECONDS)
-                .exceptionally(reported -> List.of()));
+            CompletableFuture.allOf(linked, topics.listInBackground())
+                .completeOnTimeout(null, FIRST_LIST_MS, TimeUnit.MILLISECONDS)
+                .handle((done, reported) -> true));
   }
 
   /** Returns the listener of a new connection. Call it on the loop. */
@@ -107,7 +114,8 @@ public final class Gateway {
     schedule(TICK_MS, this::tick);
     clients.tick(nowMs());
     publications.tick();
-    jetStream.consumers.limitReadAhead();
+    links.tick(nowMs());
+    jetStream.consumers.tick();
     if (!clients.isEmpty()) {
       topics.tick(nowMs());
     }
@@ -130,9 +138,13 @@ public final class Gateway {
     }
     CompletableFuture<Void> stopped = call(jetStream.consumers::endAll);
     run(clients::closeAll);
+    run(unheard::publishAll);
     var unused =
         await(
-            CompletableFuture.allOf(stopped, call(subscribers::groupsSettled))
+            CompletableFuture.allOf(
+                    stopped,
+                    call(subscribers::groupsSettled),
+                    call(links::close).toCompletableFuture())
                 .completeOnTimeout(null, DRAIN_MS, TimeUnit.MILLISECONDS));
   }
 

@@ -6,6 +6,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.internal.ConsumerDefaults;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
 import java.util.ArrayList;
@@ -52,14 +53,12 @@ final class GroupFeed {
 
   void add(Subscriber subscriber) {
     subscribers.add(subscriber);
-    // The client's next event must find the new member.
-    subscriber.client.holdUntil(
-        adjust(),
-        () -> {
-          if (member != null) {
-            subscriber.client.confirmAfter(member.ready());
-          }
-        });
+    // The client's next event must find the new member. Its further subscriptions need not wait,
+    // so that one rejoin covers them all.
+    CompletableFuture<Void> adjusted = adjust();
+    subscriber.client.joined = CompletableFuture.allOf(subscriber.client.joined, adjusted);
+    subscriber.client.confirmAfter(
+        adjusted.thenCompose(done -> member == null ? adjusted : member.ready().thenRun(() -> {})));
   }
 
   /** Removes a subscriber. The future completes when it has got its last event. */
@@ -147,9 +146,9 @@ final class GroupFeed {
 
   private ConsumerBuilder<Bytes> consumerOf(Set<String> wanted) {
     ConsumerBuilder<Bytes> builder = topic.consumer();
-    // No filter of the bus matches an event without a subject.
-    if (!wanted.contains("")) {
-      wanted.forEach(builder::subject);
+    if (!wanted.containsAll(List.of("", ">"))) {
+      wanted.forEach(
+          pattern -> builder.subject(pattern.isEmpty() ? ConsumerDefaults.NO_SUBJECT : pattern));
     }
     return builder;
   }

@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Delivery;
-import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Subjects;
 import java.util.List;
 import java.util.Locale;
@@ -22,11 +21,14 @@ final class JetStream {
   final Consumers consumers;
 
   private final StreamApi streamApi;
+  private final StreamChanges changes;
+  private final StoredMessages messages;
   private final ConsumerApi consumerApi;
 
   JetStream(Gateway gateway) {
-
     this.streamApi = new StreamApi(gateway);
+    this.changes = new StreamChanges(gateway, streamApi);
+    this.messages = new StoredMessages(gateway, streamApi);
     this.consumerApi = new ConsumerApi(gateway, streamApi);
     this.consumers = new Consumers(gateway, consumerApi);
   }
@@ -42,16 +44,17 @@ final class JetStream {
     String[] tokens = Subjects.split(subject);
     if (subject.startsWith(AckSubject.PREFIX)) {
       consumers.onAcknowledgement(client, message);
-    } else if (subject.startsWith(OrderedConsumer.FLOW_PREFIX) && tokens.length == 5) {
+    } else if (subject.startsWith(FlowWindow.PREFIX) && tokens.length == 5) {
       consumers.onFlowControl(client, tokens[2], tokens[3], subject);
     } else if (message.reply().isEmpty()) {
       client.refuse(subject, "the Kaiku gateway takes only JetStream requests on such subjects");
     } else if (subject.startsWith(NEXT) && tokens.length == 7) {
       consumers.onPull(client, tokens[5], tokens[6], message);
-    } else if (subject.startsWith(API + "DIRECT.")) {
-      // The error is a status, because a client would mistake a JSON body for a stored message.
-      String status = "501 " + ApiError.unsupported("access to messages by sequence").getMessage();
-      client.reply(Delivery.of(message.reply(), HeaderBlock.ofStatus(status)));
+    } else if (subject.startsWith(API + "DIRECT.GET.")) {
+      client.track(
+          Gateway.inBackground(() -> messages.getDirectly(client, tokens, message)),
+          REQUEST_WEIGHT,
+          (response, failure) -> client.reply(response));
     } else {
       client.track(
           Gateway.inBackground(() -> respond(client, subject, message.payload())),
@@ -72,7 +75,12 @@ final class JetStream {
               : "key-value stores, object stores or the system account");
     }
     List<String> path = List.of(Subjects.split(subject.substring(API.length())));
-    int verbs = Math.min(path.size(), subject.startsWith(API + "CONSUMER.DURABLE.") ? 3 : 2);
+    int verbs =
+        Math.min(
+            path.size(),
+            subject.startsWith(API + "CONSUMER.DURABLE.") || subject.startsWith(API + "STREAM.MSG.")
+                ? 3
+                : 2);
     String operation = String.join(".", path.subList(0, verbs));
     List<String> names = path.subList(verbs, path.size());
     String stream = names.isEmpty() ? "" : names.getFirst();
@@ -83,17 +91,18 @@ final class JetStream {
           case "INFO" -> streamApi.account(client);
           case "STREAM.NAMES" -> streamApi.names(client, Json.parse(body));
           case "STREAM.LIST" -> streamApi.list(client, Json.parse(body));
-          case "STREAM.INFO" -> streamApi.info(client, stream);
-          case "STREAM.CREATE" -> streamApi.create(client, stream, Json.parse(body));
-          case "STREAM.UPDATE" -> streamApi.update(client, stream, Json.parse(body));
-          case "STREAM.DELETE" -> streamApi.delete(client, stream);
+          case "STREAM.INFO" -> streamApi.info(client, stream, Json.parse(body));
+          case "STREAM.CREATE" -> changes.create(client, stream, Json.parse(body));
+          case "STREAM.UPDATE" -> changes.update(client, stream, Json.parse(body));
+          case "STREAM.PURGE" -> changes.purge(client, stream, Json.parse(body));
+          case "STREAM.DELETE" -> changes.delete(client, stream);
           case "CONSUMER.NAMES" -> consumerApi.names(client, stream, Json.parse(body));
           case "CONSUMER.LIST" -> consumerApi.list(client, stream, Json.parse(body));
           case "CONSUMER.INFO" -> consumerApi.info(client, stream, name);
           case "CONSUMER.CREATE", "CONSUMER.DURABLE.CREATE" ->
               consumerApi.create(client, stream, name, Json.parse(body));
           case "CONSUMER.DELETE" -> consumerApi.delete(client, stream, name);
-          case "STREAM.MSG" -> throw ApiError.unsupported("access to messages by sequence");
+          case "STREAM.MSG.GET" -> messages.get(client, stream, Json.parse(body));
           default -> throw ApiError.unsupported("the request " + operation);
         };
     String type = operation.equals("INFO") ? "account_info" : operation.replace("DURABLE.", "");

@@ -8,7 +8,9 @@ import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.bus.Message;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ScheduledFuture;
@@ -16,11 +18,14 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Delivers the stored events that a subclass supplies to the pull requests of clients. */
+/**
+ * Delivers the stored events that a subclass supplies to the pull requests of clients. A push
+ * consumer treats each of its subscribers as a pull without an end.
+ */
 abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsumer.Receiver> {
   // Clients match the texts of these statuses.
   static final String DELETED = "409 Consumer Deleted";
-  static final String PULL_AGAIN = "409 Leadership Change";
+  static final String PULL_AGAIN = PullQueue.PULL_AGAIN;
 
   private static final long MAX_SLEEP_MS = 500;
   private static final int MAX_CLIENT_PULLS = 2_048;
@@ -47,6 +52,14 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
    */
   private final long salt = ThreadLocalRandom.current().nextInt(1_000_000);
 
+  private final FlowWindow flow;
+
+  /** The subscribers of a push consumer. */
+  private final Set<Subscriber> bound = new HashSet<>();
+
+  /** Its further subscribers outside queue groups, which get a copy of everything. */
+  private List<Subscriber> copies = List.of();
+
   private long delivered;
   private long streamSequence;
   private long missed;
@@ -64,7 +77,14 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
    * @param streamSequence the highest that it has delivered
    */
   record Progress(
-      long delivered, long streamSequence, int unacknowledged, int waiting, long pending) {
+      long delivered,
+      long streamSequence,
+      int unacknowledged,
+      int redelivered,
+      int waiting,
+      long pending) {
+    static final Progress NONE = new Progress(0, 0, 0, 0, 0, 0);
+
     /** Returns the information that the API gives about a consumer. */
     ObjectNode describe(String stream, ConsumerConfig config, Instant created, long floor) {
       ObjectNode info =
@@ -74,8 +94,9 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
               .put("created", created.toString())
               .put("ts", Instant.now().toString())
               .put("num_ack_pending", unacknowledged)
-              .put("num_redelivered", 0)
-              .put("num_waiting", waiting)
+              .put("num_redelivered", redelivered)
+              .put("num_waiting", config.isPush() ? 0 : waiting)
+              .put("push_bound", config.isPush() && waiting > 0)
               .put("num_pending", pending);
       info.putObject("delivered").put("consumer_seq", delivered).put("stream_seq", streamSequence);
       info.putObject("ack_floor")
@@ -90,6 +111,13 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     this.key = key;
     this.stream = stream;
     this.config = config;
+    this.flow = new FlowWindow(stream, config.name());
+  }
+
+  /** Goes on with the numbers of an earlier run, because clients compare them with their own. */
+  final void continueAfter(Progress earlier) {
+    delivered = earlier.delivered;
+    streamSequence = earlier.streamSequence;
   }
 
   /** Returns the next event to deliver, or null. */
@@ -117,15 +145,25 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   /** Releases what it uses of the bus. */
   abstract CompletionStage<?> onEnd();
 
-  /** Is called after each message that was sent. */
-  void onSent(Receiver receiver, int size) {}
-
-  final Progress progress(int unacknowledged, long pending) {
-    return new Progress(delivered, streamSequence, unacknowledged, pulls.size(), pending);
+  final Progress progress(int unacknowledged, int redelivered, long pending) {
+    int waiting =
+        config.isPush() ? (int) bound.stream().filter(one -> !one.isLeaving).count() : pulls.size();
+    return new Progress(delivered, streamSequence, unacknowledged, redelivered, waiting, pending);
   }
 
   final long streamSequence() {
     return streamSequence;
+  }
+
+  final long purged() {
+    StreamConfig known = gateway.topics.known(key.topic());
+    return known == null ? 0 : known.purged();
+  }
+
+  /** Returns whether an event has been purged since it was read. */
+  final boolean isPurged(Message<?> event) {
+    long purged = purged();
+    return purged > 0 && event.offset() <= purged;
   }
 
   final boolean hasEnded() {
@@ -137,15 +175,56 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     missed += count;
   }
 
-  void pull(Client client, String inbox, PullQueue.Limits limits) {
+  final void pull(Client client, String inbox, PullQueue.Limits limits) {
     usedMs = Gateway.nowMs();
     List<Subscriber> subscribers = gateway.subscribers.of(client, inbox);
-    if (client.pulls >= MAX_CLIENT_PULLS) {
-      client.reply(Delivery.of(inbox, HeaderBlock.ofStatus(PullQueue.TOO_MANY)));
+    if (config.refusalOf(limits, pulls.size()) != null) {
+      pulls.advance(PullQueue.Supply.EXPECTED, usedMs); // Some may have gone.
+    }
+    String refusal =
+        client.pulls >= MAX_CLIENT_PULLS
+            ? PullQueue.TOO_MANY
+            : config.refusalOf(limits, pulls.size());
+    if (refusal != null) {
+      client.reply(Delivery.of(inbox, HeaderBlock.ofStatus(refusal)));
     } else if (!subscribers.isEmpty()) {
       client.pulls++;
       pulls.add(new Receiver(subscribers.getFirst(), inbox), limits, usedMs);
     }
+    wake();
+  }
+
+  /** Pushes to the members of its group, or else to all of some subscribers. */
+  final void bind(List<Subscriber> subscribers) {
+    for (Subscriber subscriber : subscribers) {
+      boolean hasRoom =
+          (subscriber.isQueued() || bound.stream().allMatch(one -> one.isLeaving))
+              && pulls.size() < PullQueue.MAX_WAITING;
+      if (config.isPush() && hasRoom && bound.add(subscriber)) {
+        usedMs = Gateway.nowMs();
+        subscriber.client.pulls++;
+        flow.reset();
+        pulls.add(
+            new Receiver(subscriber, config.deliverSubject()),
+            new PullQueue.Limits(Long.MAX_VALUE, 0, 0, config.heartbeatMs(), false),
+            usedMs);
+        wake();
+      }
+    }
+    copies = subscribers.stream().filter(one -> !one.isQueued() && !bound.contains(one)).toList();
+  }
+
+  private void send(Receiver receiver, Delivery message) {
+    receiver.subscriber.send(message);
+    for (Subscriber other : copies) {
+      if (!isGone(other)) {
+        other.send(message);
+      }
+    }
+  }
+
+  final void onFlowControl(String subject) {
+    flow.onReply(subject);
     wake();
   }
 
@@ -184,14 +263,16 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   private boolean deliverNext(long nowMs) {
     Message<Bytes> event =
-        pulls.size() > 0 && gateway.jetStream.consumers.mayDeliver() ? peek() : null;
+        pulls.size() > 0 && !flow.isStalled() && gateway.jetStream.consumers.mayDeliver()
+            ? peek()
+            : null;
     if (event == null) {
       return false;
     }
     var subject =
         new AckSubject(
             stream,
-            key.name(),
+            config.name(),
             event.attempt(),
             event.offset(),
             delivered + 1,
@@ -202,16 +283,18 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
             ConvertedEvent.subjectOf(event),
             subject.text(),
             headersOf(event).encode(),
-            event.value());
+            config.sendsOnlyHeaders() ? Bytes.EMPTY : event.value());
     int size = message.size();
     Receiver receiver = pulls.choose(size);
     if (receiver != null && take(receiver, subject, nowMs)) {
       delivered++;
       streamSequence = Math.max(streamSequence, event.offset());
       missed = 0;
-      receiver.subscriber.send(message);
+      send(receiver, message);
       pulls.onDelivered(size, nowMs);
-      onSent(receiver, size);
+      if (config.hasFlowControl() && config.isPush()) {
+        flow.onSent(receiver.inbox, size, request -> send(receiver, request));
+      }
     }
     return receiver != null;
   }
@@ -227,7 +310,9 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   private HeaderBlock headersOf(Message<Bytes> event) {
     HeaderBlock headers =
         HeaderMapping.withMissed(HeaderMapping.of(event).toBlock(event.service()), missed);
-    return event.value().isEmpty()
+    headers =
+        config.sendsOnlyHeaders() ? headers.with("Nats-Msg-Size", event.value().size()) : headers;
+    return event.value().isEmpty() || config.sendsOnlyHeaders()
         ? new HeaderBlock(
             "",
             headers.fields().stream()
@@ -259,8 +344,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   @Override
   public final boolean isGone(Receiver receiver) {
-    return receiver.subscriber.isLeaving
-        || !gateway.access.allows(receiver.subscriber.client.service(), key.permission());
+    return isGone(receiver.subscriber);
+  }
+
+  private boolean isGone(Subscriber subscriber) {
+    return subscriber.isLeaving
+        || !gateway.access.allows(subscriber.client.service(), key.permission());
   }
 
   @Override
@@ -274,22 +363,26 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   @Override
   public final void sendStatus(Receiver receiver, HeaderBlock status) {
-    receiver.subscriber.send(Delivery.of(receiver.inbox, status));
+    // Push clients would take it for a message. A subscription starts again by itself.
+    if (!(config.isPush() && config.isStored())) {
+      send(receiver, Delivery.of(receiver.inbox, status));
+    }
   }
 
   @Override
   public final void sendHeartbeat(Receiver receiver) {
-    sendStatus(receiver, heartbeat());
+    HeaderBlock heartbeat =
+        HeaderBlock.ofStatus("100 Idle Heartbeat")
+            .with("Nats-Last-Consumer", delivered)
+            .with("Nats-Last-Stream", streamSequence);
+    send(receiver, Delivery.of(receiver.inbox, flow.addTo(heartbeat)));
   }
 
   @Override
   public final void onRemoved(Receiver receiver) {
     receiver.subscriber.client.pulls--;
-  }
-
-  HeaderBlock heartbeat() {
-    return HeaderBlock.ofStatus("100 Idle Heartbeat")
-        .with("Nats-Last-Consumer", delivered)
-        .with("Nats-Last-Stream", streamSequence);
+    if (bound.remove(receiver.subscriber) && !copies.isEmpty()) {
+      gateway.execute(() -> gateway.jetStream.consumers.pushes.bind(key));
+    }
   }
 }

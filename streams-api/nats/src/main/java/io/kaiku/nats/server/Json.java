@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
-import java.util.List;
 
 /** Reads and creates the JSON of the NATS protocol. Thread-safe. */
 final class Json {
@@ -64,15 +63,6 @@ final class Json {
   /** Returns a duration that is given in nanoseconds, rounded up to milliseconds. */
   static long millis(JsonNode object, String field) {
     return Math.ceilDiv(positive(object, field), 1_000_000);
-  }
-
-  /** Throws {@link ApiError} if any of some fields has a value other than its default. */
-  static void refuseAny(JsonNode object, String kind, List<String> fields) {
-    for (String field : fields) {
-      if (isSet(object, field)) {
-        throw ApiError.unsupported("the " + kind + " option " + field);
-      }
-    }
   }
 
   /** Returns whether a field has a value other than its default. */

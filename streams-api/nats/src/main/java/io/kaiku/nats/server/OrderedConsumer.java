@@ -4,8 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.AckSubject;
-import io.kaiku.nats.core.Delivery;
-import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventReplay;
@@ -27,15 +25,11 @@ import org.jspecify.annotations.Nullable;
  * whether another follows. Exactly the last one therefore reports that none is pending.
  */
 final class OrderedConsumer extends JetStreamConsumer {
-  static final String FLOW_PREFIX = "$JS.FC.";
 
   /** The limit on buffered events. An event counts as at most half of it, so any two fit. */
   private static final int MAX_BUFFER_BYTES = 512 << 10;
 
   private static final int EVENT_OVERHEAD_BYTES = 1_024;
-
-  /** The bytes after which a push consumer asks its client to confirm. It stops at twice that. */
-  private static final int FLOW_WINDOW_BYTES = 1 << 20;
 
   /**
    * The longest idle time after the owner has disconnected, as it usually creates a new consumer.
@@ -57,12 +51,6 @@ final class OrderedConsumer extends JetStreamConsumer {
   /** The offset of the latest event of the replay, or -1 before the first. */
   private volatile long readOffset = -1;
 
-  private long unconfirmedBytes;
-  private long flowRequests;
-
-  /** The subject of the flow-control request that awaits its reply, or empty. */
-  private String flowSubject = "";
-
   OrderedConsumer(
       Gateway gateway,
       Consumers.Key key,
@@ -75,7 +63,7 @@ final class OrderedConsumer extends JetStreamConsumer {
     this.owner = owner;
     this.topic = topic;
     this.lastOffset = lastOffset;
-    this.firstOffset = config.firstOffset(lastOffset);
+    this.firstOffset = config.firstOffset(lastOffset, purged());
     this.replay = read(topic.replay(start()));
     wake();
   }
@@ -132,27 +120,12 @@ final class OrderedConsumer extends JetStreamConsumer {
     wake();
   }
 
-  /** Starts to push if the client has subscribed to the subject, and returns whether it has. */
-  boolean bind() {
-    super.pull(
-        owner,
-        config.deliverSubject(),
-        new PullQueue.Limits(Long.MAX_VALUE, 0, 0, config.heartbeatMs(), false));
-    return pulls.size() > 0;
-  }
-
-  @Override
-  void pull(Client client, String inbox, PullQueue.Limits limits) {
-    if (config.isPush()) {
-      client.reply(Delivery.of(inbox, HeaderBlock.ofStatus("409 Consumer is push based")));
-    } else {
-      super.pull(client, inbox, limits);
-    }
-  }
-
   @Override
   @Nullable Message<Bytes> peek() {
-    return isStalled() || (!isFollowing && buffer.size() < 2) ? null : buffer.peekFirst();
+    while (!buffer.isEmpty() && isPurged(buffer.getFirst())) {
+      room.release(weightOf(buffer.remove()));
+    }
+    return !isFollowing && buffer.size() < 2 ? null : buffer.peekFirst();
   }
 
   @Override
@@ -165,35 +138,6 @@ final class OrderedConsumer extends JetStreamConsumer {
     room.release(weightOf(buffer.remove()));
     takenMs = nowMs;
     return true;
-  }
-
-  @Override
-  void onSent(Receiver receiver, int size) {
-    unconfirmedBytes += config.hasFlowControl() ? size : 0;
-    if (unconfirmedBytes >= FLOW_WINDOW_BYTES && flowSubject.isEmpty()) {
-      unconfirmedBytes = 0;
-      flowSubject = FLOW_PREFIX + stream + "." + key.name() + "." + ++flowRequests;
-      Bytes status = HeaderBlock.ofStatus("100 FlowControl Request").encode();
-      receiver.subscriber().send(new Delivery(receiver.inbox(), flowSubject, status, Bytes.EMPTY));
-    }
-  }
-
-  private boolean isStalled() {
-    return !flowSubject.isEmpty() && unconfirmedBytes >= FLOW_WINDOW_BYTES;
-  }
-
-  void onFlowControl(String subject) {
-    if (subject.equals(flowSubject)) {
-      flowSubject = "";
-      wake();
-    }
-  }
-
-  @Override
-  HeaderBlock heartbeat() {
-    return isStalled()
-        ? super.heartbeat().with("Nats-Consumer-Stalled", flowSubject)
-        : super.heartbeat();
   }
 
   @Override
@@ -219,7 +163,7 @@ final class OrderedConsumer extends JetStreamConsumer {
   @Override
   void maintain(long nowMs) {
     if (nowMs - usedMs
-        >= Math.min(config.inactiveMs(), isAbandoned() ? ABANDONED_MS : Long.MAX_VALUE)) {
+        >= Math.min(config.expiresMs(), isAbandoned() ? ABANDONED_MS : Long.MAX_VALUE)) {
       end(DELETED);
     }
   }
@@ -236,8 +180,8 @@ final class OrderedConsumer extends JetStreamConsumer {
 
   @Override
   Progress progress() {
-    long position = Math.max(streamSequence(), firstOffset - 1);
-    return progress(0, isFollowing ? buffer.size() : Math.max(0, lastOffset - position));
+    long position = Math.max(Math.max(streamSequence(), purged()), firstOffset - 1);
+    return progress(0, 0, isFollowing ? buffer.size() : Math.max(0, lastOffset - position));
   }
 
   ObjectNode describe() {

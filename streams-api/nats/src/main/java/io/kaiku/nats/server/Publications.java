@@ -20,7 +20,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -45,20 +44,24 @@ final class Publications {
   private final Map<String, Route> routes = new HashMap<>();
   private @Nullable Burst burst;
 
-  /** The cached topic, permission and local subscribers of a subject. */
+  /** The cached topic, permission, streams and local subscribers of a subject. */
   private static final class Route {
     final TopicNames.Address address;
+    final String liveSubject;
     final Topics.Handle topic;
     final Permission permission;
     List<Subscriber> subscribers = List.of();
     long revision = -1;
+    List<StreamConfig> streams = List.of();
+    long streamsRevision = -1;
 
     /** The metadata of a live event without headers, and the service for which it was made. */
     Meta plain = Meta.none();
 
     @Nullable String plainService;
 
-    Route(TopicNames.Address address, Topics.Handle topic) {
+    Route(TopicNames.Address address, String liveSubject, Topics.Handle topic) {
+      this.liveSubject = liveSubject;
       this.address = address;
       this.topic = topic;
       this.permission = new Permission(Right.PUBLISH, address.topic());
@@ -120,8 +123,19 @@ final class Publications {
         subject,
         same -> {
           TopicNames.Address address = gateway.names.addressOf(subject);
-          return new Route(address, gateway.topics.get(address.topic()));
+          return new Route(
+              address,
+              gateway.names.storedIn(address.topic(), subject),
+              gateway.topics.get(address.topic()));
         });
+  }
+
+  private List<StreamConfig> streamsOf(Route route, String subject) {
+    if (route.streamsRevision != gateway.topics.revision()) {
+      route.streamsRevision = gateway.topics.revision();
+      route.streams = gateway.topics.storing(subject);
+    }
+    return route.streams;
   }
 
   private void route(Client client, Command.Publish message, HeaderBlock headers, Route route) {
@@ -129,16 +143,16 @@ final class Publications {
       String denial = gateway.access.denial(client.service(), route.permission);
       if (denial != null) {
         client.refuse(message.subject(), denial);
-      } else if (route.topic.isDurable()) {
-        store(client, message, headers, route);
+      } else if (!client.joined.isDone()) {
+        client.holdUntil(client.joined, () -> publish(client, message));
       } else {
-        publishLive(client, message, headers, route);
+        distribute(client, message, headers, route);
       }
-    } else if (gateway.requests.isService(message.subject())) {
+    } else if (gateway.requests.served.isService(message.subject())) {
       gateway.requests.send(client, message, headers);
-    } else if (route.topic.isStream()) {
+    } else if (!streamsOf(route, message.subject()).isEmpty()) {
       storeAndAcknowledge(client, message, headers, route);
-    } else if (!route.topic.isDurable() && gateway.requests.hasResponder(message.subject())) {
+    } else if (!route.topic.isKept() && gateway.requests.hasResponder(message.subject())) {
       gateway.requests.send(client, message, headers);
     } else {
       // The stream may be new. Later messages wait, because they may belong to it too.
@@ -146,7 +160,7 @@ final class Publications {
           Gateway.inBackground(() -> gateway.topics.find(route.address.topic()))
               .orTimeout(Topics.MAX_WAIT_MS, TimeUnit.MILLISECONDS);
       client.holdUntil(
-          lookup,
+          CompletableFuture.allOf(lookup, gateway.topics.refreshAnew().toCompletableFuture()),
           () ->
               guard(
                   client, message, same -> routeRequest(client, message, headers, route, lookup)));
@@ -159,9 +173,9 @@ final class Publications {
       HeaderBlock headers,
       Route route,
       CompletableFuture<?> lookup) {
-    if (route.topic.isStream()) {
+    if (!streamsOf(route, message.subject()).isEmpty()) {
       storeAndAcknowledge(client, message, headers, route);
-    } else if (route.topic.isDurable() && lookup.isCompletedExceptionally()) {
+    } else if (route.topic.isKept() && lookup.isCompletedExceptionally()) {
       ApiError error =
           lookup.exceptionNow() instanceof ApiError known
               ? known
@@ -172,20 +186,57 @@ final class Publications {
     }
   }
 
+  /**
+   * Stores an event in the streams of its subject, of which the first replies. Unless its own topic
+   * stores it, and so passes it to the subscribers, it is also published live.
+   */
+  private void distribute(
+      Client client, Command.Publish message, HeaderBlock headers, Route route) {
+    boolean isStoredInTopic = false;
+    String inbox = message.reply();
+    for (StreamConfig stream : streamsOf(route, message.subject())) {
+      isStoredInTopic |= stream.topic.equals(route.address.topic());
+      String denial =
+          gateway.access.denial(client.service(), new Permission(Right.PUBLISH, stream.topic));
+      if (denial != null) {
+        fail(client, message, inbox, ApiError.denied(denial));
+      } else if ((long) message.headers().size() + message.payload().size()
+          > stream.limit("max_msg_size")) {
+        fail(
+            client,
+            message,
+            inbox,
+            new ApiError(400, 10_054, "message size exceeds maximum allowed"));
+      } else {
+        store(client, message, headers, stream.topic, stream.name, inbox);
+      }
+      inbox = "";
+    }
+    if (!isStoredInTopic && route.topic.isKept()) {
+      store(client, message, headers, route.address.topic(), "", "");
+    } else if (!isStoredInTopic) {
+      publishLive(client, message, headers, route);
+    }
+  }
+
   private void publishLive(
       Client client, Command.Publish message, HeaderBlock headers, Route route) {
     HeaderMapping mapping = HeaderMapping.of(headers);
-    CompletableFuture<?> result =
-        route
-            .topic
-            .live
-            .publishInTurn(message.payload(), liveMetaOf(client, mapping, route))
-            .toCompletableFuture();
-    if (result.isCompletedExceptionally()) {
-      client.refuse(message.subject(), Causes.describe(ApiFutures.cause(result.exceptionNow())));
-      return;
+    Meta meta = liveMetaOf(client, mapping, route);
+    Burst current = burstOf(client, route.topic);
+    if (!route.topic.unheard.take(message.payload(), meta, message.size())) {
+      CompletableFuture<?> result =
+          route.topic.live.publishInTurn(message.payload(), meta).toCompletableFuture();
+      if (result.isCompletedExceptionally()) {
+        client.refuse(message.subject(), Causes.describe(ApiFutures.cause(result.exceptionNow())));
+        return;
+      }
+      route.topic.published = result;
+      current.weight += Client.weightOf(message);
+      if (current.weight >= MAX_BURST_WEIGHT) {
+        endBurst();
+      }
     }
-    addToBurst(client, route.topic, result, Client.weightOf(message));
     List<Subscriber> subscribers = subscribersOf(route, message.subject());
     if (subscribers.isEmpty()) {
       return;
@@ -223,19 +274,20 @@ final class Publications {
 
   private Meta liveMetaOf(Client client, HeaderMapping mapping, Route route) {
     if (!mapping.key().isEmpty() || !mapping.headers().isEmpty()) {
-      return metaOf(client, mapping, route).header(HeaderMapping.GATEWAY, gateway.id);
+      return metaOf(client, mapping, route.liveSubject).header(HeaderMapping.GATEWAY, gateway.id);
     }
     if (!client.service().equals(route.plainService)) {
-      route.plain = metaOf(client, mapping, route).header(HeaderMapping.GATEWAY, gateway.id);
+      route.plain =
+          metaOf(client, mapping, route.liveSubject).header(HeaderMapping.GATEWAY, gateway.id);
       route.plainService = client.service();
     }
     return route.plain;
   }
 
-  private Meta metaOf(Client client, HeaderMapping mapping, Route route) {
+  private Meta metaOf(Client client, HeaderMapping mapping, String subject) {
     Meta meta = mapping.key().isEmpty() ? Meta.none() : Meta.key(mapping.key());
-    if (!route.address.subject().isEmpty()) {
-      meta = meta.subject(route.address.subject());
+    if (!subject.isEmpty()) {
+      meta = meta.subject(subject);
     }
     if (!mapping.headers().isEmpty()) {
       String id = mapping.headers().getOrDefault(TopicSpec.ID_HEADER, "");
@@ -246,26 +298,20 @@ final class Publications {
         : meta;
   }
 
-  private void addToBurst(
-      Client client, Topics.Handle topic, CompletionStage<?> result, long weight) {
-    if (burst != null && !(burst.client.equals(client) && burst.topic.equals(topic))) {
+  private Burst burstOf(Client client, Topics.Handle topic) {
+    if (burst == null || !burst.client.equals(client) || !burst.topic.equals(topic)) {
       endBurst();
-    }
-    if (burst == null) {
       burst = new Burst(client, topic);
       gateway.execute(this::endBurst);
+      topic.unheard.check();
     }
-    topic.published = result;
-    burst.weight += weight;
-    if (burst.weight >= MAX_BURST_WEIGHT) {
-      endBurst();
-    }
+    return burst;
   }
 
   private void endBurst() {
     Burst ended = burst;
     burst = null;
-    if (ended != null) {
+    if (ended != null && ended.weight > 0) {
       ended.client.track(
           ended.topic.published,
           ended.weight,
@@ -277,49 +323,77 @@ final class Publications {
     }
   }
 
-  /** Stores an event. Subscribers get it from the bus once it is stored. */
-  private void store(Client client, Command.Publish message, HeaderBlock headers, Route route) {
+  private void store(
+      Client client,
+      Command.Publish message,
+      HeaderBlock headers,
+      String topic,
+      String stream,
+      String inbox) {
+    String condition = message.reply().isEmpty() ? conditionIn(headers) : null;
+    if (condition != null) {
+      gateway.report(
+          "header.ignored",
+          1,
+          () ->
+              "the gateway has stored a plain publish of "
+                  + client
+                  + " without regard to its header "
+                  + condition);
+    }
+    Meta meta =
+        metaOf(client, HeaderMapping.of(headers), gateway.names.storedIn(topic, message.subject()));
     client.track(
-        route
-            .topic
-            .durable()
-            .publishInTurn(message.payload(), metaOf(client, HeaderMapping.of(headers), route)),
+        gateway.topics.get(topic).durable().publishInTurn(message.payload(), meta),
         Client.weightOf(message),
         (stored, failure) -> {
-          if (failure == null && !message.reply().isEmpty()) {
-            ObjectNode response =
-                Json.object()
-                    .put("stream", TopicNames.streamOf(route.address.topic()))
-                    .put("seq", stored.offset());
+          if (failure != null) {
+            fail(client, message, inbox, ApiError.of(failure));
+          } else if (!inbox.isEmpty()) {
+            ObjectNode response = Json.object().put("stream", stream).put("seq", stored.offset());
             reply(client, message, stored.duplicate() ? response.put("duplicate", true) : response);
-          } else if (failure != null && !message.reply().isEmpty()) {
-            reply(client, message, ApiError.of(failure).toJson());
-          } else if (failure != null) {
-            client.refuse(message.subject(), Causes.describe(failure));
           }
         });
+  }
+
+  private static void fail(Client client, Command.Publish message, String inbox, ApiError error) {
+    if (inbox.isEmpty()) {
+      client.refuse(message.subject(), error.getMessage());
+    } else {
+      reply(client, message, error.toJson());
+    }
   }
 
   private void storeAndAcknowledge(
       Client client, Command.Publish message, HeaderBlock headers, Route route) {
     String denial = gateway.access.denial(client.service(), route.permission);
     String expected = headers.get("Nats-Expected-Stream");
+    StreamConfig stream = route.streams.getFirst();
     try {
       if (denial != null) {
         throw ApiError.denied(denial);
       } else if (!expected.isEmpty()
-          && !gateway.names.topicsOf(expected).contains(route.address.topic())) {
+          && !(gateway.names.topicsOf(expected).contains(stream.topic)
+              && stream.isCalled(expected))) {
         throw new ApiError(400, 10_060, "expected stream does not match");
       }
-      for (HeaderBlock.Field field : headers.fields()) {
-        if (CONDITIONS.matcher(field.name()).matches()) {
-          throw ApiError.unsupported("the header " + field.name());
-        }
+      String condition = conditionIn(headers);
+      if (condition != null) {
+        throw ApiError.unsupported("the header " + condition);
       }
-      store(client, message, headers, route);
+      distribute(client, message, headers, route);
     } catch (ApiError | KaikuException e) {
       reply(client, message, ApiError.of(e).toJson());
     }
+  }
+
+  private static @Nullable String conditionIn(HeaderBlock headers) {
+    for (HeaderBlock.Field field : headers.fields()) {
+      if (CONDITIONS.matcher(field.name()).matches()) {
+        return field.name();
+      }
+    }
+    return null;
   }
 
   private static void reply(Client client, Command.Publish request, JsonNode response) {

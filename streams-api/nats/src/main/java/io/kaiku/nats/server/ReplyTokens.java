@@ -44,7 +44,8 @@ final class ReplyTokens {
 
   /** Returns the reply subject that leads to an inbox. */
   String seal(Inbox inbox) {
-    String body = Bytes.utf8(inbox.service).hex() + "." + inbox.subject;
+    // A token of a subject cannot be empty, as a service can.
+    String body = "s" + Bytes.utf8(inbox.service).hex() + "." + inbox.subject;
     return PREFIX + macOf(body) + "." + body;
   }
 
@@ -54,7 +55,7 @@ final class ReplyTokens {
     return parts.length == 3
             && MessageDigest.isEqual(
                 parts[0].getBytes(UTF_8), macOf(parts[1] + "." + parts[2]).getBytes(UTF_8))
-        ? new Inbox(Bytes.fromHex(parts[1]).utf8(), parts[2])
+        ? new Inbox(Bytes.fromHex(parts[1].substring(1)).utf8(), parts[2])
         : null;
   }
 

@@ -1,92 +1,67 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.LinkFrames;
 import io.kaiku.nats.core.ProtocolParser;
-import io.kaiku.nats.core.Subjects;
+import io.kaiku.nats.proto.Wire;
 import io.kaiku.streams.CallException;
-import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.CallOptions;
-import io.kaiku.streams.rpc.Request;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Routes requests and their replies. A request goes to the gateway's own subscribers if it has any,
- * and otherwise becomes a call. Inboxes never leave the gateway.
+ * Routes requests and their replies. A request goes to the subscribers at all gateways. The
+ * responders of the bus count as one more queue group, which gets it unless another has.
  */
 final class Requests {
   /** The timeout of calls. It is fixed, because the NATS protocol does not carry the client's. */
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
-  /** How long the last responder stays for the calls that were sent before it was withdrawn. */
-  private static final long LINGER_MS = 200;
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /** What a call adds to a client's backlog. This limits it to about 1,024 calls at a time. */
   private static final long CALL_WEIGHT = 4 << 10;
 
   private static final int MAX_REMEMBERED = 4_096;
 
-  // The headers of the NATS service API.
-  private static final String ERROR = "Nats-Service-Error";
-  private static final String ERROR_CODE = "Nats-Service-Error-Code";
-
-  /** The codes that have a status of their own in HTTP. */
-  private static final Map<CallException.Code, Integer> STATUSES =
-      Map.of(
-          CallException.Code.INVALID_ARGUMENT, 400,
-          CallException.Code.UNAUTHENTICATED, 401,
-          CallException.Code.PERMISSION_DENIED, 403,
-          CallException.Code.NOT_FOUND, 404,
-          CallException.Code.ALREADY_EXISTS, 409,
-          CallException.Code.RESOURCE_EXHAUSTED, 429,
-          CallException.Code.INTERNAL, 500,
-          CallException.Code.UNIMPLEMENTED, 501,
-          CallException.Code.UNAVAILABLE, 503,
-          CallException.Code.DEADLINE_EXCEEDED, 504);
-
   /** The names that a call can have. */
-  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+  static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+
+  /** Begins a reply subject that has the ID of a link, and a token of the gateway at its end. */
+  private static final String LINK_PREFIX = ReplyTokens.PREFIX + "link.";
+
+  final ServedSubjects served;
 
   private final Gateway gateway;
-  private final List<String> services;
   private final ReplyTokens tokens = new ReplyTokens();
-  private final Map<String, Served> served = new HashMap<>();
-
-  /** The calls of other peers that wait for a client's reply, by their reply subjects. */
-  private final Map<String, CompletableFuture<Bytes>> calls = new HashMap<>();
 
   /** The subjects whose last call has found a responder. */
   private final Set<String> answered = new HashSet<>();
 
-  private record Served(Registration registration, Set<Subscriber> subscribers) {}
+  /** The queue groups and the other gateways that have got a request. See {@link #deliver}. */
+  private record Reached(Set<String> queues, Set<PeerId> gateways) {}
 
   Requests(Gateway gateway, List<String> services) {
     this.gateway = gateway;
-    this.services = services;
+    this.served = new ServedSubjects(gateway, services, tokens);
   }
 
   /**
@@ -100,38 +75,18 @@ final class Requests {
     return subject.startsWith(ReplyTokens.PREFIX);
   }
 
-  /** Returns whether the gateway's options name a subject as one for requests. */
-  boolean isService(String subject) {
-    return services.stream().anyMatch(pattern -> Subjects.matches(pattern, subject));
-  }
-
   /** Returns whether a subject is likely to have a responder, and so is not a stream. */
   boolean hasResponder(String subject) {
-    return answered.contains(subject) || !respondersOf(subject).isEmpty();
+    return answered.contains(subject)
+        || !respondersOf(subject).isEmpty()
+        || gateway.links.remote.hasResponder(subject);
   }
 
-  private List<Subscriber> respondersOf(String subject) {
+  List<Subscriber> respondersOf(String subject) {
     var serving = new Permission(Right.SERVE, subject);
     List<Subscriber> found = gateway.subscribers.matching(subject);
     found.removeIf(subscriber -> !gateway.access.allows(subscriber.client.service(), serving));
     return found;
-  }
-
-  /** Sends the request of a client. */
-  void send(Client client, Command.Publish request, HeaderBlock headers) {
-    String denial =
-        gateway.access.denial(client.service(), new Permission(Right.CALL, request.subject()));
-    if (denial != null) {
-      client.refuse(request.subject(), denial);
-      replyError(client, request, 403, denial);
-      return;
-    }
-    HeaderMapping mapping = HeaderMapping.of(headers);
-    List<Subscriber> responders = respondersOf(request.subject());
-    responders.removeIf(one -> one.isLeaving || isEcho(client, one));
-    if (!deliver(responders, request, mapping.toBlock(client.service()), client.service())) {
-      call(client, request, mapping);
-    }
   }
 
   private static boolean isEcho(Client sender, Subscriber subscriber) {
@@ -144,9 +99,9 @@ final class Requests {
    * @param service the sender's service, or null if the gateway has created the reply subject. A
    *     subscriber of another service gets a sealed reply subject, because the sender could
    *     otherwise make it publish to any subject.
-   * @return whether any subscriber has received the message
+   * @return the groups that have received it, where the empty name stands for other subscribers
    */
-  private boolean deliver(
+  Set<String> deliver(
       List<Subscriber> subscribers,
       Command.Publish message,
       HeaderBlock headers,
@@ -163,30 +118,166 @@ final class Requests {
           return subscriber.send(
               new Delivery(message.subject(), reply, encoded, message.payload()));
         };
-    boolean isTaken = false;
+    Set<String> taken = new HashSet<>();
     Map<String, List<Subscriber>> groups = new HashMap<>();
     for (Subscriber subscriber : subscribers) {
       if (subscriber.isQueued()) {
         groups
             .computeIfAbsent(subscriber.interest.queue(), same -> new ArrayList<>())
             .add(subscriber);
-      } else {
-        isTaken |= send.test(subscriber);
+      } else if (send.test(subscriber)) {
+        taken.add("");
       }
     }
-    for (List<Subscriber> members : groups.values()) {
-      isTaken |= Subscriber.offerToOne(members, send);
-    }
-    return isTaken;
+    groups.forEach(
+        (queue, members) -> {
+          if (Subscriber.offerToOne(members, send)) {
+            taken.add(queue);
+          }
+        });
+    return taken;
   }
 
-  private void call(Client client, Command.Publish request, HeaderMapping mapping) {
+  /** Sends the request of a client. */
+  void send(Client client, Command.Publish request, HeaderBlock headers) {
+    String subject = request.subject();
+    String denial = gateway.access.denial(client.service(), new Permission(Right.CALL, subject));
+    if (denial != null) {
+      client.refuse(subject, denial);
+      client.reply(Delivery.of(request.reply(), ServiceErrors.headersOf(403, denial)));
+      return;
+    }
+    HeaderMapping mapping = HeaderMapping.of(headers);
+    Reached reached = offer(client, request, mapping);
+    if (reached.queues.isEmpty()) {
+      call(client, request, mapping, null);
+    } else if (reached.queues.equals(Set.of("")) && NAME.matcher(subject).matches()) {
+      // A subscriber outside queue groups may only watch.
+      PeerId other =
+          gateway.links.remote.otherResponderOf(
+              subject,
+              peer ->
+                  reached.gateways.contains(peer)
+                      || (peer.equals(gateway.bus.peer().id()) && served.includes(subject)));
+      if (other != null) {
+        call(client, request, mapping, other);
+      }
+    }
+  }
+
+  private Reached offer(Client client, Command.Publish request, HeaderMapping mapping) {
+    List<Subscriber> responders = respondersOf(request.subject());
+    responders.removeIf(one -> one.isLeaving || isEcho(client, one));
+    var reached =
+        new Reached(
+            deliver(responders, request, mapping.toBlock(client.service()), client.service()),
+            new HashSet<>());
+    gateway
+        .links
+        .remote
+        .choose(request.subject(), reached.queues)
+        .forEach(
+            (link, queues) -> {
+              link.send(
+                  Wire.Frame.newBuilder()
+                      .setRequest(
+                          toWire(client, request.subject(), request)
+                              .addAllQueues(
+                                  queues.stream().limit(LinkFrames.MAX_QUEUES).toList())));
+              reached.queues.addAll(queues);
+              reached.gateways.add(link.peer);
+              if (link.isBusy()) {
+                client.yieldToSubscriber();
+              }
+            });
+    return reached;
+  }
+
+  private Wire.Message.Builder toWire(Client sender, String subject, Command.Publish message) {
+    return Wire.Message.newBuilder()
+        .setSubject(subject)
+        .setReply(
+            message.reply().isEmpty()
+                ? ""
+                : tokens.seal(new ReplyTokens.Inbox(sender.service(), message.reply())))
+        .setService(sender.service())
+        .setHeaders(ProtoBytes.toByteString(message.headers()))
+        .setPayload(ProtoBytes.toByteString(message.payload()));
+  }
+
+  /** Returns a message of another gateway, whose reply subject leads back over its link. */
+  private static Command.Publish fromWire(GatewayLink link, String subject, Wire.Message message) {
+    return new Command.Publish(
+        subject,
+        message.getReply().isEmpty() ? "" : LINK_PREFIX + link.id + "." + message.getReply(),
+        Bytes.EMPTY,
+        ProtoBytes.fromByteString(message.getPayload()));
+  }
+
+  private static HeaderBlock headersOf(GatewayLink link, Wire.Message message) {
+    try {
+      return HeaderBlock.parse(ProtoBytes.fromByteString(message.getHeaders()));
+    } catch (MalformedException e) {
+      link.fail(Causes.describe(e));
+      return HeaderBlock.NONE;
+    }
+  }
+
+  void onRemoteRequest(GatewayLink link, Wire.Message request) {
+    String subject = request.getSubject();
+    Denial denial = gateway.access.denialOfCall(link.peer, subject);
+    if (denial != null) {
+      link.send(
+          Wire.Frame.newBuilder()
+              .setReply(
+                  Wire.Message.newBuilder()
+                      .setSubject(request.getReply())
+                      .setHeaders(
+                          ProtoBytes.toByteString(
+                              ServiceErrors.headersOf(403, denial.text()).encode()))));
+      return;
+    }
+    List<Subscriber> responders = respondersOf(subject);
+    responders.removeIf(
+        one -> !one.isAnnounced || !request.getQueuesList().contains(one.interest.queue()));
+    String service =
+        gateway.access.attribute(
+            link.peer, request.getService(), new Permission(Right.CALL, subject));
+    deliver(
+        responders,
+        fromWire(link, subject, request),
+        HeaderMapping.of(headersOf(link, request)).toBlock(service),
+        null);
+  }
+
+  void onRemoteReply(GatewayLink link, Wire.Message reply) {
+    ReplyTokens.Inbox inbox =
+        isReplyToken(reply.getSubject()) ? tokens.open(reply.getSubject()) : null;
+    if (inbox != null) {
+      String service =
+          gateway.access.attribute(link.peer, reply.getService(), new Permission(Right.SERVE, ""));
+      deliver(
+          ownersOf(inbox),
+          fromWire(link, inbox.subject(), reply),
+          shown(headersOf(link, reply), service),
+          null);
+    }
+  }
+
+  /**
+   * Makes a call of a request.
+   *
+   * @param target null if no subscriber has got the request, so that any peer may
+   */
+  private void call(
+      Client client, Command.Publish request, HeaderMapping mapping, @Nullable PeerId target) {
     String subject = request.subject();
     if (!NAME.matcher(subject).matches()) {
-      client.replyNoResponders(request.reply());
+      onNoResponders(client, request, mapping);
       return;
     }
     CallOptions options = CallOptions.defaults().withTimeout(TIMEOUT);
+    options = target == null ? options : options.withTarget(target.toString());
     for (Map.Entry<String, String> header : mapping.headers().entrySet()) {
       options = options.withHeader(header.getKey(), header.getValue());
     }
@@ -199,173 +290,89 @@ final class Requests {
             .requests(subject, Codec.bytes(), Codec.bytes())
             .request(request.payload(), options),
         CALL_WEIGHT + request.size(),
-        (response, failure) -> onResult(client, request, response, failure));
+        (response, failure) -> {
+          if (!(failure instanceof CallException.NoResponders)) {
+            onResult(client, request, response, failure);
+          } else if (target == null) {
+            onNoResponders(client, request, mapping);
+          }
+        });
+  }
+
+  /** The subscription of a responder, or its whole gateway, may have just become known. */
+  private void onNoResponders(Client client, Command.Publish request, HeaderMapping mapping) {
+    answered.remove(request.subject());
+    client.track(
+        gateway.links.connect(),
+        CALL_WEIGHT + request.size(),
+        (linked, failure) -> {
+          if (!gateway.links.remote.hasResponder(request.subject())
+              || offer(client, request, mapping).queues.isEmpty()) {
+            client.replyNoResponders(request.reply());
+          }
+        });
   }
 
   private void onResult(
       Client client, Command.Publish request, Bytes response, @Nullable Throwable failure) {
-    if (failure instanceof CallException.NoResponders) {
-      answered.remove(request.subject());
-      client.replyNoResponders(request.reply());
-      return;
-    }
     if (answered.size() >= MAX_REMEMBERED) {
       answered.clear();
     }
     answered.add(request.subject());
-    if (failure instanceof CallException error) {
-      String code = error.details().getOrDefault(ERROR_CODE.toLowerCase(Locale.ROOT), "");
-      replyError(
-          client, request, code.isEmpty() ? httpStatusOf(error.code()) : code, error.description());
-    } else if (failure != null) {
-      replyError(client, request, 500, Causes.describe(failure));
+    if (failure != null) {
+      client.reply(Delivery.of(request.reply(), ServiceErrors.headersOf(failure)));
     } else if (response.size() > ProtocolParser.MAX_PAYLOAD_BYTES) {
-      replyError(client, request, 500, "the response exceeds max_payload");
+      client.reply(
+          Delivery.of(
+              request.reply(), ServiceErrors.headersOf(500, "the response exceeds max_payload")));
     } else {
       client.reply(Delivery.of(request.reply(), response));
     }
   }
 
-  private static int httpStatusOf(CallException.Code code) {
-    return switch (code) {
-      case FAILED_PRECONDITION, OUT_OF_RANGE -> 400;
-      case ABORTED -> 409;
-      default -> STATUSES.getOrDefault(code, 500);
-    };
-  }
-
-  private static void replyError(Client client, Command.Publish request, Object code, String text) {
-    client.reply(
-        Delivery.of(request.reply(), HeaderBlock.NONE.with(ERROR, text).with(ERROR_CODE, code)));
-  }
-
   /** Routes a message on an inbox or a reply token. */
   void onReply(Client client, Command.Publish reply, HeaderBlock headers) {
-    CompletableFuture<Bytes> call = calls.remove(reply.subject());
-    if (call != null && headers.get(ERROR).isEmpty() && headers.get(ERROR_CODE).isEmpty()) {
-      call.complete(reply.payload());
-      return;
-    } else if (call != null) {
-      call.completeExceptionally(errorOf(headers));
+    if (served.onReply(reply, headers) || forwardReply(client, reply)) {
       return;
     }
     ReplyTokens.Inbox inbox =
         isInbox(reply.subject())
             ? new ReplyTokens.Inbox(client.service(), reply.subject())
             : tokens.open(reply.subject());
-    List<Subscriber> owners =
-        inbox == null ? new ArrayList<>() : gateway.subscribers.matching(inbox.subject());
-    owners.removeIf(
-        one ->
-            isEcho(client, one) || inbox == null || !one.client.service().equals(inbox.service()));
-    var shown =
-        new HeaderBlock(
-            headers.status(), HeaderMapping.of(headers).toBlock(client.service()).fields());
     if (inbox == null
-        || !deliver(
-            owners,
-            new Command.Publish(inbox.subject(), reply.reply(), Bytes.EMPTY, reply.payload()),
-            shown,
-            client.service())) {
+        || deliver(
+                ownersOf(inbox).stream().filter(one -> !isEcho(client, one)).toList(),
+                new Command.Publish(inbox.subject(), reply.reply(), Bytes.EMPTY, reply.payload()),
+                shown(headers, client.service()),
+                client.service())
+            .isEmpty()) {
       client.replyNoResponders(reply.reply());
     }
   }
 
-  /** Converts an error of the service API, whose codes are usually those of HTTP. */
-  private static CallException errorOf(HeaderBlock headers) {
-    String code = headers.get(ERROR_CODE);
-    CallException.Code kind =
-        STATUSES.keySet().stream()
-            .filter(known -> code.equals(String.valueOf(STATUSES.get(known))))
-            .findFirst()
-            .orElse(CallException.Code.UNKNOWN);
-    return new CallException(
-        kind,
-        headers.get(ERROR),
-        Map.of(ERROR_CODE, code.substring(0, Math.min(code.length(), 64))));
-  }
-
-  /** Offers the service subjects that a new subscription matches to the other peers. */
-  void serveFor(Subscriber subscriber) {
-    String pattern = subscriber.interest.pattern();
-    List<String> subjects =
-        Stream.concat(services.stream(), Stream.of(pattern).filter(this::isService))
-            .filter(
-                subject -> NAME.matcher(subject).matches() && Subjects.matches(pattern, subject))
-            .filter(
-                subject ->
-                    gateway.names.addressOf(subject).topic().equals(subscriber.address.topic()))
-            .filter(
-                subject ->
-                    gateway.access.allows(
-                        subscriber.client.service(), new Permission(Right.SERVE, subject)))
-            .distinct()
-            .toList();
-    subscriber.served = subjects;
-    subjects.forEach(
-        subject -> served.computeIfAbsent(subject, this::serve).subscribers.add(subscriber));
-  }
-
-  private Served serve(String subject) {
-    return new Served(
-        gateway
-            .bus
-            .requests(subject, Codec.bytes(), Codec.bytes())
-            .respond(call -> respond(subject, call)),
-        new HashSet<>());
-  }
-
-  /** Withdraws the subjects of a subscription. The future completes when no more calls follow. */
-  CompletableFuture<?> stopServingFor(Subscriber subscriber) {
-    var ended = new CompletableFuture<Boolean>();
-    boolean lingers = false;
-    for (String subject : subscriber.served) {
-      Served offer = served.get(subject);
-      if (offer != null && offer.subscribers.remove(subscriber) && offer.subscribers.isEmpty()) {
-        served.remove(subject);
-        offer.registration.close();
-        lingers = true;
+  /** Returns whether a reply belongs to a link that still exists. */
+  private boolean forwardReply(Client client, Command.Publish reply) {
+    String[] parts =
+        reply.subject().startsWith(LINK_PREFIX)
+            ? reply.subject().substring(LINK_PREFIX.length()).split("\\.", 2)
+            : new String[0];
+    GatewayLink link = parts.length == 2 ? gateway.links.get(parts[0]) : null;
+    if (link != null) {
+      link.send(Wire.Frame.newBuilder().setReply(toWire(client, parts[1], reply)));
+      if (link.isBusy()) {
+        client.yieldToSubscriber();
       }
     }
-    if (!lingers) {
-      ended.complete(true);
-    }
-    return ended.completeOnTimeout(true, LINGER_MS, TimeUnit.MILLISECONDS);
+    return link != null;
   }
 
-  /** Passes the call of a peer to the clients, and waits for the first reply. */
-  private Bytes respond(String subject, Request<Bytes> call) throws InterruptedException {
-    if (call.value().size() > ProtocolParser.MAX_PAYLOAD_BYTES) {
-      throw new CallException(
-          CallException.Code.RESOURCE_EXHAUSTED, "the request is too large for a NATS client");
-    }
-    var reply = new CompletableFuture<Bytes>();
-    HeaderBlock headers = new HeaderMapping("", call.headers()).toBlock(call.service());
-    call.onCancelled(() -> reply.cancel(false));
-    gateway.execute(() -> forward(subject, call.value(), headers, reply));
-    try {
-      return reply.get(call.remaining().orElse(TIMEOUT).toMillis(), TimeUnit.MILLISECONDS);
-    } catch (ExecutionException e) {
-      throw (CallException) Objects.requireNonNull(e.getCause());
-    } catch (TimeoutException | CancellationException e) {
-      throw new CallException(CallException.Code.DEADLINE_EXCEEDED, "no NATS client has replied");
-    } finally {
-      reply.cancel(false);
-    }
+  private List<Subscriber> ownersOf(ReplyTokens.Inbox inbox) {
+    List<Subscriber> owners = gateway.subscribers.matching(inbox.subject());
+    owners.removeIf(one -> !one.client.service().equals(inbox.service()));
+    return owners;
   }
 
-  private void forward(
-      String subject, Bytes payload, HeaderBlock headers, CompletableFuture<Bytes> reply) {
-    String token = tokens.newToken();
-    calls.put(token, reply);
-    gateway.after(reply, (response, failure) -> calls.remove(token));
-    if (!deliver(
-        respondersOf(subject),
-        new Command.Publish(subject, token, Bytes.EMPTY, payload),
-        headers,
-        null)) {
-      reply.completeExceptionally(
-          new CallException(CallException.Code.UNAVAILABLE, "the NATS client has gone"));
-    }
+  private static HeaderBlock shown(HeaderBlock headers, String service) {
+    return new HeaderBlock(headers.status(), HeaderMapping.of(headers).toBlock(service).fields());
   }
 }

@@ -1,12 +1,17 @@
 package io.kaiku.nats.server;
 
+import io.kaiku.durable.core.consume.SubscriptionMember.Outlook;
+import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
+import io.kaiku.streams.bus.AcknowledgingHandler;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.internal.CountsFailed;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -37,6 +42,12 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** The time after its start in which it may not have its leases and first events yet. */
   private static final long START_MS = 700;
 
+  /** How long the only event waits until it is known whether another follows. */
+  private static final long END_MS = 200;
+
+  /** How long a report shows whether other gateways have messages. */
+  private static final long RECENT_MS = 300;
+
   /** How soon it follows a configuration that was changed at another gateway. */
   private static final long REPORT_MS = 10_000;
 
@@ -50,7 +61,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** How long a late acknowledgement is kept. This outlasts the leases of a crashed gateway. */
   private static final long LATE_MS = 15_000;
 
+  final Generation generation;
   private final ConsumerApi api;
+  private final boolean isSelective;
   private final DurableConsumer member;
   private final Deque<Held> held = new ArrayDeque<>();
   private final Map<MessageId, Sent> unacknowledged = new HashMap<>();
@@ -58,9 +71,20 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private final Map<MessageId, Late> late = new HashMap<>();
   private long startMs = Gateway.nowMs();
   private boolean isPaused;
+  private boolean hasLeft;
   private long lastOffset;
   private long reportedMs = startMs;
   private long sweptMs = startMs;
+
+  /** The lag in the latest report, and when that has arrived. */
+  private long lag;
+
+  private long lagMs = startMs;
+
+  /** The member's outlook in this turn, and the events in it that no client has got yet. */
+  private @Nullable Outlook outlook;
+
+  private long undelivered;
 
   /** The commit that is under way, and the one that follows it for later acknowledgements. */
   private @Nullable CompletableFuture<Void> commit;
@@ -72,7 +96,11 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** An acknowledgement that waits for its event to arrive again. */
   private record Late(String body, long sinceMs) {}
 
-  private record Sent(AcknowledgeableMessage<Bytes> message, Client client, long deadlineMs) {}
+  private record Sent(
+      AcknowledgeableMessage<Bytes> message,
+      Client client,
+      long consumerSequence,
+      long deadlineMs) {}
 
   /** Names an event, so that the late acknowledgement of one attempt settles the next. */
   private record MessageId(long sequence, long timeNanos) {
@@ -90,6 +118,14 @@ final class SubscribedConsumer extends JetStreamConsumer {
     }
   }
 
+  /** In NATS, a message counts towards {@code max_ack_pending} until it is settled for good. */
+  private final class Handler implements AcknowledgingHandler<Bytes>, CountsFailed {
+    @Override
+    public void on(AcknowledgeableMessage<Bytes> message) {
+      gateway.execute(() -> onMessage(message));
+    }
+  }
+
   SubscribedConsumer(
       Gateway gateway,
       ConsumerApi api,
@@ -98,7 +134,10 @@ final class SubscribedConsumer extends JetStreamConsumer {
       ConsumerApi.Durable found) {
     super(gateway, key, stream, found.config());
     this.api = api;
+    this.generation = found.definition().generation();
+    this.isSelective = config.isSelectiveIn(found.stream());
     this.lastOffset = found.lastOffset();
+    this.lag = found.lag();
     DurableConsumerBuilder<Bytes> builder =
         found
             .topic()
@@ -107,16 +146,30 @@ final class SubscribedConsumer extends JetStreamConsumer {
             .maxUnacknowledged(config.maxAckPending())
             .onMissed(count -> gateway.execute(() -> onMissed(count)));
     found.definition().subjects().forEach(builder::subject);
-    this.member = builder.startAcknowledging(message -> gateway.execute(() -> onMessage(message)));
-    gateway.after(member.ended(), (done, failure) -> refresh(true));
+    this.member = builder.startAcknowledging(new Handler());
+    gateway.after(
+        member.ended(),
+        (done, failure) -> {
+          if (!hasLeft) {
+            var unused = refresh(true);
+          }
+        });
+  }
+
+  /** Leaves the subscription, but keeps the pulls until {@link #end} tells them why. */
+  CompletionStage<?> leave() {
+    hasLeft = true;
+    return onEnd();
   }
 
   private void onMessage(AcknowledgeableMessage<Bytes> message) {
     lastOffset = Math.max(lastOffset, message.offset());
+    outlook = null;
+    unacknowledged.remove(MessageId.of(message)); // Its earlier attempt has timed out.
     Late acknowledgement = late.isEmpty() ? null : late.remove(MessageId.of(message));
     if (acknowledgement != null) {
       var unused = apply(MessageId.of(message), message, acknowledgement.body);
-    } else if (hasEnded() || isPaused) {
+    } else if (hasEnded() || hasLeft || isPaused) {
       message.release();
     } else if (!config.accepts(ConvertedEvent.subjectOf(message))) {
       message.acknowledge();
@@ -128,31 +181,59 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   @Override
   @Nullable Message<Bytes> peek() {
-    return held.isEmpty() ? null : held.getFirst().message;
+    while (!held.isEmpty() && isPurged(held.getFirst().message)) {
+      held.remove().message.acknowledge();
+      outlook = null;
+    }
+    if (held.isEmpty()) {
+      return null;
+    }
+    Outlook known = outlook();
+    if (undelivered <= 1
+        && known.ownsAll()
+        && !known.hasReadAll()
+        && Gateway.nowMs() - held.getFirst().sinceMs < END_MS) {
+      gateway.schedule(END_MS / 20, this::wake);
+      return null;
+    }
+    return held.getFirst().message;
   }
 
+  private Outlook outlook() {
+    if (outlook == null) {
+      outlook = api.outlookOf(key);
+      undelivered =
+          Math.max(held.size(), outlook.waiting() + outlook.running() - unacknowledged.size());
+    }
+    return outlook;
+  }
+
+  /** Programs stop at 0, so it says that only if it is certain. */
   @Override
   long pendingAfter(Message<Bytes> event) {
-    long unread =
-        config.isSelective() ? 0 : lastOffset - Math.max(streamSequence(), event.offset());
-    return Math.max(held.size() - 1, unread);
+    Outlook known = outlook();
+    long unread = isSelective ? 0 : lastOffset - Math.max(streamSequence(), event.offset());
+    return Math.max(
+        undelivered - 1, known.ownsAll() && known.hasReadAll() ? 0 : Math.max(1, unread));
   }
 
   @Override
   boolean take(Receiver receiver, AckSubject subject, long nowMs) {
     AcknowledgeableMessage<Bytes> message = held.remove().message;
+    undelivered--;
     return config.isAcknowledged()
-        ? startDeadline(MessageId.of(subject), message, receiver.subscriber().client, nowMs)
+        ? startDeadline(subject, message, receiver.subscriber().client, nowMs)
         : message.acknowledge();
   }
 
   private boolean startDeadline(
-      MessageId id, AcknowledgeableMessage<Bytes> message, Client client, long nowMs) {
+      AckSubject subject, AcknowledgeableMessage<Bytes> message, Client client, long nowMs) {
+    var id = MessageId.of(subject);
     long waitMs = config.ackWaitMs(message.attempt());
     boolean isOpen = message.extendDeadline(Duration.ofMillis(waitMs));
     if (isOpen) {
       settled.remove(id);
-      unacknowledged.put(id, new Sent(message, client, nowMs + waitMs));
+      unacknowledged.put(id, new Sent(message, client, subject.consumerSequence(), nowMs + waitMs));
     }
     return isOpen;
   }
@@ -162,11 +243,22 @@ final class SubscribedConsumer extends JetStreamConsumer {
     var id = MessageId.of(subject);
     Sent sent = unacknowledged.get(id);
     long nowMs = Gateway.nowMs();
+    // Messages of different keys can overtake each other, so "earlier" refers to the deliveries.
+    if (config.acknowledgesEarlier() && isPositive(body) && sent != null) {
+      long upTo = Math.min(subject.consumerSequence(), sent.consumerSequence);
+      Map.copyOf(unacknowledged)
+          .forEach(
+              (other, earlier) -> {
+                if (earlier.consumerSequence < upTo && !other.equals(id)) {
+                  apply(other, earlier.message, body);
+                }
+              });
+    }
     if (sent == null || nowMs > sent.deadlineMs) {
       unacknowledged.remove(id);
       return !config.isAcknowledged() || settled.contains(id) || settleLate(id, body, nowMs);
     } else if (body.equals("+WPI")) {
-      return startDeadline(id, sent.message, sent.client, nowMs);
+      return startDeadline(subject, sent.message, sent.client, nowMs);
     }
     return apply(id, sent.message, body);
   }
@@ -271,10 +363,34 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   @Override
   PullQueue.Supply supply(long nowMs) {
-    if (!held.isEmpty() || isPaused || nowMs - startMs < START_MS) {
+    outlook = null;
+    if (!held.isEmpty() || isPaused) {
+      return PullQueue.Supply.EXPECTED;
+    } else if (config.isPush() || pulls.size() == 0) {
+      return PullQueue.Supply.DRAINED;
+    }
+    Outlook known = api.outlookOf(key);
+    if (known.running() > unacknowledged.size()
+        || (!known.ownsAll() && nowMs - startMs < START_MS)) {
+      return PullQueue.Supply.EXPECTED;
+    } else if (known.waiting() > 0) {
+      return known.running() + known.failed() > 0
+          ? PullQueue.Supply.BLOCKED
+          : PullQueue.Supply.EXPECTED;
+    } else if (unacknowledged.values().stream().anyMatch(sent -> !sent.message.key().isEmpty())
+        && !pulls.asksForEnd()) {
+      return PullQueue.Supply.BLOCKED; // The next event of such a key could not join the batch.
+    } else if (known.ownsAll() || !pulls.asksForEnd()) {
+      return known.hasReadAll() ? PullQueue.Supply.DRAINED : PullQueue.Supply.EXPECTED;
+    } else if (nowMs - lagMs >= RECENT_MS) {
+      if (nowMs - reportedMs >= RECENT_MS) {
+        var unused = refresh(false);
+      }
       return PullQueue.Supply.EXPECTED;
     }
-    return unacknowledged.isEmpty() ? PullQueue.Supply.DRAINED : PullQueue.Supply.BLOCKED;
+    return lag > known.running() + known.failed()
+        ? PullQueue.Supply.ELSEWHERE
+        : PullQueue.Supply.DRAINED;
   }
 
   @Override
@@ -286,8 +402,12 @@ final class SubscribedConsumer extends JetStreamConsumer {
     if (!held.isEmpty() && nowMs - held.getFirst().sinceMs >= MAX_HOLD_MS) {
       releaseHeld();
     }
-    unacknowledged.values().removeIf(sent -> nowMs > sent.deadlineMs);
-    if (nowMs - usedMs >= IDLE_MS
+    unacknowledged
+        .values()
+        .removeIf(
+            sent ->
+                nowMs > sent.deadlineMs || (isPurged(sent.message) && sent.message.acknowledge()));
+    if (nowMs - usedMs >= (config.expiresMs() > 0 ? Math.min(IDLE_MS, config.expiresMs()) : IDLE_MS)
         && commit == null
         && unacknowledged.values().stream().allMatch(sent -> sent.client.session.isClosed())) {
       // The attempts count, because a message may have crashed its client.
@@ -308,27 +428,29 @@ final class SubscribedConsumer extends JetStreamConsumer {
       releaseHeld();
     }
     if (nowMs - reportedMs >= REPORT_MS) {
-      refresh(false);
+      var unused = refresh(false);
     }
   }
 
   /** Asks the keepers for the subscription, and ends if that is gone or the member has failed. */
-  private void refresh(boolean hasFailed) {
+  CompletionStage<?> refresh(boolean hasFailed) {
     reportedMs = Gateway.nowMs();
     if (hasEnded()) {
-      return;
+      return stopped;
     }
-    gateway.after(
-        Gateway.inBackground(() -> api.load(key.topic(), key.name())),
-        (found, failure) -> {
-          if (failure != null && ApiError.of(failure).isNotFound()) {
-            end(DELETED);
-          } else if (hasFailed) {
-            end(PULL_AGAIN);
-          } else if (failure == null) {
-            onReport(found);
-          }
-        });
+    return Gateway.inBackground(() -> api.load(key))
+        .handleAsync(
+            (found, failure) -> {
+              if (failure != null && ApiError.of(ApiFutures.cause(failure)).isNotFound()) {
+                end(DELETED);
+              } else if (hasFailed) {
+                end(PULL_AGAIN);
+              } else if (failure == null) {
+                onReport(found);
+              }
+              return true;
+            },
+            gateway::execute);
   }
 
   /**
@@ -337,14 +459,23 @@ final class SubscribedConsumer extends JetStreamConsumer {
    */
   void onReport(ConsumerApi.Durable found) {
     lastOffset = Math.max(lastOffset, found.lastOffset());
+    lag = found.lag();
+    lagMs = Gateway.nowMs();
+    wake();
     if (!found.config().equals(config)) {
+      gateway.jetStream.consumers.pushes.put(key, stream, found.config());
       end(PULL_AGAIN);
     }
   }
 
   @Override
   Progress progress() {
-    return progress(unacknowledged.size(), held.size());
+    // A message that waits for its next attempt is still unacknowledged.
+    int waiting = (int) held.stream().filter(one -> one.message.attempt() > 1).count();
+    return progress(
+        unacknowledged.size() + waiting + api.outlookOf(key).failed(),
+        (int) unacknowledged.values().stream().filter(sent -> sent.message.attempt() > 1).count(),
+        held.size());
   }
 
   private void releaseHeld() {

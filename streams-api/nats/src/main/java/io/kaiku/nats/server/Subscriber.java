@@ -22,6 +22,9 @@ final class Subscriber {
   /** Whether it gets the events of its topic. One without that right gets only requests. */
   boolean getsEvents;
 
+  /** Whether other gateways know of it. */
+  boolean isAnnounced;
+
   /** The subjects on which the gateway serves the requests of other peers for it. */
   List<String> served = List.of();
 

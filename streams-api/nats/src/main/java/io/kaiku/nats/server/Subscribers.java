@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class Subscribers {
   // Each token of a pattern can be a node of the index, which takes about 300 bytes.
   private static final int MAX_CLIENT_TOKENS = 32_768;
-  private static final int MAX_TOKENS = 262_144;
+  static final int MAX_TOKENS = 262_144;
 
   private final Gateway gateway;
   private final SubjectIndex<Subscriber> index = new SubjectIndex<>();
@@ -49,7 +49,7 @@ final class Subscribers {
       refuse(subscriber, "the first token names a topic, and cannot be a wildcard");
       return;
     } else if (Requests.isReplyToken(interest.pattern()) || JetStream.owns(interest.pattern())) {
-      refuse(subscriber, "the subject belongs to the gateway, which sends nothing on it");
+      refuse(subscriber, "the Kaiku gateway does not support subscriptions to its own subjects");
       return;
     }
     int tokens = Subjects.split(interest.pattern()).length;
@@ -74,13 +74,18 @@ final class Subscribers {
         refuse(subscriber, e.getMessage());
       }
     }
-    gateway.jetStream.consumers.onSubscribed(client);
+    gateway.jetStream.consumers.onSubscribed(client, interest.pattern());
   }
 
   private void connect(Subscriber subscriber) {
     revision++;
     String service = subscriber.client.service();
-    gateway.requests.serveFor(subscriber);
+    subscriber.isAnnounced = true;
+    CompletableFuture<?> announced = gateway.links.count(subscriber, true);
+    if (!announced.isDone()) {
+      subscriber.client.confirmAfter(announced);
+    }
+    gateway.requests.served.serveFor(subscriber);
     if (!gateway.access.allows(service, subscriber.permission()) && mayServe(subscriber)) {
       return;
     }
@@ -143,7 +148,10 @@ final class Subscribers {
     patternTokens -= tokens;
     String topic = subscriber.address.topic();
     revision += Requests.isInbox(topic) ? 0 : 1;
-    CompletableFuture<?> left = gateway.requests.stopServingFor(subscriber);
+    CompletableFuture<?> left = gateway.requests.served.stopServingFor(subscriber);
+    if (subscriber.isAnnounced) {
+      left = CompletableFuture.allOf(left, gateway.links.count(subscriber, false));
+    }
     if (subscriber.getsEvents && subscriber.isQueued()) {
       GroupFeed group = Objects.requireNonNull(groups.get(List.of(topic, interest.queue())));
       left = CompletableFuture.allOf(left, group.remove(subscriber));
@@ -194,6 +202,11 @@ final class Subscribers {
     List<Subscriber> found = matching(subject);
     found.removeIf(one -> !one.getsEvents || one.isQueued() || one.isLeaving);
     return found;
+  }
+
+  /** Returns whether it subscribes to a topic on the bus, outside queue groups. */
+  boolean feeds(String topic) {
+    return topics.containsKey(topic);
   }
 
   /** Returns a future that completes when all changes of queue groups have taken effect. */

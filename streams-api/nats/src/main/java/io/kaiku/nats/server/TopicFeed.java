@@ -7,9 +7,14 @@ import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.internal.OwnEventFilter;
 import io.kaiku.streams.topic.Subscription;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /** Passes the events of other publishers on one topic to the subscribers outside queue groups. */
 final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
@@ -22,7 +27,34 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
   private final Set<Subscriber> subscribers = new LinkedHashSet<>();
   private final Semaphore room = new Semaphore(MAX_QUEUED_BYTES);
   private final Subscription subscription;
-  private boolean isClosed;
+  private final Queue<ConvertedEvent> queued = new ConcurrentLinkedQueue<>();
+  private final AtomicBoolean isScheduled = new AtomicBoolean();
+
+  /** Only the subscription's thread uses it. */
+  private @Nullable Template template;
+
+  private record Template(
+      String subject,
+      String key,
+      String service,
+      Map<String, String> headers,
+      ConvertedEvent converted) {
+    Template(Message<Bytes> event, ConvertedEvent converted) {
+      this(
+          event.subject(),
+          event.key(),
+          event.service(),
+          event.headers(),
+          converted.with(Bytes.EMPTY));
+    }
+
+    boolean fits(Message<Bytes> event) {
+      return subject.equals(event.subject())
+          && key.equals(event.key())
+          && service.equals(event.service())
+          && headers.equals(event.headers());
+    }
+  }
 
   /** Subscribes, or throws {@link KaikuException}. */
   TopicFeed(Gateway gateway, String topic) {
@@ -45,7 +77,7 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
   /** Removes a subscriber, and returns whether the feed stays open for others. */
   boolean remove(Subscriber subscriber) {
     subscribers.remove(subscriber);
-    isClosed = subscribers.isEmpty();
+    boolean isClosed = subscribers.isEmpty();
     if (isClosed) {
       subscription.close();
       room.release(MAX_QUEUED_BYTES); // The loop may end before it has run the queued tasks.
@@ -65,17 +97,48 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
     if (ignoresOwn(event.headers()) && event.from().equals(gateway.bus.id())) {
       return;
     }
-    var converted = ConvertedEvent.of(event);
-    int weight = Math.min(MAX_QUEUED_BYTES, EVENT_OVERHEAD_BYTES + event.value().size());
-    room.acquire(weight);
-    gateway.execute(
-        () -> {
-          room.release(weight);
-          if (!isClosed) {
-            gateway.subscribers.ofEvents(converted.message().subject()).stream()
-                .filter(subscribers::contains)
-                .forEach(converted::sendTo);
-          }
-        });
+    ConvertedEvent converted = convert(event);
+    room.acquire(weightOf(converted));
+    queued.add(converted);
+    if (!isScheduled.get() && isScheduled.compareAndSet(false, true)) {
+      gateway.execute(this::deliver);
+    }
+  }
+
+  /** Consecutive events mostly differ only in their payloads. */
+  private ConvertedEvent convert(Message<Bytes> event) {
+    Template last = template;
+    if (last == null || !last.fits(event)) {
+      last = new Template(event, ConvertedEvent.of(event));
+      template = last;
+    }
+    return last.converted.with(event.value());
+  }
+
+  private static int weightOf(ConvertedEvent event) {
+    return Math.min(MAX_QUEUED_BYTES, EVENT_OVERHEAD_BYTES + event.message().payload().size());
+  }
+
+  /** It releases the room only at the end, which bounds its turn on the loop. */
+  private void deliver() {
+    isScheduled.set(false);
+    int weight = 0;
+    String subject = "";
+    long revision = -1;
+    List<Subscriber> receivers = List.of();
+    for (ConvertedEvent event = queued.poll(); event != null; event = queued.poll()) {
+      weight += weightOf(event);
+      if (revision != gateway.subscribers.revision()
+          || !subject.equals(event.message().subject())) {
+        revision = gateway.subscribers.revision();
+        subject = event.message().subject();
+        receivers =
+            gateway.subscribers.ofEvents(subject).stream().filter(subscribers::contains).toList();
+      }
+      for (Subscriber receiver : receivers) {
+        event.sendTo(receiver);
+      }
+    }
+    room.release(weight);
   }
 }

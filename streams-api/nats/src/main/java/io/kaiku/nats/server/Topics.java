@@ -1,16 +1,18 @@
 package io.kaiku.nats.server;
 
+import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.streams.DurableException;
+import io.kaiku.nats.core.SubjectIndex;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventTopic;
-import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,7 +48,14 @@ final class Topics {
    * The ordered topics. An outage removes none of them, because their events would then be
    * published without being stored.
    */
-  private final Set<String> ordered = ConcurrentHashMap.newKeySet();
+  private final Map<String, StreamConfig> ordered = new ConcurrentHashMap<>();
+
+  /** When this gateway has changed topics, so that an earlier list does not undo that. */
+  private final Map<String, Long> changedNanos = new HashMap<>();
+
+  private final AtomicLong revision = new AtomicLong();
+  private SubjectIndex<StreamConfig> bySubject = new SubjectIndex<>();
+  private long indexed;
 
   private long listedMs = Gateway.nowMs() - LIST_INTERVAL_MS;
   private CompletableFuture<Boolean> listing = CompletableFuture.completedFuture(true);
@@ -53,6 +63,7 @@ final class Topics {
   /** One topic. */
   final class Handle {
     final EventTopic<Bytes> live;
+    final UnheardEvents.Hold unheard;
 
     /** The result of the latest live event of any client. */
     CompletionStage<?> published = CompletableFuture.completedFuture(true);
@@ -63,19 +74,16 @@ final class Topics {
 
     private Handle(String name) {
       live = gateway.bus.topic(name, Codec.bytes());
+      unheard = gateway.unheard.new Hold(live);
     }
 
-    boolean isStream() {
-      return ordered.contains(live.name());
-    }
-
-    /** Returns whether the topic is durable, whether or not it is an ordered topic. */
-    boolean isDurable() {
+    /** Returns whether the topic is durable, but no stream. */
+    boolean isKept() {
       if (checkedMs != listedMs) {
         checkedMs = listedMs;
         isKept = gateway.bus.isDurable(live.name());
       }
-      return isKept || isStream();
+      return isKept && !ordered.containsKey(live.name());
     }
 
     DurableTopic<Bytes> durable() {
@@ -127,8 +135,20 @@ final class Topics {
     return listing;
   }
 
+  /** Like {@link #refresh}, but with a list that has not begun yet. */
+  CompletionStage<?> refreshAnew() {
+    if (listing.isDone()) {
+      return refresh();
+    }
+    var done = new CompletableFuture<Boolean>();
+    gateway.after(
+        listing,
+        (value, failure) -> gateway.after(refresh(), (next, cause) -> done.complete(true)));
+    return done;
+  }
+
   /** Runs {@link #list}, and logs its failure. Thread-safe. */
-  CompletableFuture<List<String>> listInBackground() {
+  CompletableFuture<List<StreamConfig>> listInBackground() {
     return Gateway.inBackground(this::list)
         .whenComplete(
             (names, failure) -> {
@@ -146,66 +166,140 @@ final class Topics {
   }
 
   /** Returns the ordered topics that subjects can name. Any thread may call it, and it blocks. */
-  List<String> list() {
+  List<StreamConfig> list() {
     if (!module.catalogue().knowsCatalogue()) {
       return List.of();
     }
-    List<String> names =
+    long startNanos = System.nanoTime();
+    List<TopicEntry> entries =
         Gateway.await(module.catalogue().list()).stream()
-            .map(TopicEntry::name)
-            .filter(name -> gateway.names.isReachable(name) && !module.isExternal(name))
+            .filter(
+                entry ->
+                    gateway.names.isReachable(entry.name()) && !module.isExternal(entry.name()))
             .toList();
-    ordered.addAll(names);
     // A list lacks the topics of keepers that do not respond, so each absence is confirmed.
-    Set<String> absent = new HashSet<>(ordered);
-    names.forEach(absent::remove);
+    Set<String> absent = new HashSet<>(ordered.keySet());
+    entries.forEach(entry -> absent.remove(entry.name()));
     for (String name : absent) {
       var unused = Gateway.inBackground(() -> find(name));
     }
-    return names;
+    return entries.stream().map(entry -> record(entry, startNanos)).toList();
   }
 
   /**
-   * Returns the definition of a topic that can be a stream, if it exists. Any thread may call it,
-   * and it blocks.
+   * Returns a topic as a stream, if it exists. Any thread may call it, and it blocks.
    *
    * @throws ApiError if the topic has no single order, or no keeper responds
    */
-  Optional<TopicDefinition> find(String name) {
+  Optional<StreamConfig> find(String name) {
     if (module.isExternal(name)) {
       throw ApiError.unordered(name);
-    } else if (!module.catalogue().knowsCatalogue() && !ordered.contains(name)) {
+    } else if (!module.catalogue().knowsCatalogue() && !ordered.containsKey(name)) {
       throw gateway.bus.isDurable(name)
           ? ApiError.unordered(name)
           : ApiError.unavailable("no keeper of ordered topics is known");
     }
+    long startNanos = System.nanoTime();
     try {
-      Optional<TopicDefinition> found = Gateway.await(gateway.bus.catalogue().find(name));
-      setStream(name, found.isPresent());
-      return found;
-    } catch (DurableException.Refused e) {
-      throw e.isDenied() || !gateway.bus.isDurable(name)
-          ? ApiError.of(e)
-          : ApiError.unordered(name);
-    } catch (KaikuException e) {
-      throw ApiError.of(e);
+      TopicEntry entry =
+          Gateway.await(module.catalogue().find(name)).orElseThrow(() -> ApiError.unordered(name));
+      return Optional.of(record(entry, startNanos));
+    } catch (DurableFailure e) {
+      if (e.kind() != DurableFailure.Kind.NOT_FOUND) {
+        throw ApiError.of(e);
+      }
+      set(name, null, startNanos);
+      return Optional.empty();
     }
   }
 
-  /** Records whether an ordered topic exists. Thread-safe. */
-  void setStream(String name, boolean exists) {
-    if (exists) {
-      ordered.add(name);
-    } else if (ordered.remove(name)) {
+  /** Records a change that this gateway has made. Thread-safe. */
+  synchronized StreamConfig onChanged(TopicEntry entry) {
+    return record(entry, noteChange(entry.name()));
+  }
+
+  /** Records a deletion that this gateway has made. Thread-safe. */
+  synchronized void onDeleted(String name) {
+    set(name, null, noteChange(name));
+  }
+
+  private long noteChange(String name) {
+    long nowNanos = System.nanoTime();
+    changedNanos.values().removeIf(nanos -> nowNanos - nanos > TimeUnit.MINUTES.toNanos(1));
+    changedNanos.put(name, nowNanos);
+    return nowNanos;
+  }
+
+  private StreamConfig record(TopicEntry entry, long readNanos) {
+    StreamConfig known = ordered.get(entry.name());
+    if (known != null && known.entry.equals(entry)) {
+      return known;
+    }
+    var stream = new StreamConfig(entry, gateway.names);
+    set(entry.name(), stream, readNanos);
+    return stream;
+  }
+
+  private synchronized void set(String name, @Nullable StreamConfig stream, long readNanos) {
+    if (readNanos - changedNanos.getOrDefault(name, readNanos) < 0) {
+      return;
+    } else if (stream != null) {
+      ordered.put(name, stream);
+    } else if (ordered.remove(name) != null) {
       gateway.execute(() -> get(name).checkedMs = Long.MIN_VALUE);
+    } else {
+      return;
     }
+    revision.incrementAndGet();
   }
 
-  /** Returns the topic of a stream, or null if none is known. Thread-safe. */
-  @Nullable String knownTopicOf(String stream) {
+  /** Returns a number that rises with each change of the streams. */
+  long revision() {
+    return revision.get();
+  }
+
+  /** Returns the topics of all known streams. */
+  Set<String> names() {
+    return Set.copyOf(ordered.keySet());
+  }
+
+  /** Returns the stream of a topic, or null if none is known. Thread-safe. */
+  @Nullable StreamConfig known(String topic) {
+    return ordered.get(topic);
+  }
+
+  /** Returns the stream with a name, or null if none is known. Thread-safe. */
+  @Nullable StreamConfig called(String stream) {
     return gateway.names.topicsOf(stream).stream()
-        .filter(ordered::contains)
+        .map(ordered::get)
+        .filter(known -> known != null && known.isCalled(stream))
         .findFirst()
         .orElse(null);
+  }
+
+  /**
+   * Returns the streams that store a subject, the latest first. There are several only if one is a
+   * topic that no gateway has created, or if two were created at once.
+   */
+  List<StreamConfig> storing(String subject) {
+    if (indexed != revision.get()) {
+      indexed = revision.get();
+      bySubject = new SubjectIndex<>();
+      for (StreamConfig stream : ordered.values()) {
+        stream.subjects.forEach(pattern -> bySubject.add(pattern, stream));
+      }
+    }
+    String topic = gateway.names.addressOf(subject).topic();
+    return bySubject.match(subject).stream()
+        .distinct()
+        .filter(
+            stream ->
+                stream.topic.equals(topic)
+                    || stream.entry.spec().options().sources().contains(topic))
+        .sorted(
+            Comparator.comparing(StreamConfig::created)
+                .thenComparing(stream -> stream.topic)
+                .reversed())
+        .toList();
   }
 }

@@ -187,6 +187,13 @@ public final class Link {
     return (InetSocketAddress) channel.localAddress();
   }
 
+  /** Returns the IP address of the client, or an empty string. */
+  public String remoteHost() {
+    return channel.remoteAddress() instanceof InetSocketAddress address
+        ? address.getHostString()
+        : "";
+  }
+
   public void setReading(boolean isReading) {
     channel.config().setAutoRead(isReading);
   }

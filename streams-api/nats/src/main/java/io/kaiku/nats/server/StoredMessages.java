@@ -1,0 +1,114 @@
+package io.kaiku.nats.server;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.Command;
+import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Start;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** Gets single messages of a stream by their sequence. Its methods block. */
+final class StoredMessages {
+  private final Gateway gateway;
+  private final StreamApi streams;
+
+  StoredMessages(Gateway gateway, StreamApi streams) {
+    this.gateway = gateway;
+    this.streams = streams;
+  }
+
+  ObjectNode get(Client client, String stream, ObjectNode request) {
+    Message<Bytes> event = read(client, stream, request);
+    Delivery message = ConvertedEvent.of(event).message();
+    ObjectNode response = Json.object();
+    ObjectNode found =
+        response
+            .putObject("message")
+            .put("subject", message.subject())
+            .put("seq", event.offset())
+            .put("time", timeOf(event));
+    if (!message.headers().isEmpty()) {
+      found.put("hdrs", Base64.getEncoder().encodeToString(message.headers().toArray()));
+    }
+    if (!message.payload().isEmpty()) {
+      found.put("data", Base64.getEncoder().encodeToString(message.payload().toArray()));
+    }
+    return response;
+  }
+
+  /** Its errors are statuses, because a client would mistake a JSON body for a stored message. */
+  Delivery getDirectly(Client client, String[] subject, Command.Publish request) {
+    try {
+      if (subject.length != 5) {
+        throw ApiError.unsupported("the request option last_by_subj");
+      }
+      StreamApi.refuseStores(subject[4]);
+      if (!streams.known(subject[4]).isSet("allow_direct")) {
+        return Delivery.of(request.reply(), HeaderBlock.ofStatus("503"));
+      }
+      Message<Bytes> event = read(client, subject[4], Json.parse(request.payload()));
+      ConvertedEvent converted = ConvertedEvent.of(event);
+      HeaderBlock headers =
+          converted
+              .headers()
+              .with("Nats-Stream", subject[4])
+              .with("Nats-Subject", converted.message().subject())
+              .with("Nats-Sequence", event.offset())
+              .with("Nats-Time-Stamp", timeOf(event));
+      return new Delivery(request.reply(), "", headers.encode(), event.value());
+    } catch (RuntimeException e) {
+      ApiError error = ApiError.of(e);
+      String status = error.isNotFound() ? "404 Message Not Found" : "501 " + error.getMessage();
+      return Delivery.of(request.reply(), HeaderBlock.ofStatus(status));
+    }
+  }
+
+  private static String timeOf(Message<Bytes> event) {
+    return event.publishedAt().orElse(Instant.EPOCH).toString();
+  }
+
+  private Message<Bytes> read(Client client, String stream, ObjectNode request) {
+    long sequence = Json.positive(ApiFields.GET.check(request, gateway), "seq");
+    StreamConfig found = streams.known(stream);
+    String topic = found.topic;
+    streams.require(client, new Permission(Right.SUBSCRIBE, topic));
+    if (sequence == 0) {
+      throw ApiError.invalid("bad request");
+    }
+    DurableTopic<Bytes> log = streams.durable(topic);
+    if (sequence > found.purged() && sequence <= Gateway.await(log.status()).lastOffset()) {
+      var first = new CompletableFuture<Optional<Message<Bytes>>>();
+      CompletableFuture<?> replay =
+          log.replay(Start.atOffset(sequence))
+              .onMissed(count -> {})
+              .forEach(event -> first.complete(Optional.of(event)))
+              .toCompletableFuture();
+      var unused =
+          replay.handle(
+              (done, failure) ->
+                  failure == null
+                      ? first.complete(Optional.empty())
+                      : first.completeExceptionally(failure));
+      try {
+        return Gateway.await(first)
+            .filter(event -> event.offset() == sequence)
+            .orElseThrow(StoredMessages::absent);
+      } finally {
+        replay.cancel(false);
+      }
+    }
+    throw absent();
+  }
+
+  private static ApiError absent() {
+    return new ApiError(404, 10_037, "no message found");
+  }
+}

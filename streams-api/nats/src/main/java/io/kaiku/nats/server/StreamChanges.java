@@ -1,0 +1,239 @@
+package io.kaiku.nats.server;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.durable.actor.CatalogueClient;
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.streams.internal.access.PeerAccess;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/** Creates, updates and deletes streams. Its methods block. */
+final class StreamChanges {
+  private final Gateway gateway;
+  private final StreamApi streams;
+  private final CatalogueClient catalogue;
+
+  StreamChanges(Gateway gateway, StreamApi streams) {
+    this.gateway = gateway;
+    this.streams = streams;
+    this.catalogue = PeerAccess.durableOf(gateway.bus.peer()).module().catalogue();
+  }
+
+  ObjectNode create(Client client, String name, ObjectNode config) {
+    check(name, config);
+    StreamConfig stream = streams.lookUp(name).orElseGet(() -> declare(client, name, config));
+    TopicSpec spec = stream.entry.spec();
+    TopicSpec.Options wanted = optionsOf(name, stream, config);
+    if (!StreamLimits.stated(config, spec).equals(spec)
+        || !(stream.isConfigured() ? stream.has(wanted) : wanted.sources().isEmpty())) {
+      throw new ApiError(400, 10_058, "stream name already in use with a different configuration");
+    }
+    return confirm(client, name, stream, config);
+  }
+
+  private StreamConfig declare(Client client, String name, ObjectNode config) {
+    List<String> subjectTopics = StreamConfig.topicsIn(config, gateway.names);
+    String topic =
+        gateway.names.topicsOf(name).stream()
+            .filter(one -> subjectTopics.isEmpty() || subjectTopics.contains(one))
+            .filter(one -> gateway.topics.find(one).isEmpty())
+            .findFirst()
+            .orElse(name);
+    TopicSpec.Options options =
+        StreamConfig.optionsOf(name, topic, config, Instant.now().toString(), gateway.names);
+    requireManager(client, topic, options);
+    requireFreeSubjects(topic, config);
+    TopicEntry entry =
+        Gateway.await(
+                catalogue.declare(
+                    topic,
+                    defaults -> StreamLimits.created(config, defaults).with(options),
+                    List.of()))
+            .orElseThrow(() -> ApiError.unordered(topic));
+    StreamConfig stream = announce(entry);
+    if (!stream.isConfigured() && !options.sources().isEmpty()) {
+      throw notStored(name);
+    }
+    return stream;
+  }
+
+  private static ApiError notStored(String name) {
+    return ApiError.invalid(
+        "the stream "
+            + name
+            + " exists with the subjects of its own topic, because a keeper runs a"
+            + " release before 1.2; upgrade the keepers, and update the stream");
+  }
+
+  ObjectNode update(Client client, String name, ObjectNode config) {
+    check(name, config);
+    StreamConfig stream = streams.find(name);
+    TopicSpec.Options options = optionsOf(name, stream, config);
+    for (String field : List.of("deny_delete", "deny_purge")) {
+      if (stream.isSet(field) && !Json.isSet(config, field)) {
+        throw new ApiError(
+            500, 10_052, "stream configuration update can not cancel " + field.replace('_', ' '));
+      }
+    }
+    boolean keepsLimits = StreamLimits.updated(config, stream).equals(stream.entry.spec());
+    if (!keepsLimits || !stream.has(options)) {
+      try {
+        stream = change(client, name, stream, config);
+      } catch (ApiError | DurableFailure e) {
+        // Programs declare the topics of others by an update, which needs no right if it only
+        // repeats their limits.
+        if (stream.isConfigured()
+            || !keepsLimits
+            || !options.sources().isEmpty()
+            || ApiError.of(e).isTemporary()) {
+          throw e;
+        }
+      }
+    }
+    if (!stream.isConfigured() && !options.sources().isEmpty()) {
+      throw notStored(name);
+    }
+    return confirm(client, name, stream, config);
+  }
+
+  private StreamConfig change(Client client, String name, StreamConfig stream, ObjectNode config) {
+    TopicSpec.Options options = optionsOf(name, stream, config);
+    requireManager(client, stream.topic, options);
+    requireReplicas(config, streams.describe(client, name, stream));
+    requireFreeSubjects(stream.topic, config);
+    UnaryOperator<TopicEntry> change =
+        entry ->
+            entry.with(
+                StreamLimits.updated(config, new StreamConfig(entry, gateway.names))
+                    .with(options)
+                    .replacing(entry.spec()));
+    return announce(Gateway.await(catalogue.change(stream.topic, change, false, progress -> {})));
+  }
+
+  private StreamConfig announce(TopicEntry changed) {
+    StreamConfig stream = gateway.topics.onChanged(changed);
+    gateway.links.announce(changed.name(), "");
+    return stream;
+  }
+
+  ObjectNode purge(Client client, String name, ObjectNode request) {
+    ApiFields.PURGE.check(request, gateway);
+    StreamConfig stream = streams.find(name);
+    streams.require(client, new Permission(Right.MANAGE, stream.topic));
+    long before = Json.positive(request, "seq");
+    long kept = Json.positive(request, "keep");
+    if (stream.isSet("deny_purge")) {
+      throw new ApiError(500, 10_110, "stream purge not permitted");
+    } else if (stream.entry.site().isReplicated()) {
+      throw ApiError.unsupported("purging a replicated topic");
+    } else if (before > 0 && kept > 0) {
+      throw ApiError.invalid("bad request");
+    }
+    JsonNode state = streams.describe(client, name, stream).path("state");
+    long offset =
+        Math.min(state.path("last_seq").asLong() - kept, before > 0 ? before - 1 : Long.MAX_VALUE);
+    long count = Math.max(0, offset + 1 - Math.max(1, state.path("first_seq").asLong()));
+    if (count > 0) {
+      var options = new TopicSpec.Options("", List.of(), offset);
+      UnaryOperator<TopicEntry> change =
+          entry -> entry.with(entry.spec().with(options).replacing(entry.spec()));
+      if (announce(Gateway.await(catalogue.change(stream.topic, change, false, progress -> {})))
+              .purged()
+          < offset) {
+        throw ApiError.unsupported("purging while a keeper runs a release before 1.2");
+      }
+    }
+    return Json.object().put("success", true).put("purged", count);
+  }
+
+  ObjectNode delete(Client client, String name) {
+    String topic = streams.find(name).topic;
+    streams.require(client, new Permission(Right.MANAGE, topic));
+    gateway.jetStream.consumers.delete(
+        key -> key.topic().equals(topic), () -> gateway.bus.catalogue().delete(topic));
+    gateway.topics.onDeleted(topic);
+    gateway.links.announce(topic, "");
+    return Json.object().put("success", true);
+  }
+
+  private void check(String name, ObjectNode config) {
+    String retention = ApiFields.STREAM.check(config, gateway).path("retention").asText("limits");
+    if (!retention.equals("limits")) {
+      throw ApiError.unsupported("the retention policy " + retention);
+    }
+  }
+
+  private TopicSpec.Options optionsOf(String name, StreamConfig stream, ObjectNode config) {
+    return StreamConfig.optionsOf(
+        stream.isConfigured() ? stream.name : name,
+        stream.topic,
+        config,
+        stream.created(),
+        gateway.names);
+  }
+
+  private void requireManager(Client client, String topic, TopicSpec.Options options) {
+    streams.require(client, new Permission(Right.MANAGE, topic));
+    options
+        .sources()
+        .forEach(source -> streams.require(client, new Permission(Right.MANAGE, source)));
+  }
+
+  private void requireFreeSubjects(String topic, ObjectNode config) {
+    List<String> subjects = StreamConfig.subjectsOf(config, topic);
+    for (StreamConfig other : gateway.topics.list()) {
+      if (!other.topic.equals(topic) && subjects.stream().anyMatch(other::overlaps)) {
+        throw new ApiError(400, 10_065, "subjects overlap with an existing stream");
+      }
+    }
+  }
+
+  private static void requireReplicas(ObjectNode config, ObjectNode description) {
+    long keepers = description.at("/config/num_replicas").asLong();
+    if (Json.positive(config, "num_replicas") > keepers) {
+      throw ApiError.invalid(
+          "the topic has " + keepers + " keepers, which is less than num_replicas");
+    }
+  }
+
+  /**
+   * Returns the response to a creation or an update, and warns of what differs from the request.
+   */
+  private ObjectNode confirm(Client client, String name, StreamConfig stream, ObjectNode config) {
+    ObjectNode response = streams.describe(client, name, stream);
+    ObjectNode actual = response.withObjectProperty("config");
+    if (streams.seesState(client, stream.topic)) {
+      requireReplicas(config, response);
+    }
+    // The discard policy matters only with a size limit.
+    List<String> differing =
+        ApiFields.STREAM.honoured().stream()
+            .filter(field -> !field.matches("name|num_replicas"))
+            .filter(field -> !field.equals("discard") || Json.isSet(actual, "max_bytes"))
+            .filter(
+                field ->
+                    Json.isSet(config, field)
+                        || (field.equals("max_age") && Json.isSet(actual, field)))
+            .filter(field -> !config.path(field).toString().equals(actual.path(field).toString()))
+            .toList();
+    if (!differing.isEmpty()) {
+      gateway.report(
+          "option.differs",
+          1,
+          () ->
+              "the stream "
+                  + name
+                  + " has "
+                  + actual.deepCopy().retain(differing)
+                  + ", although its client has asked for "
+                  + config.deepCopy().retain(differing));
+    }
+    return response;
+  }
+}

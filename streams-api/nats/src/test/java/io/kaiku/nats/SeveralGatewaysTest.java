@@ -1,0 +1,129 @@
+package io.kaiku.nats;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.testkit.Inbox;
+import io.nats.client.Connection;
+import io.nats.client.Message;
+import io.nats.client.Options;
+import io.nats.client.Subscription;
+import io.nats.client.impl.Headers;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** Tests the requests, queue groups and live events of clients at different gateways. */
+class SeveralGatewaysTest extends GatewayFixture {
+  @Test
+  void aRequestReachesEverySubscriberAndOneOfEachGroupWithAllReplies() throws Exception {
+    Connection caller = connect(gateway("a"), Options.Builder::reportNoResponders);
+    NatsGateway second = gateway("b");
+    List<Connection> responders = List.of(connect(second), connect(gateway("c")));
+    Subscription watcher = subscribe(caller, "api.>");
+    for (Connection responder : responders) {
+      responder
+          .createDispatcher(
+              request -> {
+                for (String part : numbers(3)) {
+                  responder.publish(
+                      request.getReplyTo(), new Headers().add("Part", part), request.getData());
+                }
+              })
+          .subscribe("api.*", "workers");
+      responder.flush(TIMEOUT);
+    }
+    Subscription replies = subscribe(caller, "custom.inbox");
+
+    for (String number : numbers(20)) {
+      caller.publish("api.prices", "custom.inbox", bytes(number));
+      for (String part : numbers(3)) {
+        Message reply = replies.nextMessage(TIMEOUT);
+        assertThat(text(reply) + " " + reply.getHeaders().getFirst("Part"))
+            .isEqualTo(number + " " + part);
+      }
+      assertThat(text(watcher.nextMessage(TIMEOUT))).isEqualTo(number);
+      if (number.equals("10")) {
+        Wait.value(responders.getFirst().drain(TIMEOUT));
+      }
+    }
+
+    watcher.unsubscribe();
+    network.kill("c");
+    Wait.until(
+        "the last responder is forgotten",
+        () ->
+            Wait.failure(caller.requestWithTimeout("api.prices", null, Duration.ofSeconds(1)))
+                .toString()
+                .contains("503"));
+  }
+
+  @Test
+  void aWatcherTakesNoRequestFromAJavaServiceAndAGatewayGetsItOnce() throws Exception {
+    var prices = network.bus("java").requests("prices", Codec.utf8(), Codec.utf8());
+    var unused = prices.respond(request -> "3");
+    Connection caller = connect(gateway("a"));
+    Connection responder = connect(gateway("b", builder -> builder.requests("stock")));
+    Subscription watcher = subscribe(caller, "prices");
+    Subscription stock = subscribe(responder, "stock");
+    for (String subject : List.of("prices", "stock")) {
+      Wait.value(network.bus("a").requests(subject, Codec.utf8(), Codec.utf8()).ready());
+    }
+
+    assertThat(text(request(caller, "prices", "tea"))).isEqualTo("3");
+    assertThat(text(watcher.nextMessage(TIMEOUT))).isEqualTo("tea");
+    for (String number : numbers(20)) {
+      caller.publish("stock", "_INBOX.stock", bytes(number));
+      assertThat(text(stock.nextMessage(TIMEOUT))).isEqualTo(number);
+    }
+  }
+
+  @Test
+  void aQueueGroupLosesNothingToAMemberOnItsBareTopic() throws Exception {
+    Connection first = connect(gateway("a"));
+    Connection second = connect(gateway("b"));
+    Subscription bare = first.subscribe("jobs", "q");
+    first.flush(TIMEOUT);
+    Subscription mail = second.subscribe("jobs.mail", "q");
+    second.flush(TIMEOUT);
+
+    for (String number : numbers(200)) {
+      second.publish("jobs.mail", bytes(number));
+      second.publish("jobs", bytes(number));
+    }
+
+    for (Subscription member : List.of(bare, mail)) {
+      Set<String> received = new HashSet<>();
+      while (received.size() < 200) {
+        received.add(text(member.nextMessage(TIMEOUT)));
+      }
+      assertThat(received).containsExactlyInAnyOrderElementsOf(numbers(200));
+    }
+  }
+
+  @Test
+  void eventsWithoutASubscriberWaitUnsealedForTheFirstRemoteOne() throws Exception {
+    Connection client = connect(gateway("a"));
+    Subscription own = subscribe(client, "news");
+    var pubSub = PeerAccess.durableOf(network.bus("a").peer()).pubSub();
+    Wait.until("no peers are expected", () -> !pubSub.isExpectingPeers());
+
+    numbers(100).forEach(number -> client.publish("news", bytes(number)));
+    client.flush(TIMEOUT);
+
+    assertThat(text(own.nextMessage(TIMEOUT))).isEqualTo("1");
+    assertThat(pubSub.counters().peek("news").published()).isZero();
+    assertThat(Inbox.of(topic("java", "news")).takeValues(100)).isEqualTo(numbers(100));
+
+    client.publish("local", bytes("earlier"));
+    client.flush(TIMEOUT);
+    Inbox<String> local = Inbox.of(topic("a", "local"));
+    client.publish("local", bytes("later"));
+    assertThat(local.take().value()).isEqualTo("later");
+    Wait.until("both count", () -> pubSub.counters().peek("local").published() == 2);
+  }
+}

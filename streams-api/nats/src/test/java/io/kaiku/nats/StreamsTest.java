@@ -1,0 +1,122 @@
+package io.kaiku.nats;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.testkit.Inbox;
+import io.nats.client.Connection;
+import io.nats.client.ConsumerContext;
+import io.nats.client.api.ConsumerConfiguration;
+import io.nats.client.api.PublishAck;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Tests the names, subjects and limits of streams, and the access to their messages. */
+class StreamsTest extends StreamFixture {
+  @Test
+  void aStreamStoresOnlyItsSubjectsAtEveryGatewayAtOnce() throws Exception {
+    Connection other = connect(gateway("b"));
+    respond(other, "orders.get", text -> "found " + text);
+    Inbox<String> atJava = Inbox.of(topic("java", "returns"));
+    call("STREAM.CREATE.Shop", "{'subjects': ['orders.events.>', 'returns']}");
+
+    other.publish("orders.events.placed", bytes("tea"));
+    PublishAck second = other.jetStream().publish("returns", bytes("jam"));
+
+    assertThat(second.getStream() + " " + second.getSeqno()).isEqualTo("Shop 2");
+    assertThat(atJava.take().value()).isEqualTo("jam");
+    assertThat(text(request(client, "orders.get", "7"))).isEqualTo("found 7");
+    assertThat(client.jetStreamManagement().getMessage("Shop", 1).getSubject())
+        .isEqualTo("orders.events.placed");
+    assertThat(send("STREAM.CREATE.SHOP", json("{'subjects': ['orders.*.placed']}")).toString())
+        .contains("10065");
+  }
+
+  @Test
+  void aStreamWhoseNameDiffersOnlyInItsCaseIsAnotherOne() throws Exception {
+    call("STREAM.CREATE.orders", "{'subjects': ['orders.>']}");
+    publish("orders.placed", 1);
+
+    call("STREAM.CREATE.ORDERS", "{'subjects': ['sales.>']}");
+    call("STREAM.DELETE.ORDERS", "{}");
+
+    assertThat(send("STREAM.DELETE.ORDERS", json("{}")).toString()).contains("10059");
+    assertThat(call("STREAM.INFO.orders", "{}").at("/state/messages").asInt()).isEqualTo(1);
+  }
+
+  @Test
+  void anUpdateRemovesTheLimitsThatAClientHasSet() throws Exception {
+    call("STREAM.CREATE.t", "{'max_bytes': 100000, 'max_age': 3600000000000, 'description': 'd'}");
+
+    JsonNode config = call("STREAM.UPDATE.t", "{'max_bytes': -1, 'max_age': 0}").path("config");
+
+    assertThat(config.path("max_age") + " " + config.path("max_bytes")).isEqualTo("0 -1");
+    assertThat(config.has("description")).isFalse();
+    assertThat(Wait.value(network.bus("a").catalogue().find("t")).orElseThrow().toString())
+        .contains("max-bytes=0", "max-age=PT2562047H");
+  }
+
+  @Test
+  void aPurgeHidesMessagesAtOnceAndFreesTheirSpace() throws Exception {
+    call("STREAM.CREATE.t", "{}");
+    publish("t", 100);
+    ConsumerContext consumer =
+        client
+            .getStreamContext("t")
+            .createOrUpdateConsumer(ConsumerConfiguration.builder().durable("c").build());
+    assertThat(text(consumer.next(TIMEOUT))).isEqualTo("1");
+    DurableTopic<String> topic = topic("a", "t").durable();
+
+    assertThat(call("STREAM.PURGE.t", "{'keep': 2}").path("purged").asInt()).isEqualTo(98);
+
+    assertThat(text(consumer.next(TIMEOUT))).isEqualTo("99");
+    assertThat(send("STREAM.MSG.GET.t", json("{'seq': 98}")).toString()).contains("10037");
+    Wait.until(
+        "the keeper has applied it",
+        () -> Wait.value(topic.status()).keepers().getFirst().events() == 2);
+    List<String> replayed = new ArrayList<>();
+    Wait.value(topic.replay(Start.beginning()).forEach(event -> replayed.add(event.value())));
+    assertThat(replayed).containsExactly("99", "100");
+
+    client.jetStream().publish("t", new byte[500_000]);
+    call("STREAM.PURGE.t", "{}");
+    call("STREAM.UPDATE.t", "{'description': 'no update undoes a purge'}");
+    Wait.until(
+        "the space is free", () -> Wait.value(topic.status()).keepers().getFirst().bytes() < 1_000);
+    publish("t", 1);
+    JsonNode state = call("STREAM.INFO.t", "{}").path("state");
+    assertThat(state.path("messages") + " " + state.path("first_seq")).isEqualTo("1 102");
+    assertThat(client.jetStreamManagement().getMessage("t", 102).getData()).isEqualTo(bytes("1"));
+  }
+
+  /** The reference is compared with the official schemas in deploy/interop/nats/run. */
+  @Test
+  void eachFieldIsTreatedAsTheReferenceSays() throws Exception {
+    call("STREAM.CREATE.t", "{}");
+    Map<String, String> operations =
+        Map.of(
+            "A stream", "STREAM.UPDATE.t",
+            "A consumer", "CONSUMER.CREATE.t.c",
+            "Purging", "STREAM.PURGE.t",
+            "Getting a message", "STREAM.MSG.GET.t",
+            "Information about a stream", "STREAM.INFO.t",
+            "Listing consumers", "CONSUMER.NAMES.t");
+    for (var operation : operations.entrySet()) {
+      List<String> refused = FieldTable.read().get(operation.getKey()).refused();
+      assertThat(refused).isNotEmpty();
+      for (String field : refused) {
+        ObjectNode given = json("{}").put(field, 1);
+        JsonNode body =
+            operation.getKey().equals("A consumer") ? json("{}").set("config", given) : given;
+        assertThat(send(operation.getValue(), body).at("/error/description").asText())
+            .contains("does not support", field);
+      }
+    }
+  }
+}
