@@ -2,7 +2,8 @@
 //
 //	natscheck scenario URL
 //	natscheck failover URL,URL
-//	natscheck core URL BYTES SECONDS
+//	natscheck differential REFERENCE,URL,URL SEED…
+//	natscheck core URL[,URL] BYTES SECONDS
 //	natscheck stored URL BYTES SECONDS
 //	natscheck idle URL CLIENTS
 package main
@@ -31,6 +32,8 @@ func main() {
 		scenario(must(nats.Connect(url, nats.Timeout(timeout))))
 	case "failover":
 		failover(url)
+	case "differential":
+		differential(url, os.Args[3:])
 	case "core":
 		measureCore(url, argument(3), time.Duration(argument(4))*time.Second)
 	case "stored":

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -14,7 +15,8 @@ import (
 func measureCore(url string, size int, duration time.Duration) {
 	const windows = 8
 	burst := (512 << 10) / (size + 32)
-	publisher, subscriber := must(nats.Connect(url)), must(nats.Connect(url))
+	urls := strings.Split(url, ",")
+	publisher, subscriber := must(nats.Connect(urls[0])), must(nats.Connect(urls[len(urls)-1]))
 	credit := make(chan bool, windows)
 	received := 0
 	must(subscriber.Subscribe("speed.>", func(*nats.Msg) {
@@ -23,6 +25,7 @@ func measureCore(url string, size int, duration time.Duration) {
 		}
 	}))
 	check(subscriber.Flush())
+	time.Sleep(500 * time.Millisecond) // for the subscription to reach a second server
 	acquire := func() {
 		select {
 		case credit <- true:
