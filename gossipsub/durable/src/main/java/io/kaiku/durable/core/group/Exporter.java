@@ -241,7 +241,7 @@ final class Exporter {
       }
     }
     session.place = held.next();
-    return record.size() + Shipment.ITEM_BYTES;
+    return (long) record.size() + Shipment.ITEM_BYTES;
   }
 
   private void send(PeerId to, Session session, Shipment.@Nullable Inventory inventory) {

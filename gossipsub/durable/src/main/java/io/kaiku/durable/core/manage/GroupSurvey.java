@@ -131,7 +131,8 @@ final class GroupSurvey {
     return contacts.keySet().stream()
         .filter(
             keeper ->
-                contactOf(keeper).manifest instanceof Manifest manifest && isOwn(manifest.site()))
+                Stream.ofNullable(contactOf(keeper).manifest)
+                    .anyMatch(manifest -> isOwn(manifest.site())))
         .findFirst()
         .orElse(null);
   }
