@@ -29,14 +29,15 @@ start_three() {
   start_both
   first=$url
   start_node second --seed "$(field both ready '.addresses[0]')"
+  # shellcheck disable=SC2034 # the scripts use it
   second_url=$url url=$first
 }
 
-# start_reference [OPTION…]: starts nats-server, and sets $reference.
+# Starts nats-server, and sets $reference. $port and $sync replace its defaults.
 start_reference() {
   rm -rf "$work/jetstream" "$work/reference.log"
   echo "listen: \"127.0.0.1:${port:--1}\", jetstream { store_dir: \"$work\", sync_interval: ${sync:-always} }" > "$work/nats.conf"
-  "$(nats_server)" --config "$work/nats.conf" "$@" > "$work/reference.log" 2>&1 &
+  "$(nats_server)" --config "$work/nats.conf" > "$work/reference.log" 2>&1 &
   reference=nats://$(await_line "$work/reference.log" 'Listening for client' | awk '{ print $NF }')
 }
 

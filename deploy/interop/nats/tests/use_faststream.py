@@ -8,7 +8,14 @@ import sys
 import traceback
 
 from faststream import AckPolicy, Path
-from faststream.nats import JStream, NatsBroker, NatsMessage, NatsResponse, NatsRouter, PullSub
+from faststream.nats import (
+    JStream,
+    NatsBroker,
+    NatsMessage,
+    NatsResponse,
+    NatsRouter,
+    PullSub,
+)
 from nats.js.api import ConsumerConfig, DeliverPolicy
 
 TIMEOUT = 20

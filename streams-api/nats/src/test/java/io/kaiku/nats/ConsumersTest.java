@@ -158,8 +158,8 @@ class ConsumersTest extends StreamFixture {
     for (String policy : List.of("explicit", "none")) {
       call(
           "CONSUMER.CREATE.t." + policy,
-          "{'config': {'durable_name': '%1$s', 'ack_policy': '%1$s', 'deliver_subject': 'to.%1$s', 'deliver_group': 'g'}}"
-              .formatted(policy));
+          "{'config': {'durable_name': 'POLICY', 'ack_policy': 'POLICY', 'deliver_subject': 'to.POLICY', 'deliver_group': 'g'}}"
+              .replace("POLICY", policy));
     }
     Subscription first = client.subscribe("to.*", "g");
     publish("t.a", 1);

@@ -128,7 +128,8 @@ final class ConsumerSurvey {
       long dueMs = Math.max(stream.dueMs, stream.startedMs + MIN_INTERVAL_MS);
       if (stream.isRunning || (gateway.clients.isEmpty() && !stream.expires)) {
         continue;
-      } else if (dueMs > nowMs) {
+      }
+      if (dueMs > nowMs) {
         nextMs = Math.min(nextMs, dueMs);
       } else if (running < MAX_RUNNING) {
         start(entry.getKey(), stream, nowMs);

@@ -26,7 +26,7 @@ final class StreamChanges {
   }
 
   ObjectNode create(Client client, String name, ObjectNode config) {
-    check(name, config);
+    check(config);
     StreamConfig stream = streams.lookUp(name).orElseGet(() -> declare(client, name, config));
     TopicSpec spec = stream.entry.spec();
     TopicSpec.Options wanted = optionsOf(name, stream, config);
@@ -72,7 +72,7 @@ final class StreamChanges {
   }
 
   ObjectNode update(Client client, String name, ObjectNode config) {
-    check(name, config);
+    check(config);
     StreamConfig stream = streams.find(name);
     TopicSpec.Options options = optionsOf(name, stream, config);
     for (String field : List.of("deny_delete", "deny_purge")) {
@@ -162,7 +162,7 @@ final class StreamChanges {
     return Json.object().put("success", true);
   }
 
-  private void check(String name, ObjectNode config) {
+  private void check(ObjectNode config) {
     String retention = ApiFields.STREAM.check(config, gateway).path("retention").asText("limits");
     if (!retention.equals("limits")) {
       throw ApiError.unsupported("the retention policy " + retention);

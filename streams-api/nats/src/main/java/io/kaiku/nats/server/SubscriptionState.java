@@ -10,7 +10,7 @@ import java.util.TreeMap;
 /**
  * What the keepers report about a subscription.
  *
- * @param tag see {@link Definition#optionsTag}
+ * @param tag changes with its generation and its options
  * @param idleMs how long it has certainly had no member
  * @param floor an offset up to which all its events are finished
  */
