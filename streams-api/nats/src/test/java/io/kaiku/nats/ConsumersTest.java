@@ -19,7 +19,10 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -150,6 +153,20 @@ class ConsumersTest extends StreamFixture {
 
     assertThat(List.of(text(messages.nextMessage(TIMEOUT)), text(messages.nextMessage(TIMEOUT))))
         .containsExactly("1101", "new");
+  }
+
+  @Test
+  void aPurgeFreesThePlaceOfADelayedRejection() throws Exception {
+    publish("t.a", 1);
+    BlockingQueue<Message> messages = new LinkedBlockingQueue<>();
+    closing(create(durable().maxAckPending(1)).consume(messages::add));
+    messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS).nakWithDelay(HOUR);
+    client.flush(TIMEOUT);
+
+    call("STREAM.PURGE.t", "{}");
+    client.jetStream().publish("t.a", bytes("new"));
+
+    assertThat(text(messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS))).isEqualTo("new");
   }
 
   @Test

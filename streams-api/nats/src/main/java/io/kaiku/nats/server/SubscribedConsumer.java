@@ -48,6 +48,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** How long a report shows whether other gateways have messages. */
   private static final long RECENT_MS = 300;
 
+  /** How long keepers may take to apply a purge. */
+  private static final long PURGE_MS = 3_000;
+
   /** How soon it follows a configuration that was changed at another gateway. */
   private static final long REPORT_MS = 10_000;
 
@@ -75,6 +78,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private long lastOffset;
   private long reportedMs = startMs;
   private long sweptMs = startMs;
+  private long knownPurged = purged();
 
   /** The lag in the latest report, and when that has arrived. */
   private long lag;
@@ -399,6 +403,10 @@ final class SubscribedConsumer extends JetStreamConsumer {
       return;
     }
     sweptMs = nowMs;
+    if (knownPurged < purged()) {
+      knownPurged = purged();
+      gateway.schedule(PURGE_MS, this::dropPurgedFailures);
+    }
     if (!held.isEmpty() && nowMs - held.getFirst().sinceMs >= MAX_HOLD_MS) {
       releaseHeld();
     }
@@ -429,6 +437,15 @@ final class SubscribedConsumer extends JetStreamConsumer {
     }
     if (nowMs - reportedMs >= REPORT_MS) {
       var unused = refresh(false);
+    }
+  }
+
+  /**
+   * A purged message would keep its place until its next attempt. A new member does not read it.
+   */
+  private void dropPurgedFailures() {
+    if (!hasEnded() && api.outlookOf(key).failed() > 0) {
+      end(PULL_AGAIN);
     }
   }
 
