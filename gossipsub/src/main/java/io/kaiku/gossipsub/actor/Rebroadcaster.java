@@ -138,7 +138,8 @@ public final class Rebroadcaster {
    */
   private boolean isSubscribed(String topic, boolean isPlain) {
     PlainInterest interest = PlainInterest.of(pubSub, topic);
-    return pubSub.state(topic).joined()
+    // The router may not have applied a join yet, but does so before it takes the next publish.
+    return pubSub.topics.desired(topic).joined()
         && interest != PlainInterest.NONE
         && !(isPlain && interest == PlainInterest.IGNORED);
   }
