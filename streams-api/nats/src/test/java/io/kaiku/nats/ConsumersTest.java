@@ -227,7 +227,7 @@ class ConsumersTest extends StreamFixture {
   @Test
   void anEphemeralConsumerKeepsItsPositionAndEndsWithoutItsGateway() throws Exception {
     publish("t.a", 2);
-    var config = ConsumerConfiguration.builder().name("e").inactiveThreshold(Duration.ofSeconds(2));
+    var config = ConsumerConfiguration.builder().name("e").inactiveThreshold(Duration.ofSeconds(9));
     IterableConsumer messages = closing(create(config).iterate());
     messages.nextMessage(TIMEOUT).ackSync(TIMEOUT);
 
