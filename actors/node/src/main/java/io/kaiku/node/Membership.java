@@ -14,7 +14,6 @@ import io.kaiku.kernel.text.Printable;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.storage.WatchedFile;
-import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.swarm.limits.RefusedException;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
@@ -41,14 +40,14 @@ public final class Membership {
 
   private final Optional<WatchedFile<List<NetworkKey>>> keys;
   private final Optional<WatchedFile<Set<PeerId>>> members;
-  private final Optional<TrustFiles> trust;
+  private final boolean usesCertificates;
   private final ReentrantLock lock = new ReentrantLock();
 
   private Membership(
       Optional<WatchedFile<List<NetworkKey>>> keys,
       Optional<WatchedFile<Set<PeerId>>> members,
-      Optional<TrustFiles> trust) {
-    this.trust = trust;
+      boolean usesCertificates) {
+    this.usesCertificates = usesCertificates;
     this.keys = keys;
     this.members = members;
   }
@@ -58,7 +57,8 @@ public final class Membership {
    *
    * @throws UnusableFileException if a file is unreadable or invalid
    */
-  static Membership read(Config node, Optional<TrustFiles> trust) {
+  static Membership read(Config all) {
+    Config node = all.getConfig("kaiku.node");
     return new Membership(
         source(
             node,
@@ -70,7 +70,7 @@ public final class Membership {
             MEMBERS,
             Membership::parseMembers,
             "write the PeerId of each member into it, one per line"),
-        trust);
+        all.hasPath("kaiku.trust") && CertificateModule.isConfigured(all.getConfig("kaiku.trust")));
   }
 
   private static <V> Optional<WatchedFile<V>> source(
@@ -98,16 +98,12 @@ public final class Membership {
   }
 
   private boolean identifiesPeers() {
-    return members.isPresent() || trust.isPresent();
+    return members.isPresent() || usesCertificates;
   }
 
   /** Returns whether peers are admitted by certificates, and get their rights from a policy. */
   public boolean usesCertificates() {
-    return trust.isPresent();
-  }
-
-  Optional<TrustFiles> trust() {
-    return trust;
+    return usesCertificates;
   }
 
   /** Returns the peers on the member list. */
@@ -141,7 +137,7 @@ public final class Membership {
    * @throws RefusedException if only a member list can admit the peer, and it is not on it
    */
   public void check(PeerId peer) throws RefusedException {
-    if (trust.isEmpty() && members.isPresent() && !members.get().value().contains(peer)) {
+    if (!usesCertificates && members.isPresent() && !members.get().value().contains(peer)) {
       String setting = members.get().setting();
       String detail = "the peer " + peer + " is not in the file of " + setting;
       throw new RefusedException(setting, new Reason(ErrorCode.GATED, detail));
@@ -155,10 +151,10 @@ public final class Membership {
    *
    * @return whether there is a member list, which may have changed
    */
-  boolean poll() {
+  boolean poll(List<WatchedFile<?>> certificateFiles) {
     if (lock.tryLock()) {
       try {
-        sources().forEach(WatchedFile::poll);
+        sources(certificateFiles).forEach(WatchedFile::poll);
       } finally {
         lock.unlock();
       }
@@ -172,11 +168,11 @@ public final class Membership {
    * @throws UnusableFileException if a file is unreadable or invalid; its previous content stays in
    *     effect, and the other files are applied
    */
-  void reload() {
+  void reload(List<WatchedFile<?>> certificateFiles) {
     lock.lock();
     try {
       UnusableFileException first = null;
-      for (WatchedFile<?> file : sources().toList()) {
+      for (WatchedFile<?> file : sources(certificateFiles).toList()) {
         try {
           file.reload();
         } catch (UnusableFileException e) {
@@ -191,9 +187,8 @@ public final class Membership {
     }
   }
 
-  private Stream<WatchedFile<?>> sources() {
-    return Stream.concat(
-        Stream.concat(keys.stream(), members.stream()), trust.stream().flatMap(TrustFiles::all));
+  private Stream<WatchedFile<?>> sources(List<WatchedFile<?>> certificateFiles) {
+    return Stream.concat(Stream.concat(keys.stream(), members.stream()), certificateFiles.stream());
   }
 
   private static Set<PeerId> parseMembers(Bytes content) throws MalformedException {

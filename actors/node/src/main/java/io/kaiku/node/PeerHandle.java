@@ -18,23 +18,20 @@ import io.kaiku.node.protocol.SteppedAlarm;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.storage.DataDirectory;
 import io.kaiku.node.storage.DataDirectoryFormat;
+import io.kaiku.node.storage.WatchedFile;
+import io.kaiku.node.swarm.Authenticator;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.node.swarm.SwarmActor;
 import io.kaiku.node.swarm.SwarmState;
-import io.kaiku.node.trust.CertificateAuthenticator;
-import io.kaiku.node.trust.PeerTrust;
-import io.kaiku.node.trust.TrustMetrics;
-import io.kaiku.node.trust.TrustModule;
 import io.kaiku.swarm.dial.DialConfig;
 import io.kaiku.swarm.limits.Limits;
 import io.kaiku.swarm.peers.DialableAddresses;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,7 +67,7 @@ public final class PeerHandle {
   private final Optional<Notes.Book> dataDirectory;
   private final String peerTag;
   private final Tools tools;
-  private final Optional<TrustModule> trust;
+  private final Optional<CertificateModule> certificates;
   private final Map<ProtocolModule<?>, Slot<?>> modules = new LinkedHashMap<>();
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
   private final Map<String, CompletableFuture<Void>> attached = new ConcurrentHashMap<>();
@@ -78,10 +75,12 @@ public final class PeerHandle {
   private final CompletableFuture<Done> stopped = new CompletableFuture<>();
 
   PeerHandle(
-      PeerSettings given, ActorSystem<?> system, ActorRef<PeerSupervisor.Command> supervisor) {
+      PeerSettings settings, ActorSystem<?> system, ActorRef<PeerSupervisor.Command> supervisor) {
+    this.settings = settings;
+    this.certificates = certificateModuleOf(settings);
     this.supervisor = supervisor;
-    this.peerTag = Metrics.peerTag(given.identity().peerId());
-    this.dataDirectory = given.config().dataFolder().map(PeerHandle::openDataDirectory);
+    this.peerTag = Metrics.peerTag(settings.identity().peerId());
+    this.dataDirectory = settings.config().dataFolder().map(PeerHandle::openDataDirectory);
     AnchoredClock clock = AnchoredClock.system();
     this.tools =
         new Tools(
@@ -91,15 +90,14 @@ public final class PeerHandle {
             SteppedAlarm.on((delayMs, task) -> schedule(system, delayMs, task)),
             new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), clock),
             datastoreOf("swarm"));
-    this.trust = startTrust(given);
-    this.settings = trust.map(given::withModule).orElse(given);
+    Optional<Authenticator> authenticator = certificates.map(this::startAuthenticator);
     this.swarmActor = new Slot<>(system.deadLetters());
     this.peerstoreActor = new Slot<>(system.deadLetters());
     Peerbook peerstore = new Peerbook(peerstoreActor::tell, tools.alarms());
     this.swarmState =
         new SwarmState(
             SwarmWiring.settings(settings),
-            trust.map(module -> new CertificateAuthenticator(module.trust())).orElse(null),
+            authenticator.orElse(null),
             tools,
             peerstore,
             swarmActor::tell);
@@ -108,27 +106,26 @@ public final class PeerHandle {
       modules.put(module, new Slot<>(system.deadLetters()));
       module.transport(context(module)).ifPresent(swarmState::addTransport);
     }
-    this.metricRemovers = new ArrayList<>(registerMetrics(swarmState, settings.config(), peerTag));
-    trust.ifPresent(
-        module -> metricRemovers.addAll(TrustMetrics.register(module.trust(), peerTag)));
+    this.metricRemovers = registerMetrics(swarmState, settings.config(), peerTag);
   }
 
-  private Optional<TrustModule> startTrust(PeerSettings given) {
-    PeerConfig config = given.config();
-    Membership membership = config.swarm().access().membership();
+  /** A peer that is configured with certificates must never start without checking them. */
+  private static Optional<CertificateModule> certificateModuleOf(PeerSettings settings) {
+    Optional<CertificateModule> module =
+        settings.modules().stream()
+            .filter(CertificateModule.class::isInstance)
+            .map(CertificateModule.class::cast)
+            .findFirst();
+    if (module.isEmpty() && settings.config().swarm().access().membership().usesCertificates()) {
+      throw new IllegalArgumentException(
+          "kaiku.trust is set, but the peer has no module that checks certificates");
+    }
+    return module;
+  }
+
+  private Authenticator startAuthenticator(CertificateModule module) {
     try {
-      return membership
-          .trust()
-          .map(
-              files ->
-                  new PeerTrust(
-                      files,
-                      given.identity(),
-                      config.network(),
-                      config.dataFolder(),
-                      membership.listed(),
-                      tools))
-          .map(TrustModule::new);
+      return module.start(settings.identity(), settings.config(), membership().listed(), tools);
     } catch (UnusableFileException e) {
       counters.values().forEach(Counters::remove);
       dataDirectory.ifPresent(Notes.Book::close);
@@ -181,10 +178,6 @@ public final class PeerHandle {
   /** Returns the data directory, if this peer has one. */
   public Optional<Path> dataFolder() {
     return settings.config().dataFolder();
-  }
-
-  Optional<TrustModule> trust() {
-    return trust;
   }
 
   /** Returns the peerstore. */
@@ -299,7 +292,7 @@ public final class PeerHandle {
    */
   public void reloadMembers() {
     try {
-      membership().reload();
+      membership().reload(certificateFiles());
     } catch (UnusableFileException e) {
       applyMembers(false);
       throw e;
@@ -309,7 +302,7 @@ public final class PeerHandle {
 
   private void applyMembers(boolean throwsProblems) {
     try {
-      trust.ifPresent(module -> module.trust().refresh(membership().listed(), throwsProblems));
+      certificates.ifPresent(module -> module.refresh(membership().listed(), throwsProblems));
     } finally {
       swarm().gate(unchanged -> {});
     }
@@ -321,11 +314,15 @@ public final class PeerHandle {
    * of throwing.
    */
   void pollMembers() {
-    boolean hasList = membership().poll();
-    trust.ifPresent(module -> module.trust().refresh(membership().listed(), false));
+    boolean hasList = membership().poll(certificateFiles());
+    certificates.ifPresent(module -> module.refresh(membership().listed(), false));
     if (hasList) {
       swarm().gate(unchanged -> {});
     }
+  }
+
+  private List<WatchedFile<?>> certificateFiles() {
+    return certificates.map(CertificateModule::files).orElse(List.of());
   }
 
   private Membership membership() {
@@ -374,6 +371,7 @@ public final class PeerHandle {
     modules.values().forEach(Slot::close);
     swarmState.onStopped();
     metricRemovers.forEach(Runnable::run);
+    certificates.ifPresent(CertificateModule::stop);
     counters.values().forEach(Counters::remove);
     dataDirectory.ifPresent(Notes.Book::close);
     if (requested) {

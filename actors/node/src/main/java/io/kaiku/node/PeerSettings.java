@@ -3,7 +3,6 @@ package io.kaiku.node;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.swarm.dial.DialPolicy;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -61,12 +60,6 @@ public record PeerSettings(
       }
     }
     groups.forEach(group -> addUnique(paths, group));
-  }
-
-  PeerSettings withModule(ProtocolModule<?> module) {
-    List<ProtocolModule<?>> all = new ArrayList<>(modules);
-    all.addFirst(module);
-    return new PeerSettings(identity, config, transports, all, dialing);
   }
 
   private static void addUnique(Set<String> used, String name) {

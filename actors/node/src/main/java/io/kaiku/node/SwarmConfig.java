@@ -5,7 +5,6 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.addr.IpPrefix;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.config.ConfigValues;
-import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.swarm.dial.DialConfig;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.LimitsConfig;
@@ -84,8 +83,7 @@ public record SwarmConfig(
         pruner(swarm.getConfig("connections"), limits),
         new Access(
             limits,
-            Membership.read(
-                all.getConfig("kaiku.node"), TrustFiles.read(all.getConfig("kaiku.trust"))),
+            Membership.read(all),
             ConfigValues.list(swarm, KEY, "gater.deny-peers", PeerId::parse),
             ConfigValues.list(swarm, KEY, "gater.allow-peers", PeerId::parse),
             ConfigValues.list(swarm, KEY, "gater.deny-networks", IpPrefix::parse),

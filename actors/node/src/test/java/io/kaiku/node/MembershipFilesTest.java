@@ -15,7 +15,6 @@ import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -78,7 +77,7 @@ class MembershipFilesTest {
 
   private static Membership read(String keyFile, String membersFile) {
     return Membership.read(
-        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile)),
-        Optional.empty());
+        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile))
+            .atPath("kaiku.node"));
   }
 }

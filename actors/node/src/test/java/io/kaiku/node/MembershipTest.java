@@ -15,7 +15,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,11 +81,11 @@ class MembershipTest {
 
     write("keys", NEW.encoded() + OLD.encoded());
     write("members", BOB.toString());
-    assertThat(membership.poll()).isTrue();
+    assertThat(membership.poll(List.of())).isTrue();
     assertThat(membership.keys()).containsExactly(OLD);
     membership.check(ALICE);
 
-    membership.poll();
+    membership.poll(List.of());
     assertThat(membership.keys()).containsExactly(NEW, OLD);
     membership.check(BOB);
     assertThatThrownBy(() -> membership.check(ALICE)).isInstanceOf(RefusedException.class);
@@ -98,17 +97,18 @@ class MembershipTest {
 
     for (String text : List.of("", "# nobody", "12D3KooWnonsense")) {
       write("members", text);
-      membership.poll();
-      membership.poll();
-      assertThatThrownBy(membership::reload).isInstanceOf(UnusableFileException.class);
+      membership.poll(List.of());
+      membership.poll(List.of());
+      assertThatThrownBy(() -> membership.reload(List.of()))
+          .isInstanceOf(UnusableFileException.class);
       membership.check(ALICE);
     }
     Files.delete(directory.resolve("members"));
-    membership.poll();
+    membership.poll(List.of());
     membership.check(ALICE);
 
     write("members", BOB.toString());
-    membership.reload();
+    membership.reload(List.of());
     membership.check(BOB);
   }
 
@@ -135,8 +135,8 @@ class MembershipTest {
 
   private static Membership read(String keyFile, String membersFile) {
     return Membership.read(
-        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile)),
-        Optional.empty());
+        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile))
+            .atPath("kaiku.node"));
   }
 
   private String write(String name, String text) throws IOException {

@@ -12,11 +12,13 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.node.testing.Keys;
+import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.node.trust.CertificateAuthority;
 import io.kaiku.node.trust.ServiceCertificate;
 import io.kaiku.node.trust.TrustFiles;
+import io.kaiku.node.trust.TrustModule;
 import io.kaiku.node.trust.core.SignedPolicy;
+import io.kaiku.simkit.SimPeer;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -40,6 +42,7 @@ class ReloadedFilesTest {
   private static Map<String, String> contents;
 
   @TempDir private Path directory;
+  private List<WatchedFile<?>> certificateFiles;
   private final Logger logger = (Logger) LoggerFactory.getLogger(Membership.class);
   private final ListAppender<ILoggingEvent> log = new ListAppender<>();
 
@@ -60,7 +63,7 @@ class ReloadedFilesTest {
     contents =
         Map.of(
             "node.network-key-file", NetworkKey.generate(new Random(1)).encoded(),
-            "node.members-file", Keys.of(1).peerId().toString(),
+            "node.members-file", SimPeer.numbered(1).toString(),
             "trust.certificate-file", ServiceCertificate.toPem(admin.chain()),
             "trust.key-file", admin.keyPem(),
             "trust.ca-file", ServiceCertificate.toPem(ca.root().chain()),
@@ -90,6 +93,7 @@ class ReloadedFilesTest {
   @MethodSource("settings")
   void eachProblemIsLoggedOnceInTheWordsOfTheStart(String setting) throws IOException {
     Membership running = start();
+    certificateFiles = readCertificateFiles();
     Path file = directory.resolve(setting);
     for (int round = 0; round < 2; round++) {
       Files.writeString(file, "damaged");
@@ -105,9 +109,11 @@ class ReloadedFilesTest {
   @MethodSource("settings")
   void aReloadAppliesAllOtherFiles(String setting) throws IOException {
     Membership running = start();
+    certificateFiles = readCertificateFiles();
     Files.writeString(directory.resolve(setting), "damaged");
 
-    assertThatThrownBy(running::reload).hasMessage(catchThrowable(this::start).getMessage());
+    assertThatThrownBy(() -> running.reload(certificateFiles))
+        .hasMessage(catchThrowable(this::start).getMessage());
     assertThat(log.list)
         .extracting(ILoggingEvent::getFormattedMessage)
         .hasSameElementsAs(
@@ -120,18 +126,27 @@ class ReloadedFilesTest {
   private void assertPollsLog(Membership running, Path file, String message) {
     log.list.clear();
     for (int i = 0; i < 4; i++) {
-      var unused = running.poll();
+      var unused = running.poll(certificateFiles);
     }
     assertThat(log.list).singleElement().asString().contains(message, file.toString());
   }
 
   private Membership start() {
+    var unused = readCertificateFiles();
+    return Membership.read(config());
+  }
+
+  private List<WatchedFile<?>> readCertificateFiles() {
+    return new TrustModule(TrustFiles.read(config().getConfig("kaiku.trust")).orElseThrow())
+        .files();
+  }
+
+  private Config config() {
     Map<String, String> paths =
         contents.keySet().stream()
             .collect(Collectors.toMap(key -> key, key -> directory.resolve(key).toString()));
-    Config kaiku =
-        ConfigFactory.parseMap(paths)
-            .withFallback(ConfigFactory.defaultReference().getConfig("kaiku"));
-    return Membership.read(kaiku.getConfig("node"), TrustFiles.read(kaiku.getConfig("trust")));
+    return ConfigFactory.parseMap(paths)
+        .atKey("kaiku")
+        .withFallback(ConfigFactory.defaultReference());
   }
 }

@@ -10,6 +10,7 @@ import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.nat.border.actor.BorderSettings;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.streams.KaikuException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -108,7 +109,9 @@ public final class ReloadableSettings {
     try {
       ConfigFactory.invalidateCaches();
       Config all = read();
-      apply.accept(PeerConfig.parse(withoutFilesInUse(all)));
+      Config checked = withoutFilesInUse(all);
+      var unused = TrustFiles.read(checked.getConfig("kaiku.trust"));
+      apply.accept(PeerConfig.parse(checked));
       Map<String, ConfigValue> values = values(all);
       var keys = new TreeSet<>(effective.keySet());
       keys.addAll(values.keySet());

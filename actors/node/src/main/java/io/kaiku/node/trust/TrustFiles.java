@@ -6,6 +6,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.TrustAnchors;
+import io.kaiku.node.CertificateModule;
 import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.node.trust.core.Authorities;
@@ -90,10 +91,9 @@ public final class TrustFiles {
    * @throws UnusableFileException if a file is missing or invalid
    */
   public static Optional<TrustFiles> read(Config trust) {
-    return Stream.of(DIRECTORY, CERTIFICATE, PRIVATE_KEY, AUTHORITIES, POLICY)
-            .allMatch(setting -> trust.getString(setting).isEmpty())
-        ? Optional.empty()
-        : Optional.of(new TrustFiles(trust));
+    return CertificateModule.isConfigured(trust)
+        ? Optional.of(new TrustFiles(trust))
+        : Optional.empty();
   }
 
   /** Returns the layout of the files in a directory. */
@@ -122,8 +122,9 @@ public final class TrustFiles {
   }
 
   /** Returns the files, for the caller to poll. */
-  public Stream<WatchedFile<?>> all() {
-    return Stream.concat(Stream.of(chain, key, authorities), policy.stream());
+  public List<WatchedFile<?>> all() {
+    return Stream.<WatchedFile<?>>concat(Stream.of(chain, key, authorities), policy.stream())
+        .toList();
   }
 
   /** Returns the current rules for a network. */

@@ -1,7 +1,6 @@
 package io.kaiku.streams.internal.access;
 
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.node.HandleAccess;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.node.trust.TrustModule;
 import io.kaiku.services.Services;
@@ -86,7 +85,7 @@ public final class PeerAccess {
 
   /** Returns the certificate and the policy of a peer, if it is a service. */
   public static Optional<TrustModule> trustOf(Peer peer) {
-    return HandleAccess.trustOf(runtimeOf(peer).handle());
+    return runtimeOf(peer).protocols().trust();
   }
 
   /** Returns whether a peer publishes through an uplink. */

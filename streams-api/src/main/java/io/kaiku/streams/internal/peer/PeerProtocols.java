@@ -29,6 +29,8 @@ import io.kaiku.nat.border.actor.BorderSettings;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.node.trust.TrustFiles;
+import io.kaiku.node.trust.TrustModule;
 import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.actor.GroupModule;
@@ -54,12 +56,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * The protocol modules of one peer.
  *
+ * @param trust empty unless the peer has a certificate
  * @param dhts the enabled DHTs by name; the default one has the empty name
  * @param subscriberFinder empty if the application chooses the peer's connections
  * @param overlay empty if the peer takes no part in overlay monitoring
  * @param custom the modules that the application has added
  */
 public record PeerProtocols(
+    Optional<TrustModule> trust,
     IdentifyModule identify,
     PingModule ping,
     PeerExchangeModule peerExchange,
@@ -106,6 +110,7 @@ public record PeerProtocols(
       Map<String, Validator> namespaces,
       TrafficControl traffic,
       Collection<ProtocolModule<?>> custom) {
+    Optional<TrustModule> trust = TrustFiles.read(kaiku.getConfig("trust")).map(TrustModule::new);
     PeerExchangeSettings peerExchange = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
     StandbyConfig standby = StandbySettings.parse(kaiku.getConfig("standby"));
     SortedMap<String, KademliaModule> dhts = new TreeMap<>();
@@ -164,6 +169,7 @@ public record PeerProtocols(
     DurableModule durable = DurableRuntime.createModule(kaiku, node, self, directory);
     PeerProtocols protocols =
         new PeerProtocols(
+            trust,
             identify,
             new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
             new PeerExchangeModule(
@@ -214,6 +220,7 @@ public record PeerProtocols(
     List<ProtocolModule<?>> all =
         new ArrayList<>(
             List.of(identify, ping, peerExchange, gossipsub, directory, groups, durable));
+    trust.ifPresent(all::addFirst);
     if (uplink.isDevice()) {
       all.removeAll(List.of(peerExchange, gossipsub));
       all.add(
