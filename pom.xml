@@ -23,6 +23,7 @@
     <module>gossipsub/keeper-group</module>
     <module>gossipsub/overlay</module>
     <module>gossipsub/uplink</module>
+    <module>streams-api/json</module>
     <module>streams-api</module>
     <module>streams-api/testkit</module>
     <module>streams-api/kafka</module>

@@ -26,6 +26,10 @@
     <module>webtransport</module>
     <module>webrtc</module>
     <module>node</module>
+    <module>trust</module>
+    <module>resume</module>
+    <module>shaping</module>
+    <module>consumer</module>
     <module>discovery</module>
     <module>nat</module>
     <module>services</module>

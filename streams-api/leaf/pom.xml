@@ -54,6 +54,10 @@
           <groupId>io.kaiku</groupId>
           <artifactId>kaiku-node</artifactId>
         </exclusion>
+        <exclusion>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-consumer</artifactId>
+        </exclusion>
       </exclusions>
     </dependency>
     <dependency>
@@ -63,6 +67,10 @@
         <exclusion>
           <groupId>io.kaiku</groupId>
           <artifactId>kaiku-node</artifactId>
+        </exclusion>
+        <exclusion>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-shaping</artifactId>
         </exclusion>
       </exclusions>
     </dependency>

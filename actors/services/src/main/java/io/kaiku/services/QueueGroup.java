@@ -1,12 +1,12 @@
 package io.kaiku.services;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.Registration;

@@ -75,6 +75,11 @@ final class ArchitectureRules {
     allowed.put("webtransport", List.of("netty", "wire", "kernel"));
     allowed.put("webrtc", List.of("netty", "wire", "kernel"));
     allowed.put("node", List.of("netty", "wire", "swarm", "kernel"));
+    allowed.put("trust", List.of("node", "netty.tls", "kernel"));
+    allowed.put("resume", List.of("node", "netty", "wire.yamux", "kernel"));
+    allowed.put("shaping", List.of("node", "kernel"));
+    allowed.put("consumer", List.of("node", "kernel"));
+    allowed.put("json", List.of("node.config", "node.metrics", "kernel"));
     for (String protocol : List.of("identify", "kademlia", "gossipsub", "discovery")) {
       allowed.put(protocol, List.of("node", "swarm", "kernel"));
     }
@@ -83,17 +88,20 @@ final class ArchitectureRules {
     }
     // The package reach holds the released API types of the module nat.
     allowed.put("reach", List.of("kernel"));
-    allowed.put("nat", List.of("reach", "node", "swarm", "kernel"));
+    allowed.put("nat", List.of("reach", "shaping", "node", "swarm", "kernel"));
     for (String protocol : List.of("relay", "dcutr", "autonat", "address", "portmap", "stun")) {
       allowed.put(
-          "nat." + protocol, List.of("nat.proto", "nat.udp", "reach", "node", "swarm", "kernel"));
+          "nat." + protocol,
+          List.of("nat.proto", "nat.udp", "reach", "shaping", "node", "swarm", "kernel"));
     }
     // A border node is also a relay, and splices its circuits in the same way.
-    allowed.put("nat.border", List.of("nat.relay", "nat.proto", "node", "swarm", "kernel"));
-    allowed.put("services", List.of("node", "swarm", "kernel"));
-    allowed.put("durable", List.of("gossipsub", "node", "swarm", "kernel"));
+    allowed.put(
+        "nat.border",
+        List.of("nat.relay", "nat.proto", "resume", "shaping", "node", "swarm", "kernel"));
+    allowed.put("services", List.of("resume", "consumer", "node", "swarm", "kernel"));
+    allowed.put("durable", List.of("gossipsub", "consumer", "node", "swarm", "kernel"));
     allowed.put("keepergroup", List.of("durable", "node", "kernel"));
-    allowed.put("uplink", List.of("gossipsub", "node", "swarm", "kernel"));
+    allowed.put("uplink", List.of("gossipsub", "shaping", "node", "swarm", "kernel"));
     // A client without Pekko reuses this package.
     allowed.put("uplink.core", List.of("kernel"));
     allowed.put("overlay", List.of("gossipsub", "node", "swarm", "kernel"));
@@ -110,14 +118,19 @@ final class ArchitectureRules {
             "durable",
             "uplink",
             "reach",
+            "json",
+            "trust",
+            "resume",
+            "shaping",
+            "consumer",
             "node",
             "swarm",
             "kernel"));
     allowed.put("testkit", List.of("streams", "services", "durable", "node", "swarm", "kernel"));
-    allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
-    allowed.put("kafka", List.of("streams", "durable", "gossipsub", "node", "kernel"));
-    allowed.put("nats", List.of("streams", "services", "durable", "node", "kernel"));
-    allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
+    allowed.put("spring", List.of("streams", "json", "node.metrics", "kernel"));
+    allowed.put("kafka", List.of("streams", "durable", "gossipsub", "consumer", "node", "kernel"));
+    allowed.put("nats", List.of("streams", "services", "durable", "trust", "node", "kernel"));
+    allowed.put("persona", List.of("streams", "nat", "resume", "node", "swarm", "kernel"));
     allowed.put(
         "telemetry",
         List.of(
@@ -135,7 +148,7 @@ final class ArchitectureRules {
             "nats",
             "streams",
             "node.config",
-            "node.trust",
+            "trust",
             "reach",
             "harness",
             "kernel"));

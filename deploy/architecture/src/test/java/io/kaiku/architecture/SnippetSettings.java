@@ -9,7 +9,7 @@ import io.kaiku.app.Kaiku;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.node.PeerConfig;
-import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.shaping.TrafficControl;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.peer.PeerProtocols;

@@ -1,5 +1,6 @@
 package io.kaiku.kafka;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.consume.MemberEvent;
@@ -9,7 +10,6 @@ import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kafka.core.PartitionDispatcher;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.queue.KeyedQueue;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.metrics.LogThrottle;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Jvm;
-import io.kaiku.node.trust.CertificateAuthority;
-import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.trust.CertificateAuthority;
+import io.kaiku.trust.ServiceCertificate;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

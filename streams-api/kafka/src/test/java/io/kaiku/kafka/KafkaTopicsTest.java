@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
-import io.kaiku.node.trust.CertificateAuthority;
-import io.kaiku.node.trust.ServiceCertificate;
 import io.kaiku.simkit.DurableHistoryChecker;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.DurableConsumer;
@@ -17,6 +15,8 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
+import io.kaiku.trust.CertificateAuthority;
+import io.kaiku.trust.ServiceCertificate;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;

@@ -2,9 +2,9 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.consumer.PermanentException;
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.harness.Wait;
-import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;

@@ -1,8 +1,8 @@
 package io.kaiku.spring;
 
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import io.kaiku.streams.internal.json.JavaTypes;
-import io.kaiku.streams.internal.json.Subtype;
+import io.kaiku.json.JavaTypes;
+import io.kaiku.json.Subtype;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.databind.BeanDescription;

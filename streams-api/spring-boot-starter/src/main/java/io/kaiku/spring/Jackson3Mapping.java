@@ -1,10 +1,10 @@
 package io.kaiku.spring;
 
+import io.kaiku.json.Jackson2Mapping;
+import io.kaiku.json.JavaTypes;
+import io.kaiku.json.JsonMapping;
+import io.kaiku.json.RoundingLog;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.internal.json.Jackson2Mapping;
-import io.kaiku.streams.internal.json.JavaTypes;
-import io.kaiku.streams.internal.json.JsonMapping;
-import io.kaiku.streams.internal.json.RoundingLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Type;
@@ -36,7 +36,7 @@ import tools.jackson.databind.ser.jackson.RawSerializer;
 
 /**
  * A copy of an application's Jackson 3 mapper, with the conventions that {@link
- * io.kaiku.streams.internal.json.Jackson2Mapping} adds to one of Jackson 2.
+ * io.kaiku.json.Jackson2Mapping} adds to one of Jackson 2.
  */
 final class Jackson3Mapping implements JsonMapping {
   private final JsonMapper mapper;

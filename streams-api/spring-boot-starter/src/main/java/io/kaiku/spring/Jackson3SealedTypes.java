@@ -2,7 +2,7 @@ package io.kaiku.spring;
 
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import io.kaiku.streams.internal.json.SealedTypes;
+import io.kaiku.json.SealedTypes;
 import java.lang.reflect.Modifier;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

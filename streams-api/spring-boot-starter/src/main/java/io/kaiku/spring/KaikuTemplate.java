@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.json.SealedTypes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
@@ -7,7 +8,6 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.bus.Stored;
-import io.kaiku.streams.internal.json.SealedTypes;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
 import java.lang.reflect.Type;

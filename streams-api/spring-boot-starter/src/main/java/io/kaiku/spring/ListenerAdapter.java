@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.json.SealedTypes;
 import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.AcknowledgingHandler;
@@ -8,7 +9,6 @@ import io.kaiku.streams.bus.JdbcHandler;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.internal.HandlerRole;
-import io.kaiku.streams.internal.json.SealedTypes;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;

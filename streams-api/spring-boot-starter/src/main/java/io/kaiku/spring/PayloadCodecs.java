@@ -1,11 +1,11 @@
 package io.kaiku.spring;
 
 import com.google.protobuf.MessageLite;
+import io.kaiku.json.SealedTypes;
+import io.kaiku.json.Shape;
+import io.kaiku.json.Shaped;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.json.SealedTypes;
-import io.kaiku.streams.internal.json.Shape;
-import io.kaiku.streams.internal.json.Shaped;
 import io.kaiku.streams.rpc.ServiceRules;
 import java.lang.reflect.Type;
 import org.jspecify.annotations.Nullable;

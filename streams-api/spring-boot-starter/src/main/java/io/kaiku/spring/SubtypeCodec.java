@@ -2,11 +2,11 @@ package io.kaiku.spring;
 
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.kaiku.json.JsonErrors;
+import io.kaiku.json.SealedTypes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
-import io.kaiku.streams.internal.json.JsonErrors;
-import io.kaiku.streams.internal.json.SealedTypes;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
 import java.util.Objects;

@@ -134,7 +134,7 @@ class ChangedValuesTest {
   }
 
   private static List<String> warningsOf(Function<Class<?>, Codec<?>> codecs, String text) {
-    var logger = (Logger) LoggerFactory.getLogger("io.kaiku.streams.internal.json.RoundingLog");
+    var logger = (Logger) LoggerFactory.getLogger("io.kaiku.json.RoundingLog");
     var appender = new ListAppender<ILoggingEvent>();
     appender.start();
     logger.addAppender(appender);

@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.HandlerRole;

@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import static io.kaiku.streams.internal.ConsumerDefaults.MAX_COUNT;
 import static io.kaiku.streams.internal.ConsumerDefaults.MAX_DURATION;
 
+import io.kaiku.consumer.OutageException;
+import io.kaiku.consumer.PermanentException;
 import io.kaiku.kernel.queue.QueuePolicy;
-import io.kaiku.node.consumer.OutageException;
-import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.streams.KaikuException;
 import java.time.Duration;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.queue.Outcome;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.List;

@@ -1,12 +1,12 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
+import io.kaiku.consumer.PermanentException;
 import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.HandlerRunner;
-import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.streams.DurableException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.consume.MemberJob;
@@ -7,7 +8,6 @@ import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.internal.ConsumerDefaults;
 import io.kaiku.streams.internal.CountsFailed;
 import io.kaiku.streams.internal.HandlerRole;

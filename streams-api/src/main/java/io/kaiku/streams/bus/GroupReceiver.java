@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -10,7 +11,6 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.queue.KeyedQueue;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.services.QueueGroup;
 import io.kaiku.services.Services;

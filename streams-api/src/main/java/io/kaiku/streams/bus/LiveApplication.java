@@ -1,13 +1,13 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
+import io.kaiku.consumer.PermanentException;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.HandlerRunner;
-import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.streams.internal.Element;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.FailureLog;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.node.consumer.FailureLog;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OwnEventFilter;
 import io.kaiku.streams.topic.ElementFeed;

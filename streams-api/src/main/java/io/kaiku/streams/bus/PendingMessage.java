@@ -1,10 +1,10 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.Outcome;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.HandlerRunner;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;

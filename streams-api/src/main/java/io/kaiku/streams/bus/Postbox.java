@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.PermanentException;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.client.SubscriptionChange;
@@ -13,7 +14,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.services.PeerNames;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;

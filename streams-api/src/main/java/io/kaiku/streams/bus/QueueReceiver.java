@@ -1,11 +1,11 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.ProgressTracker;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ElementFeed;

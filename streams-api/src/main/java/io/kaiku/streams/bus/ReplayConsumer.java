@@ -1,12 +1,12 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.FailureLog;
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.node.consumer.FailureLog;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.concurrent.CompletableFuture;

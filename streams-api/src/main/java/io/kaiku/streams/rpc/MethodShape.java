@@ -2,13 +2,13 @@ package io.kaiku.streams.rpc;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.google.protobuf.MessageLite;
+import io.kaiku.json.JavaTypes;
+import io.kaiku.json.Shape;
+import io.kaiku.json.Shaped;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
-import io.kaiku.streams.internal.json.JavaTypes;
-import io.kaiku.streams.internal.json.Shape;
-import io.kaiku.streams.internal.json.Shaped;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;

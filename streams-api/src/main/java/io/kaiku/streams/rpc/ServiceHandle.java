@@ -1,5 +1,7 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.json.Difference;
+import io.kaiku.json.PayloadSampler;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
@@ -25,8 +27,6 @@ import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
-import io.kaiku.streams.internal.json.Difference;
-import io.kaiku.streams.internal.json.PayloadSampler;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.observe.BusObserver.Kind;

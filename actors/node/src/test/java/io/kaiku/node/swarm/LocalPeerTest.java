@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.Listener;
-import io.kaiku.node.resume.PeerResumption;
-import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.TestSwarm;
 import io.kaiku.node.testing.TestTools;
+import io.kaiku.resume.PeerResumption;
+import io.kaiku.resume.ResumeSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

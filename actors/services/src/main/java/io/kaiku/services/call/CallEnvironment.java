@@ -3,7 +3,7 @@ package io.kaiku.services.call;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.metrics.Counters;
-import io.kaiku.node.resume.PeerResumption;
+import io.kaiku.resume.PeerResumption;
 import io.kaiku.services.actor.DirectoryModule;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -2,7 +2,7 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.trust.InputFile;
 import io.kaiku.kernel.x509.TrustAnchors;
-import io.kaiku.node.trust.ClientTls;
+import io.kaiku.trust.ClientTls;
 import java.nio.file.Path;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;

@@ -3,7 +3,7 @@ package io.kaiku.app.admin;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.node.trust.ReloadingTls;
+import io.kaiku.trust.ReloadingTls;
 import java.nio.file.Path;
 import javax.net.ssl.SSLEngine;
 import org.eclipse.jetty.util.ssl.SslContextFactory;

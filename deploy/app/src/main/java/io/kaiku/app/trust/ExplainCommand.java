@@ -12,7 +12,7 @@ import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.node.trust.core.SignedPolicy;
+import io.kaiku.trust.core.SignedPolicy;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;

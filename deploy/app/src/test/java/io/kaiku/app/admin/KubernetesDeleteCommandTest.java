@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.node.trust.CertificateAuthority;
-import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.trust.CertificateAuthority;
+import io.kaiku.trust.ServiceCertificate;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.kaiku.app.admin;
 
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.node.trust.ReloadingTls;
+import io.kaiku.trust.ReloadingTls;
 import java.nio.file.Path;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;

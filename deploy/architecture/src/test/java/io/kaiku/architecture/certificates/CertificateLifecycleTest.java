@@ -20,12 +20,12 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.kernel.text.Pem;
-import io.kaiku.node.trust.CertificateAuthenticator;
-import io.kaiku.node.trust.PeerTrust;
-import io.kaiku.node.trust.TrustMetrics;
-import io.kaiku.node.trust.core.Certificates;
-import io.kaiku.node.trust.core.SignedPolicy;
-import io.kaiku.node.trust.core.TrustState;
+import io.kaiku.trust.CertificateAuthenticator;
+import io.kaiku.trust.PeerTrust;
+import io.kaiku.trust.TrustMetrics;
+import io.kaiku.trust.core.Certificates;
+import io.kaiku.trust.core.SignedPolicy;
+import io.kaiku.trust.core.TrustState;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,7 +57,7 @@ class CertificateLifecycleTest {
   private static final Holder ADMIN = Holder.of(ROOT.leaf("DNS:admin"), ROOT);
   private static final Holder EXPIRED_ADMIN = Holder.of(ROOT.leaf("DNS:admin").days(-20, -8), ROOT);
 
-  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku.node.trust");
+  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku.trust");
   private final ListAppender<ILoggingEvent> log = new ListAppender<>();
 
   @TempDir Path directory;

@@ -1,7 +1,7 @@
 package io.kaiku.architecture.certificates;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.trust.ServiceCertificate;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.security.GeneralSecurityException;

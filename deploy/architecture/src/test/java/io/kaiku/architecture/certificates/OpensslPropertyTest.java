@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.trust.ServiceCertificate;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

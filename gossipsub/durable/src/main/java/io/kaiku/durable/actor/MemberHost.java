@@ -1,13 +1,13 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.consumer.FailureLog;
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.text.Printable;
-import io.kaiku.node.consumer.FailureLog;
-import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Tools;
 import java.util.Optional;

@@ -1,5 +1,6 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.consume.BucketShares;
@@ -10,7 +11,6 @@ import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.kernel.machine.Machine;
-import io.kaiku.node.consumer.HandlerRunner;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;

@@ -13,7 +13,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.node.shaping.Lease;
+import io.kaiku.shaping.Lease;
 import io.kaiku.uplink.actor.Destinations.Route;
 import io.kaiku.uplink.actor.Destinations.Way;
 import io.kaiku.uplink.core.UplinkFrame;

@@ -3,7 +3,7 @@ package io.kaiku.nats.server;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.text.Printable;
 import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.node.trust.PeerTrust;
+import io.kaiku.trust.PeerTrust;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.List;

@@ -1,8 +1,7 @@
 package io.kaiku.streams.internal.access;
 
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.node.resume.PeerResumption;
-import io.kaiku.node.trust.TrustModule;
+import io.kaiku.resume.PeerResumption;
 import io.kaiku.services.Services;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
@@ -10,6 +9,7 @@ import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.trust.TrustModule;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;

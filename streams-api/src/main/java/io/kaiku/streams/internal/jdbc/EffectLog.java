@@ -1,7 +1,7 @@
 package io.kaiku.streams.internal.jdbc;
 
-import io.kaiku.node.consumer.OutageException;
-import io.kaiku.node.consumer.PermanentException;
+import io.kaiku.consumer.OutageException;
+import io.kaiku.consumer.PermanentException;
 import io.kaiku.node.metrics.Counters;
 import java.sql.Connection;
 import java.sql.SQLException;

@@ -4,7 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.node.carrier.PeerQuota;
 import io.kaiku.node.config.DeprecatedSettings;
-import io.kaiku.node.resume.ResumeSettings;
+import io.kaiku.resume.ResumeSettings;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

@@ -9,7 +9,7 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.nat.border.core.BurstDetector;
 import io.kaiku.nat.border.core.CircuitPath;
 import io.kaiku.nat.border.core.RouteTable;
-import io.kaiku.node.resume.CarrierSelector;
+import io.kaiku.resume.CarrierSelector;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;

@@ -17,7 +17,7 @@ import io.kaiku.nat.NatPeers;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.shaping.TrafficControl;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

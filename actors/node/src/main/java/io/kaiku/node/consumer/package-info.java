@@ -1,9 +1,0 @@
-/**
- * The threads and timers that call the handler of a consumer.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.node.consumer;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/**
- * The frames and the state machine of resumable substreams.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.node.resume.core;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/**
- * The traffic scheduler.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
-@NullMarked
-package io.kaiku.node.shaping.core;
-
-import org.jspecify.annotations.NullMarked;

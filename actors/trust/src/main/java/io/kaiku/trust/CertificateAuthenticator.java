@@ -1,0 +1,185 @@
+package io.kaiku.trust;
+
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.kernel.net.SubstreamResetException;
+import io.kaiku.kernel.net.TransportException;
+import io.kaiku.node.carrier.FramedStream;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.swarm.Authenticator;
+import io.kaiku.trust.core.Handshake;
+import io.kaiku.trust.core.TrustMessage;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/** Runs the {@link Handshake} on new connections. It verifies on virtual threads. */
+public final class CertificateAuthenticator implements Authenticator {
+  private static final long TIMEOUT_MS = 10_000;
+  private static final Executor THREADS =
+      task -> Thread.ofVirtual().name("kaiku-admission").start(task);
+  private static final String NO_CERTIFICATE =
+      "it has no certificate; give it one (kaiku.trust, --service-certificates), or list it in"
+          + " kaiku.node.members-file";
+
+  private static final List<ErrorCode> ORDINARY_ENDS =
+      List.of(ErrorCode.SUPPLANTED, ErrorCode.GARBAGE_COLLECTED, ErrorCode.SHUTDOWN);
+
+  private final PeerTrust trust;
+
+  /** Creates the authenticator of a peer. */
+  public CertificateAuthenticator(PeerTrust trust) {
+    this.trust = trust;
+  }
+
+  @Override
+  public Authorizer authorizer() {
+    return trust.authorizer();
+  }
+
+  @Override
+  public Registration onChange(Runnable listener) {
+    return trust.onChange(listener);
+  }
+
+  @Override
+  public boolean serves(String protocol) {
+    return protocol.equals(Handshake.PROTOCOL);
+  }
+
+  @Override
+  public CompletionStage<Optional<String>> authenticate(Connection connection) {
+    PeerId peer = connection.remotePeer();
+    boolean isListed = authorizer().isMember(peer);
+    var result = new CompletableFuture<Optional<String>>();
+    Registration timer =
+        trust
+            .tools
+            .alarms()
+            .in(
+                TIMEOUT_MS,
+                () -> result.complete(Optional.of("it has shown no certificate in time")));
+    // Other implementations may not tolerate a request before protocol negotiation has finished.
+    CompletionStage<Substream> opened =
+        isListed
+            ? connection.open(List.of(Handshake.PROTOCOL))
+            : connection.openKnown(Handshake.PROTOCOL);
+    var unused =
+        opened
+            .thenComposeAsync(substream -> exchange(substream, peer), THREADS)
+            .exceptionallyCompose(
+                failure -> outcomeOf(SwarmException.causeOf(failure), connection, isListed))
+            .handle(
+                (refusal, failure) ->
+                    failure == null
+                        ? result.complete(refusal)
+                        : result.completeExceptionally(failure));
+    return result.whenComplete((refusal, failure) -> timer.close());
+  }
+
+  private CompletionStage<Optional<String>> exchange(Substream substream, PeerId peer) {
+    var stream = new FramedStream(substream, Handshake.MAX_RESPONSE_BYTES);
+    var unused = stream.deadline(trust.tools.alarms(), 2 * TIMEOUT_MS);
+    stream.write(trust.update(Handshake::request).encode());
+    return stream
+        .read(TrustMessage::decode)
+        .thenApplyAsync(
+            response -> {
+              finish(stream); // The remote peer may wait for this before it closes the connection.
+              return conclude(peer, response);
+            },
+            THREADS);
+  }
+
+  private Optional<String> conclude(PeerId peer, TrustMessage response) {
+    return trust.update(
+        (state, own) -> {
+          try {
+            Handshake.conclude(
+                state,
+                peer,
+                response,
+                PeerTrust.timeMs(),
+                reason -> TrustModule.reportRefusedPolicy(trust, peer, reason));
+            trust.checkName(state.authorizer().serviceOf(peer), peer);
+            return Optional.empty();
+          } catch (MalformedException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
+          }
+        });
+  }
+
+  /** Tells a connection that has ended for an ordinary reason from a peer that must be refused. */
+  private static CompletionStage<Optional<String>> outcomeOf(
+      Throwable cause, Connection connection, boolean isListed) {
+    TransportException closed =
+        switch (cause) {
+          case TransportException.ConnectionClosed before -> before;
+          case SubstreamResetException reset ->
+              new TransportException.ConnectionClosed(reset.end());
+          default -> null;
+        };
+    if (closed == null || !ORDINARY_ENDS.contains(closed.code())) {
+      return CompletableFuture.completedFuture(refusalAfter(cause, isListed));
+    }
+    // The remote peer may have reset only the substream.
+    connection.close(closed.code(), "the exchange of certificates was interrupted");
+    return CompletableFuture.failedFuture(closed);
+  }
+
+  private static Optional<String> refusalAfter(Throwable cause, boolean isListed) {
+    boolean isUnsupported =
+        cause instanceof TransportException.NegotiationFailed
+            || (cause instanceof SubstreamResetException reset
+                && reset.code().equals(ErrorCode.PROTOCOL_NEGOTIATION_FAILED));
+    if (isUnsupported) {
+      return isListed ? Optional.empty() : Optional.of(NO_CERTIFICATE);
+    }
+    return Optional.of("the admission handshake failed: " + Causes.describe(cause));
+  }
+
+  @Override
+  public void respond(Substream substream) {
+    PeerId peer = substream.connection().remotePeer();
+    var stream = new FramedStream(substream, Handshake.MAX_REQUEST_BYTES);
+    var unusedDeadline = stream.deadline(trust.tools.alarms(), TIMEOUT_MS);
+    var unused =
+        stream
+            .read()
+            .whenCompleteAsync(
+                (request, failure) -> {
+                  stream.write(responseTo(peer, request, failure).encode());
+                  finish(stream);
+                },
+                THREADS);
+  }
+
+  private TrustMessage responseTo(PeerId peer, @Nullable Bytes encoded, Throwable failure) {
+    try {
+      if (encoded == null) {
+        throw new MalformedException("its request is unreadable: " + Causes.describe(failure));
+      }
+      TrustMessage request = TrustMessage.decode(encoded);
+      return trust.update(
+          (state, own) -> Handshake.respond(state, own, peer, request, PeerTrust.timeMs()));
+    } catch (MalformedException e) {
+      return Handshake.refusal(e);
+    }
+  }
+
+  /** Closes a stream for writing, and reads its end, which releases it. */
+  private static void finish(FramedStream stream) {
+    stream.closeWrite();
+    var unused = stream.read().thenRun(() -> stream.reset(ErrorCode.PROTOCOL_VIOLATION));
+  }
+}
