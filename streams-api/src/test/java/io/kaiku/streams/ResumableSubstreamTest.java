@@ -11,7 +11,7 @@ import io.kaiku.resume.ResumableStreams;
 import io.kaiku.resume.core.ResumeFrame;
 import io.kaiku.resume.core.ResumeSession;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;
@@ -100,7 +100,7 @@ class ResumableSubstreamTest {
     Peer server = echoServer(behind(relay));
     Peer client = relayedClientOf(server);
     Substream substream =
-        Poll.done(PeerAccess.resumptionOf(client).streams().open(server.id(), ECHO));
+        Poll.done(PeerAccess.runtimeOf(client).resumption().streams().open(server.id(), ECHO));
     var echo = new Echo(new PeerSubstream(substream));
     echo.assertEchoes("relayed");
     assertThat(substream.connection().relayed()).isTrue();
@@ -201,7 +201,8 @@ class ResumableSubstreamTest {
     open.add(new Echo(Poll.done(clientOf(server, builder()).openResumable(server.id(), ECHO))));
     open.forEach(Echo::finish);
     Poll.until(
-        "the memory is free", () -> PeerAccess.resumptionOf(server).streams().reservedBytes() == 0);
+        "the memory is free",
+        () -> PeerAccess.runtimeOf(server).resumption().streams().reservedBytes() == 0);
   }
 
   @Test
@@ -209,7 +210,7 @@ class ResumableSubstreamTest {
     Peer server = echoServer(builder());
     Peer owner = clientOf(server, builder());
     Substream substream =
-        Poll.done(PeerAccess.resumptionOf(owner).streams().open(server.id(), ECHO));
+        Poll.done(PeerAccess.runtimeOf(owner).resumption().streams().open(server.id(), ECHO));
     Peer thief = clientOf(server, builder());
 
     for (long id : List.of(substream.id(), substream.id() + 1)) {
@@ -242,7 +243,7 @@ class ResumableSubstreamTest {
                 Source.fromPublisher(FlowAdapters.toPublisher(numbers.count(2)))
                     .runWith(Sink.seq(), system)))
         .containsExactly(0, 1);
-    assertThat(PeerAccess.resumptionOf(server).streams().owners()).isEmpty();
+    assertThat(PeerAccess.runtimeOf(server).resumption().streams().owners()).isEmpty();
   }
 
   /** The stream is larger than the buffers, so it is still being sent at the first disconnect. */

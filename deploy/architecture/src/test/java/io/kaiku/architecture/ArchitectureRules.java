@@ -10,6 +10,7 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SliceRule;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -127,7 +128,9 @@ final class ArchitectureRules {
             "swarm",
             "kernel"));
     allowed.put("testkit", List.of("streams", "services", "durable", "node", "swarm", "kernel"));
-    allowed.put("spring", List.of("streams", "json", "node.metrics", "kernel"));
+    allowed.put(
+        "spring",
+        List.of("streams", "json", "durable.actor", "node.config", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "durable", "gossipsub", "consumer", "node", "kernel"));
     allowed.put("nats", List.of("streams", "services", "durable", "trust", "node", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "resume", "node", "swarm", "kernel"));
@@ -148,6 +151,7 @@ final class ArchitectureRules {
             "nats",
             "streams",
             "node.config",
+            "node.metrics",
             "trust",
             "reach",
             "harness",
@@ -180,6 +184,7 @@ final class ArchitectureRules {
         .forEach((from, to) -> rules.put("dependencies of " + from, dependsOnlyOn(from, to)));
     rules.put("every class belongs to a module", everyClassBelongsToAModule());
     rules.put("no package cycles", noPackageCycles());
+    rules.put("other modules use only the API and the SPI", onlyApiAndSpiAreUsed());
     rules.put("pure code uses only pure code", pureCodeUsesOnlyPureCode());
     rules.put("pure code uses only listed libraries", pureCodeUsesOnlyListedLibraries());
     rules.put("pure code uses no futures", pureCodeUsesNoFutures());
@@ -254,6 +259,21 @@ final class ArchitectureRules {
 
   private static DescribedPredicate<JavaClass> declaredIn(String name) {
     return DescribedPredicate.describe(name, type -> topLevelName(type).equals(name));
+  }
+
+  /** Some internal types of streams-api are public only because two of its packages share them. */
+  private static ArchRule onlyApiAndSpiAreUsed() {
+    List<String> api = Manual.readString(Path.of("../compat/api.txt")).lines().toList();
+    return noClasses()
+        .that()
+        .resideOutsideOfPackage("io.kaiku.streams..")
+        .should()
+        .dependOnClassesThat(
+            resideInAnyPackage("io.kaiku.streams..")
+                .and(resideOutsideOfPackage("io.kaiku.streams.internal.spi"))
+                .and(
+                    DescribedPredicate.describe(
+                        "are not API", type -> !api.contains("io.kaiku." + topLevelName(type)))));
   }
 
   private static ArchRule pureCodeUsesOnlyPureCode() {

@@ -31,7 +31,7 @@ record Manual(Path root, List<Path> files, List<MarkdownPage> pages) {
     return readString(root.resolve(file));
   }
 
-  private static String readString(Path file) {
+  static String readString(Path file) {
     try {
       return Files.readString(file);
     } catch (IOException e) {

@@ -26,6 +26,7 @@ class RuleViolationsTest {
               Map.entry("dependencies of gossipsub", "GossipsubUsingIdentify"),
               Map.entry("dependencies of examples", "ExampleUsingApp"),
               Map.entry("every class belongs to a module", "UnlistedClass"),
+              Map.entry("other modules use only the API and the SPI", "ExampleUsingInternals"),
               Map.entry("no package cycles", "CycleStart"),
               Map.entry("pure code uses only pure code", "CoreUsingActor"),
               Map.entry("pure code uses only listed libraries", "KernelUsingLogger"),

@@ -7,7 +7,7 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -30,7 +30,6 @@ class MissingGroupLibraryTest {
 
       var founding =
           PeerAccess.durableOf(bus.peer())
-              .module()
               .catalogue()
               .found(self, GroupPlan.of(self, ""), progress -> {});
 

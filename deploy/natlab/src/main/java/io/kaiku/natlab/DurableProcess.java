@@ -21,7 +21,7 @@ import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
@@ -293,7 +293,7 @@ public final class DurableProcess implements Workload {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(bus.peer()).module().catalogue();
+    return PeerAccess.durableOf(bus.peer()).catalogue();
   }
 
   private void onProgress(String text) {

@@ -5,7 +5,7 @@ import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.Workload;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.KeeperGroups;
 import java.util.List;
 
 /** A keeper of {@link ReplicatedCase}, which also manages its group and the topics. */

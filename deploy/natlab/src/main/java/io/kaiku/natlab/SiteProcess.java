@@ -14,9 +14,9 @@ import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.store.GroupReport;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.GroupReport;
+import io.kaiku.streams.internal.spi.KeeperGroups;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -136,7 +136,7 @@ public final class SiteProcess implements Workload {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(buses.getLast().peer()).module().catalogue();
+    return PeerAccess.durableOf(buses.getLast().peer()).catalogue();
   }
 
   /** Reports the fewest border nodes and other sites that any bus reaches. */
@@ -144,7 +144,7 @@ public final class SiteProcess implements Workload {
     long links = Long.MAX_VALUE;
     int paths = Integer.MAX_VALUE;
     for (EventBus bus : buses) {
-      BorderStatus status = PeerAccess.runtimeOf(bus.peer()).protocols().nat().borderStatus();
+      BorderStatus status = PeerAccess.natOf(bus.peer()).borderStatus();
       links = Math.min(links, status.links().stream().filter(BorderStatus.Link::isUp).count());
       paths = Math.min(paths, status.paths().size());
     }

@@ -11,7 +11,7 @@ import io.kaiku.nats.transport.Sockets;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.ReloadingTls;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -11,7 +11,7 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.OwnEventFilter;
+import io.kaiku.streams.internal.spi.OwnEventFilter;
 import io.kaiku.testkit.Inbox;
 import io.nats.client.Connection;
 import io.nats.client.Message;

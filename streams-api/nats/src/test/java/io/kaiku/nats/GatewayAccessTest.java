@@ -11,7 +11,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.testkit.Inbox;
 import io.kaiku.trust.CertificateAuthority;
 import io.kaiku.trust.ServiceCertificate;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.testkit.Inbox;
 import io.nats.client.Connection;
 import io.nats.client.Message;
@@ -109,7 +109,7 @@ class SeveralGatewaysTest extends GatewayFixture {
   void eventsWithoutASubscriberWaitUnsealedForTheFirstRemoteOne() throws Exception {
     Connection client = connect(gateway("a"));
     Subscription own = subscribe(client, "news");
-    var pubSub = PeerAccess.durableOf(network.bus("a").peer()).pubSub();
+    var pubSub = PeerAccess.runtimeOf(network.bus("a").peer()).durable().pubSub();
     Wait.until("no peers are expected", () -> !pubSub.isExpectingPeers());
 
     numbers(100).forEach(number -> client.publish("news", bytes(number)));

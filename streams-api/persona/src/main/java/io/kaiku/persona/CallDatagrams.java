@@ -8,6 +8,7 @@ import io.kaiku.node.protocol.Alarms;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.datagram.PeerDatagrams;
+import io.kaiku.streams.internal.spi.DatagramAccess;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -54,14 +55,13 @@ final class CallDatagrams {
   /** Starts a flow that the other side of a call has opened. */
   void onControl(Endpoint local, Call call, Substream control) {
     track(control, call.persona());
-    local
-        .datagrams()
-        .accept(
-            control,
-            protocol -> {
-              BiConsumer<Call, PeerDatagrams> handler = handlers.get(protocol);
-              return handler == null ? null : flow -> handler.accept(call, flow);
-            });
+    DatagramAccess.accept(
+        local.peer(),
+        control,
+        protocol -> {
+          BiConsumer<Call, PeerDatagrams> handler = handlers.get(protocol);
+          return handler == null ? null : flow -> handler.accept(call, flow);
+        });
   }
 
   CompletionStage<PeerDatagrams> open(
@@ -72,7 +72,7 @@ final class CallDatagrams {
         .thenApply(
             control -> {
               track(control, persona);
-              return local.datagrams().open(control, protocol);
+              return DatagramAccess.open(local.peer(), control, protocol);
             });
   }
 

@@ -16,10 +16,10 @@ import io.kaiku.resume.ResumeSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.datagram.DatagramPaths;
 import io.kaiku.streams.datagram.PeerDatagrams;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.DatagramAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -123,7 +123,7 @@ final class CallTable implements CarrierNetwork {
    * @param onTick runs four times a second while there are substreams or datagram flows
    */
   CallTable(Endpoint anchor, Runnable onTick) {
-    ResumeSettings settings = PeerAccess.runtimeOf(anchor.peer()).resumeSettings();
+    ResumeSettings settings = PeerAccess.resumeSettingsOf(anchor.peer());
     streams =
         new ResumableStreams(
             settings, this, anchor.tools(), anchor.peer().counters("resume"), used -> onTick.run());
@@ -149,7 +149,7 @@ final class CallTable implements CarrierNetwork {
       substream.reset(ErrorCode.GATED);
       return;
     }
-    ApiFutures.runCallback(
+    ApiStages.runCallback(
         () -> {
           try {
             handler.accept(call, PeerAccess.wrap(substream));
@@ -429,7 +429,7 @@ final class CallTable implements CarrierNetwork {
       Handle call = conversation.outbound.getLast();
       conversation.redial =
           CompletableFuture.runAsync(
-              () -> call.signal.orElseThrow().accept(call), ApiFutures::runCallback);
+              () -> call.signal.orElseThrow().accept(call), ApiStages::runCallback);
     }
     return conversation.redial;
   }
@@ -486,7 +486,7 @@ final class CallTable implements CarrierNetwork {
           isClosed
               ? CompletableFuture.failedStage(new IOException(ENDED))
               : streams.open(persona, protocol);
-      return ApiFutures.translated(
+      return ApiStages.translated(
           opened.thenApply(PeerAccess::wrap),
           cause -> new KaikuException.SubstreamFailed(persona, List.of(protocol), cause));
     }
@@ -497,10 +497,10 @@ final class CallTable implements CarrierNetwork {
           isClosed
               ? CompletableFuture.failedStage(new IOException(ENDED))
               : connect(persona, Direction.OUTBOUND);
-      return ApiFutures.translated(
+      return ApiStages.translated(
           connected.thenCompose(
               done ->
-                  DatagramPaths.bestOf(connections(persona))
+                  DatagramAccess.bestOf(connections(persona))
                       .flatMap(
                           best ->
                               linkOf(best)

@@ -9,7 +9,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -148,8 +148,7 @@ final class ChannelDriver {
             warn("the subscription has ended, and is renewed: " + reason);
             var unused =
                 alarms.in(
-                    RESUBSCRIBE_MS,
-                    () -> ApiFutures.runCallback(() -> subscribe(receiver, alarms)));
+                    RESUBSCRIBE_MS, () -> ApiStages.runCallback(() -> subscribe(receiver, alarms)));
           }
         };
     var next =
@@ -174,13 +173,13 @@ final class ChannelDriver {
       return;
     }
     var unused =
-        CompletableFuture.supplyAsync(() -> publisher.apply(message), ApiFutures::runCallback)
+        CompletableFuture.supplyAsync(() -> publisher.apply(message), ApiStages::runCallback)
             .thenCompose(Function.identity())
             .whenComplete(
                 (done, failure) -> {
                   publishing.release();
                   if (failure != null && !closed) {
-                    warn("a message was not published: " + ApiFutures.cause(failure));
+                    warn("a message was not published: " + ApiStages.cause(failure));
                   }
                 });
   }

@@ -17,7 +17,7 @@ import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Deque;
@@ -144,7 +144,7 @@ final class DurableChannel implements Channel {
     Endpoint author =
         start.apply(builder -> configure(builder).seeds(keepers.toArray(String[]::new)));
     try {
-      var unused = Blocking.join(topicAt(author.peer()).publish(message));
+      var unused = ApiStages.join(topicAt(author.peer()).publish(message));
     } finally {
       author.release();
     }

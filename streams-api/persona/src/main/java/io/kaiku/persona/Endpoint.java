@@ -19,10 +19,8 @@ import io.kaiku.persona.core.ChannelRoute;
 import io.kaiku.persona.core.Disclosure;
 import io.kaiku.persona.core.SignalEvent;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.datagram.DatagramProtocols;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
 import java.util.Optional;
@@ -48,10 +46,9 @@ final class Endpoint {
 
   /** Wraps a running peer, with the caller as its only user. */
   Endpoint(Peer peer) {
-    PeerRuntime runtime = PeerAccess.runtimeOf(peer);
     this.peer = peer;
-    this.handle = runtime.handle();
-    this.holePunching = runtime.protocols().nat().holePunching();
+    this.handle = PeerAccess.handleOf(peer);
+    this.holePunching = PeerAccess.natOf(peer).holePunching();
   }
 
   Peer peer() {
@@ -64,10 +61,6 @@ final class Endpoint {
 
   Swarm swarm() {
     return handle.swarm();
-  }
-
-  DatagramProtocols datagrams() {
-    return PeerAccess.runtimeOf(peer).datagrams();
   }
 
   Tools tools() {
@@ -119,7 +112,7 @@ final class Endpoint {
 
   /** Determines the candidates for a hole punch, of which a door has none. Blocks for up to 3 s. */
   LocalCandidates candidates() {
-    return Blocking.join(holePunching.localCandidates(tools().random()));
+    return ApiStages.join(holePunching.localCandidates(tools().random()));
   }
 
   /**
@@ -135,7 +128,7 @@ final class Endpoint {
       return new SignalledOutcome(
           local.token(), new Connect(List.of(), local.token(), false), false);
     }
-    return Blocking.join(
+    return ApiStages.join(
         holePunching.signal(
             new SignalledConnect(
                 remote, role, local, connect.get(), disclosed.rttMs(), route.maxDelayMs())));

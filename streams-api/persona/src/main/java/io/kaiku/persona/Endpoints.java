@@ -8,8 +8,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
 import java.io.IOException;
@@ -264,7 +263,7 @@ final class Endpoints {
       if (old == null) {
         throw portInUse;
       }
-      Blocking.join(old.endpoint.peer().stop());
+      ApiStages.join(old.endpoint.peer().stop());
       return new Transport();
     }
   }
@@ -287,7 +286,7 @@ final class Endpoints {
   }
 
   private void rotateInBackground(Transport old) {
-    ApiFutures.runCallback(
+    ApiStages.runCallback(
         () -> {
           rotation.lock();
           try {
@@ -313,7 +312,7 @@ final class Endpoints {
       var unused = draining.remove().peer().stop();
     }
     draining.add(old.endpoint);
-    var deadline = alarms.in(DRAIN_MS, () -> ApiFutures.runCallback(peer::close));
+    var deadline = alarms.in(DRAIN_MS, () -> ApiStages.runCallback(peer::close));
     var unused = peer.stopped().whenComplete((done, failure) -> deadline.close());
     old.endpoint.release();
   }
@@ -328,6 +327,6 @@ final class Endpoints {
     } finally {
       rotation.unlock();
     }
-    running.stream().map(endpoint -> endpoint.peer().stop()).toList().forEach(Blocking::join);
+    running.stream().map(endpoint -> endpoint.peer().stop()).toList().forEach(ApiStages::join);
   }
 }

@@ -9,7 +9,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.datagram.PeerDatagrams;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -123,7 +123,7 @@ public final class Persona implements AutoCloseable {
           checkCall(callee, service, disclose);
           return switchboard.call(callee.signed(), service, disclose);
         },
-        ApiFutures::runCallback);
+        ApiStages::runCallback);
   }
 
   private void checkCall(Card callee, String service, Disclose disclose) {

@@ -9,10 +9,10 @@ import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.persona.core.PersonaKeys;
 import io.kaiku.persona.core.SignedCard;
+import io.kaiku.streams.Addresses;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.PeerBuilder;
-import io.kaiku.streams.internal.AddressParser;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -112,7 +112,7 @@ public final class PersonaBuilder {
   }
 
   private static Multiaddr parseRelay(String text) {
-    Multiaddr relay = AddressParser.parse("doors", text);
+    Multiaddr relay = Addresses.parse("doors", text);
     if (relay.peerId().isEmpty()
         || relay.withoutPeerId().isEmpty()
         || relay.has(Protocol.P2P_CIRCUIT)) {
@@ -129,7 +129,7 @@ public final class PersonaBuilder {
   public PersonaBuilder listen(String... addresses) {
     String[] copy = addresses.clone();
     for (String text : copy) {
-      Multiaddr address = AddressParser.parse("listen", text);
+      Multiaddr address = Addresses.parse("listen", text);
       if (address.port(Protocol.TCP).orElse(0) != 0 || address.port(Protocol.UDP).orElse(0) != 0) {
         LOG.warn(
             "a persona listens on {}, whose fixed port lets observers link its transport"

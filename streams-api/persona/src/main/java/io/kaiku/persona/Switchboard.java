@@ -17,7 +17,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -217,7 +217,7 @@ final class Switchboard implements SignallingModule.Listener {
       case SignalEvent.Offered(SignedOffer offer) -> offers.onOffer(offer);
       case SignalEvent.Requested request -> {
         CallSetup setup = newSetup(request.call(), request.route());
-        ApiFutures.runCallback(() -> answer(request, setup));
+        ApiStages.runCallback(() -> answer(request, setup));
       }
       case SignalEvent.Progress progress ->
           Optional.ofNullable(setups.get(progress.call()))
@@ -287,7 +287,7 @@ final class Switchboard implements SignallingModule.Listener {
               var unused = hasPolicy.await(firstPolicyMs, TimeUnit.MILLISECONDS);
               return Objects.requireNonNull(policy.apply(caller), "the policy has returned null");
             });
-    ApiFutures.runCallback(decision);
+    ApiStages.runCallback(decision);
     try {
       return decision.get(timeoutMs, TimeUnit.MILLISECONDS);
     } catch (ExecutionException | TimeoutException e) {

@@ -20,7 +20,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -244,7 +244,7 @@ class PersonaTest {
               id -> id.contains("dcutr") || id.contains("autonat") || id.contains("/peers/"));
 
       Peer lure = fixture.start(Peer.builder());
-      var key = PeerAccess.runtimeOf(lure).handle().self().identity().publicKey();
+      var key = PeerAccess.handleOf(lure).self().identity().publicKey();
       assertThatThrownBy(
               () -> done(endpoint.dial(new Disclosure(key, Bytes.EMPTY, lure.addresses()))))
           .hasMessageContaining("no reservation");
@@ -271,11 +271,7 @@ class PersonaTest {
         .extracting(RemotePeer::id)
         .containsExactlyInAnyOrder(alice.transport().id(), bob.transport().id());
     assertThat(fixture.server.dataCentre(alice.transport().id())).isEmpty();
-    assertThat(
-            PeerAccess.runtimeOf(fixture.server)
-                .handle()
-                .swarm()
-                .signedRecord(alice.transport().id()))
+    assertThat(PeerAccess.handleOf(fixture.server).swarm().signedRecord(alice.transport().id()))
         .isEqualTo(Bytes.EMPTY);
   }
 

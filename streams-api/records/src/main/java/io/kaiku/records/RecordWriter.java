@@ -8,7 +8,7 @@ import io.kaiku.records.core.RecordEvent;
 import io.kaiku.records.core.SignedEntry;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.RecordException;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.Objects;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
@@ -71,7 +71,7 @@ public final class RecordWriter {
                 .request(id -> new RecordCommand.Read(id, grant.signed.key()))
                 .thenApplyAsync(
                     read -> function.apply(currentValue((RecordEvent.ReadDone) read)),
-                    ApiFutures::runCallback)
+                    ApiStages::runCallback)
                 .thenCompose(this::put));
   }
 

@@ -9,8 +9,7 @@ import io.kaiku.records.core.RecordEvent;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RecordException;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.CompletionStage;
@@ -55,10 +54,9 @@ public final class Records {
    * @throws KaikuException.Misconfigured if the peer was started without {@link #protocol}
    */
   public static Records of(Peer peer) {
-    PeerRuntime runtime = PeerAccess.runtimeOf(peer);
-    for (ProtocolModule<?> custom : runtime.protocols().custom()) {
+    for (ProtocolModule<?> custom : PeerAccess.customModulesOf(peer)) {
       if (custom instanceof RecordModule module) {
-        return new Records(runtime.handle(), module);
+        return new Records(PeerAccess.handleOf(peer), module);
       }
     }
     throw new KaikuException.Misconfigured(

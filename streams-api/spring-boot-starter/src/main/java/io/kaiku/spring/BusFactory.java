@@ -2,8 +2,7 @@ package io.kaiku.spring;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.AssumedNames;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -75,9 +74,7 @@ final class BusFactory {
     customizers.forEach(customizer -> customizer.customize(builder));
     EventBus bus = builder.startBlocking();
     try {
-      AssumedNames names = PeerAccess.assumedNamesOf(bus.peer());
-      settings.assumedNames().forEach(names::add);
-      bus.durableTopics().forEach(names::checkTopic);
+      PeerAccess.assumeNames(bus.peer(), settings.assumedNames(), bus.durableTopics());
       return bus;
     } catch (RuntimeException e) {
       bus.close();

@@ -1,10 +1,10 @@
 package io.kaiku.spring;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
-import io.kaiku.streams.internal.ContentTypeDecoder;
-import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

@@ -4,7 +4,7 @@ import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
 import java.lang.annotation.Annotation;
 import java.util.ArrayList;
@@ -78,9 +78,9 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   public synchronized void stop() {
     if (closing) {
       if (!bus.peer().stopped().toCompletableFuture().isDone()) {
-        PeerAccess.runtimeOf(bus.peer()).drainHandlers(true).join();
+        PeerAccess.drainHandlers(bus.peer()).join();
         // A handler that outlived its beans would fail, and make its event a dead letter.
-        PeerAccess.runtimeOf(bus.peer()).abortDurableConsumers();
+        PeerAccess.durableOf(bus.peer()).abortMembers();
       }
     } else {
       registrations.forEach(Registration::close);

@@ -8,7 +8,7 @@ import io.kaiku.streams.bus.BatchHandler;
 import io.kaiku.streams.bus.JdbcHandler;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
-import io.kaiku.streams.internal.HandlerRole;
+import io.kaiku.streams.internal.spi.HandlerRole;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;

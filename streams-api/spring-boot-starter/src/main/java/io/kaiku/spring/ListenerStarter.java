@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.node.config.TimeParser;
 import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
@@ -15,7 +16,6 @@ import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.TimeParser;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.topic.Subscription;
 import java.lang.reflect.Type;

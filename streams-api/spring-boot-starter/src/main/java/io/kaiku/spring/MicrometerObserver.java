@@ -1,8 +1,8 @@
 package io.kaiku.spring;
 
+import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.TraceParent;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.TraceParent;
-import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.observe.BusObserver;
 import io.micrometer.observation.Observation.Context;
 import io.micrometer.observation.ObservationRegistry;
@@ -81,7 +81,7 @@ final class MicrometerObserver implements BusObserver {
       return value;
     }
     if (destinations.size() >= MAX_TAG_VALUES) {
-      return Observations.OTHER;
+      return MetricNames.OTHER;
     }
     destinations.add(value);
     return value;

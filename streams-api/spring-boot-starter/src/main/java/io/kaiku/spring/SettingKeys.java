@@ -1,6 +1,6 @@
 package io.kaiku.spring;
 
-import static io.kaiku.streams.internal.AssumedNames.uniform;
+import static io.kaiku.node.config.ConfigValues.uniform;
 
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigUtil;

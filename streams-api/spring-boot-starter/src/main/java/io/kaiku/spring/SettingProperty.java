@@ -1,7 +1,7 @@
 package io.kaiku.spring;
 
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.AssumedNames;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -87,7 +87,7 @@ record SettingProperty(String name, List<String> elements, boolean exact, String
     return elements.size() > PREFIX_ELEMENTS.size()
         && elements.stream()
             .limit(PREFIX_ELEMENTS.size())
-            .map(AssumedNames::uniform)
+            .map(ConfigValues::uniform)
             .toList()
             .equals(PREFIX_ELEMENTS);
   }

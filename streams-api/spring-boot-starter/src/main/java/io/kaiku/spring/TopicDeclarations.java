@@ -4,7 +4,7 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -29,7 +29,7 @@ import org.springframework.context.SmartLifecycle;
 final class TopicDeclarations implements SmartLifecycle {
   private static final Logger LOG = LoggerFactory.getLogger(TopicDeclarations.class);
   private static final Executor AFTER_PAUSE =
-      CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS, ApiFutures::runCallback);
+      CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS, ApiStages::runCallback);
 
   /** It is below the phase of {@link TransactionalOutbox}. */
   private static final int PHASE = 0;
@@ -107,7 +107,7 @@ final class TopicDeclarations implements SmartLifecycle {
             (done, failure) ->
                 failures.compute(
                     topic.name(),
-                    (same, earlier) -> failure == null ? null : ApiFutures.cause(failure)))
+                    (same, earlier) -> failure == null ? null : ApiStages.cause(failure)))
         .toCompletableFuture();
   }
 

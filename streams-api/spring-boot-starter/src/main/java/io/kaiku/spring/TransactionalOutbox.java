@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
@@ -8,8 +9,7 @@ import io.kaiku.streams.bus.JdbcOutbox;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.OutboxRelay;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.ContentTypes;
-import io.kaiku.streams.internal.access.KryoLayout;
+import io.kaiku.streams.internal.spi.KryoLayout;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;

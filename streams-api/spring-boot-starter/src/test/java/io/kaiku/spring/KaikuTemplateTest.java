@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.testkit.KaikuExtension;
 import io.micrometer.core.instrument.observation.DefaultMeterObservationHandler;
@@ -26,7 +26,7 @@ class KaikuTemplateTest {
     registry
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(new SimpleMeterRegistry()));
-    var unused = PeerAccess.observationsOf(bus.peer()).install(new MicrometerObserver(registry));
+    var unused = PeerAccess.observe(bus.peer(), new MicrometerObserver(registry));
     return new KaikuTemplate(
         bus, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()));
   }

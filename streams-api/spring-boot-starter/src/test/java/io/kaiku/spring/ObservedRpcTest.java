@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallContext;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.testkit.KaikuExtension;
@@ -76,7 +76,7 @@ class ObservedRpcTest {
   void connect(EventBus warehouse, EventBus shop) {
     registry.observationConfig().observationHandler(recorder());
     for (EventBus bus : List.of(warehouse, shop)) {
-      var unused = PeerAccess.observationsOf(bus.peer()).install(new MicrometerObserver(registry));
+      var unused = PeerAccess.observe(bus.peer(), new MicrometerObserver(registry));
     }
     var unused = warehouse.rpc().serve(Stock.class, new Warehouse());
     stock =

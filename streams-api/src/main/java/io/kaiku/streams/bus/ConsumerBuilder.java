@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.flow.PublisherSource;
+import io.kaiku.streams.internal.spi.HandlerRole;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Subscription;
 import java.time.Duration;

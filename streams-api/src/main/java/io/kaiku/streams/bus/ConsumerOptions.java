@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
-import static io.kaiku.streams.internal.ConsumerDefaults.MAX_COUNT;
-import static io.kaiku.streams.internal.ConsumerDefaults.MAX_DURATION;
+import static io.kaiku.streams.internal.spi.ConsumerDefaults.MAX_COUNT;
+import static io.kaiku.streams.internal.spi.ConsumerDefaults.MAX_DURATION;
 
 import io.kaiku.consumer.OutageException;
 import io.kaiku.consumer.PermanentException;

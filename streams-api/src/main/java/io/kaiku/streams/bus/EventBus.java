@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.streams.rpc.RpcSystem;
 import io.kaiku.streams.rpc.ServiceRules;
@@ -127,7 +127,7 @@ public final class EventBus implements AutoCloseable {
    * once this service has used, found or listed it.
    */
   public boolean isDurable(String topic) {
-    return PeerAccess.durableOf(peer).isDurable(topic);
+    return PeerAccess.runtimeOf(peer).durable().isDurable(topic);
   }
 
   /**
@@ -137,7 +137,7 @@ public final class EventBus implements AutoCloseable {
    */
   public List<String> durableTopics() {
     return Stream.concat(
-            PeerAccess.durableOf(peer).module().configuredTopics(),
+            PeerAccess.durableOf(peer).configuredTopics(),
             peer.topics().stream().map(Topic::name).filter(this::isDurable))
         .distinct()
         .sorted()
@@ -151,7 +151,7 @@ public final class EventBus implements AutoCloseable {
    * eight seconds is a failure too, but a full disk is not.
    */
   public Optional<String> storeFailure() {
-    return PeerAccess.durableOf(peer).module().storeFailure();
+    return PeerAccess.durableOf(peer).storeFailure();
   }
 
   /** Returns the peer ID of this service, which subscribers see as {@link Event#from}. */

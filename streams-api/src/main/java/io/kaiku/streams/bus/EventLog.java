@@ -13,9 +13,9 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.peer.DurableRuntime;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -51,7 +51,7 @@ public class EventLog<T> {
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
-    this.runtime = PeerAccess.durableOf(peer);
+    this.runtime = PeerAccess.runtimeOf(peer).durable();
     this.backend = runtime.module().backendOf(name);
   }
 

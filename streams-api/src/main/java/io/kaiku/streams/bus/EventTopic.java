@@ -4,18 +4,18 @@ import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.services.Services;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.ContentTypes;
-import io.kaiku.streams.internal.access.KryoLayout;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.internal.spi.KryoLayout;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
@@ -90,8 +90,9 @@ public final class EventTopic<T> {
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
-    this.warnIfKept = PeerAccess.durableOf(peer).warningIfKept(topic.name());
-    this.publishing = PeerAccess.observationsOf(peer).point(Kind.PUBLISH, topic.name(), "");
+    this.warnIfKept = PeerAccess.runtimeOf(peer).durable().warningIfKept(topic.name());
+    this.publishing =
+        PeerAccess.runtimeOf(peer).observations().point(Kind.PUBLISH, topic.name(), "");
     this.publisher = new OrderedPublisher<>(topic, this::toPublished);
     String type = Objects.requireNonNullElse(codec.contentType(), "");
     this.contentType =
@@ -244,7 +245,7 @@ public final class EventTopic<T> {
    */
   public DurableTopic<T> durable() {
     publisher.retainRules();
-    PeerAccess.durableOf(peer).module().lists().warnIfUndeclared(name());
+    PeerAccess.durableOf(peer).lists().warnIfUndeclared(name());
     return new DurableTopic<>(this, codec, peer, counters);
   }
 

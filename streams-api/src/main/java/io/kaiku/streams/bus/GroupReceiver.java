@@ -24,8 +24,8 @@ import io.kaiku.services.core.ShareLimit.WhenFull;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
@@ -97,7 +97,7 @@ final class GroupReceiver implements ElementReceiver, QueueGroup.Application<Ele
       throw new KaikuException.Misconfigured(
           "policy", denial.text(), "apply a policy with that line");
     }
-    this.pubSub = PeerAccess.durableOf(topic.peer()).pubSub();
+    this.pubSub = PeerAccess.runtimeOf(topic.peer()).durable().pubSub();
     var filter = GroupFilter.of(application.consumer().options().subjects(), application.role());
     this.group =
         new QueueGroup<>(

@@ -49,7 +49,7 @@ final class LiveApplication<T> {
     return policy;
   }
 
-  /** See {@link io.kaiku.streams.internal.HandlerRole}. */
+  /** See {@link io.kaiku.streams.internal.spi.HandlerRole}. */
   String role() {
     return role;
   }

@@ -4,7 +4,7 @@ import io.kaiku.consumer.FailureLog;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.streams.internal.Element;
-import io.kaiku.streams.internal.OwnEventFilter;
+import io.kaiku.streams.internal.spi.OwnEventFilter;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
 import io.kaiku.streams.topic.FlowReceiver;

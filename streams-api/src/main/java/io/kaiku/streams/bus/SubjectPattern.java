@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.ConsumerDefaults;
+import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import java.util.Arrays;
 import java.util.List;
 

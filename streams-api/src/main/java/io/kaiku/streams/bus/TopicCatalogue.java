@@ -9,8 +9,8 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -56,7 +56,7 @@ public final class TopicCatalogue {
 
   TopicCatalogue(Peer peer) {
     this.peer = peer;
-    this.module = PeerAccess.durableOf(peer).module();
+    this.module = PeerAccess.durableOf(peer);
     this.client = module.catalogue();
   }
 

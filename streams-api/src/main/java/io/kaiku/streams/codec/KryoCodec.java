@@ -13,7 +13,7 @@ import io.kaiku.json.JavaTypes;
 import io.kaiku.json.JsonErrors;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.kernel.text.ContentTypes;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;

@@ -4,7 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.kernel.text.ContentTypes;
 
 /** The codec of {@link Codec#protobuf}. */
 final class ProtobufCodec<T extends MessageLite> implements Codec<T> {

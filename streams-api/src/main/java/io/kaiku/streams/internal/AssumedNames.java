@@ -2,12 +2,11 @@ package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 
 /**
  * The names of topics, services and groups in the settings whose spelling is assumed, because an
@@ -15,7 +14,6 @@ import java.util.regex.Pattern;
  * the variable's access list would not apply, so that use is refused. Thread-safe.
  */
 public final class AssumedNames {
-  private static final Pattern PUNCTUATION = Pattern.compile("[^\\p{L}\\p{N}]");
 
   private record Assumption(List<String> path, String variable) {}
 
@@ -26,11 +24,6 @@ public final class AssumedNames {
   public AssumedNames(Config kaiku) {
     this.kaiku = kaiku;
     this.misspelt = new MisspeltNames(kaiku);
-  }
-
-  /** Returns a name in lower case and without punctuation. */
-  public static String uniform(String name) {
-    return PUNCTUATION.matcher(name).replaceAll("").toLowerCase(Locale.ROOT);
   }
 
   /**
@@ -92,6 +85,6 @@ public final class AssumedNames {
   }
 
   private static List<String> uniformPath(List<String> path) {
-    return path.stream().map(AssumedNames::uniform).toList();
+    return path.stream().map(ConfigValues::uniform).toList();
   }
 }

@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
+import io.kaiku.node.config.TimeParser;
 import java.time.Duration;
 import java.util.regex.Pattern;
 

@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.node.config.ConfigValues;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -70,7 +71,7 @@ final class MisspeltNames {
    */
   private static boolean isSimilar(String configured, String used) {
     return Spelling.closestMatch(
-                AssumedNames.uniform(used), List.of(AssumedNames.uniform(configured)))
+                ConfigValues.uniform(used), List.of(ConfigValues.uniform(configured)))
             .isPresent()
         || Mailbox.topicFor(configured).equals(used)
         || ((configured.endsWith("*") || configured.endsWith(">"))

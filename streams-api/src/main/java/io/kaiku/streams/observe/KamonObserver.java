@@ -1,7 +1,7 @@
 package io.kaiku.streams.observe;
 
+import io.kaiku.node.metrics.TraceParent;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.TraceParent;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;

@@ -1,8 +1,8 @@
 package io.kaiku.streams.observe;
 
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.metrics.TraceParent;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.TraceParent;
 import io.opentelemetry.api.OpenTelemetry;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanBuilder;

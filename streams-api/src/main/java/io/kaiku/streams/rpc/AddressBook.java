@@ -6,7 +6,7 @@ import io.kaiku.services.Services;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -1,5 +1,6 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.CallRequest;
 import io.kaiku.services.call.ClientCall;
@@ -9,7 +10,6 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.observe.BusObserver.Kind;

@@ -1,6 +1,7 @@
 package io.kaiku.streams.rpc;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.core.Status;
@@ -8,7 +9,6 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.BlockingSubscriber;
 import io.kaiku.streams.internal.flow.PullSubscription;
-import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +37,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
     MethodShape shape = methods.get(call.method());
     var served = new ServedCall(call, handle);
     served.run(
-        handle.point(Kind.SERVE, shape == null ? Observations.OTHER : shape.name()),
+        handle.point(Kind.SERVE, shape == null ? MetricNames.OTHER : shape.name()),
         () -> dispatch(served, shape),
         handle::onHandlerFailed);
   }

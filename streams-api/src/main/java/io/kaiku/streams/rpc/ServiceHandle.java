@@ -25,10 +25,10 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationPoint;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import java.time.Duration;
 import java.util.List;
@@ -85,7 +85,7 @@ final class ServiceHandle {
     this.serving = claim.permission();
     this.calling = new Permission(Right.CALL, name);
     this.services = PeerAccess.servicesOf(peer);
-    this.observations = PeerAccess.observationsOf(peer);
+    this.observations = PeerAccess.runtimeOf(peer).observations();
     PeerAccess.assumedNamesOf(peer).check("services", "access", name);
     Map<String, List<String>> configured =
         services.settings().access().getOrDefault(name, Map.of());

@@ -9,7 +9,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -21,25 +20,20 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SingleEventPublisher {
 
-  /**
-   * The result of one event.
-   *
-   * @param handed its message ID and recipients
-   * @param epoch the epoch of its stream; empty for a plain event
-   * @param sequence its number in that stream; 0 for a plain event
-   */
-  public record Result(Handed handed, String epoch, long sequence) {}
+  /** Creates the result of an event. A plain event has an empty epoch and the sequence number 0. */
+  public interface ResultFactory<R> {
+    R create(Handed handed, String epoch, long sequence);
+  }
 
   private SingleEventPublisher() {}
 
   /** Publishes an event without blocking. The stage fails as that of {@link Topic#publish} does. */
-  public static CompletionStage<Result> publish(
+  public static <R> CompletionStage<R> publish(
       Topic topic,
-      String key,
-      String subject,
-      Map<String, String> headers,
+      EventAttributes attributes,
       Bytes payload,
-      boolean traced) {
+      boolean traced,
+      ResultFactory<R> results) {
     Registration use;
     try {
       use = topic.manager().registry().use(topic, true);
@@ -47,7 +41,7 @@ public final class SingleEventPublisher {
       return CompletableFuture.failedFuture(conflict);
     }
     try {
-      var entry = new Batch.Entry(new EventAttributes(key, subject, headers).encode(), payload);
+      var entry = new Batch.Entry(attributes.encode(), payload);
       BatchPublisher.SingleEvent sent =
           topic.manager().pubSub().batches().publishAlone(topic.name(), entry, traced);
       return sent.result()
@@ -57,7 +51,7 @@ public final class SingleEventPublisher {
                 if (failure != null) {
                   throw Topic.publishFailure(topic.name(), ApiFutures.cause(failure));
                 }
-                return toResult(result, sent.batch());
+                return toResult(result, sent.batch(), results);
               });
     } catch (RuntimeException e) {
       use.close();
@@ -65,9 +59,10 @@ public final class SingleEventPublisher {
     }
   }
 
-  private static Result toResult(PublishResult result, @Nullable Batch batch) {
+  private static <R> R toResult(
+      PublishResult result, @Nullable Batch batch, ResultFactory<R> results) {
     if (batch == null) {
-      return new Result(Topic.toHanded(result), "", 0);
+      return results.create(Topic.toHanded(result), "", 0);
     }
     var handed =
         new Handed(
@@ -75,6 +70,6 @@ public final class SingleEventPublisher {
             result.acknowledged(),
             result.sent(),
             result.remoteDataCentres());
-    return new Result(handed, batch.stream().epoch().hex(), batch.first());
+    return results.create(handed, batch.stream().epoch().hex(), batch.first());
   }
 }

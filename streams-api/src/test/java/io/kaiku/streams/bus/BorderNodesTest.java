@@ -18,7 +18,7 @@ import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.LoadBalancer;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
@@ -373,8 +373,7 @@ class BorderNodesTest {
   }
 
   private static Multiaddr addressOf(EventBus bus) {
-    return PeerAccess.runtimeOf(bus.peer())
-        .handle()
+    return PeerAccess.handleOf(bus.peer())
         .self()
         .listenAddresses()
         .getFirst()
@@ -382,11 +381,11 @@ class BorderNodesTest {
   }
 
   private static Swarm swarmOf(EventBus bus) {
-    return PeerAccess.runtimeOf(bus.peer()).handle().swarm();
+    return PeerAccess.handleOf(bus.peer()).swarm();
   }
 
   private static BorderStatus statusOf(EventBus bus) {
-    return PeerAccess.runtimeOf(bus.peer()).protocols().nat().borderStatus();
+    return PeerAccess.natOf(bus.peer()).borderStatus();
   }
 
   private static void awaitLinks(EventBus bus, int count) {

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
@@ -22,8 +22,7 @@ class CompressionTest {
   private static final String EVENT = "{\"status\":\"paid\"}".repeat(20_000);
 
   private static long bytesSent(EventBus from, EventBus to) {
-    return PeerAccess.runtimeOf(from.peer())
-        .handle()
+    return PeerAccess.handleOf(from.peer())
         .swarm()
         .peer(to.peer().id())
         .orElseThrow()

@@ -6,7 +6,7 @@ import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
@@ -129,7 +129,8 @@ class DurableAccessTest {
 
     Orders.publish(writer, 1, 1);
 
-    assertThat(PeerAccess.durableOf(keeper.peer()).pubSub().topicConfig("orders").access())
+    assertThat(
+            PeerAccess.runtimeOf(keeper.peer()).durable().pubSub().topicConfig("orders").access())
         .isEqualTo(new TopicAccess(ids(writer), ids(keeper)));
     assertThat(Orders.replay(keeper)).containsExactly(1);
     assertThat(Orders.failureOf(Orders.of(writer).status())).hasMessageContaining("access list");
@@ -302,7 +303,7 @@ class DurableAccessTest {
     topics.forEach(topic -> Poll.done(topic.ready(2, Duration.ofMinutes(1))));
     Poll.until(
         "the keepers know each other",
-        () -> PeerAccess.durableOf(first.peer()).module().isKeeper("orders", second.peer().id()));
+        () -> PeerAccess.durableOf(first.peer()).isKeeper("orders", second.peer().id()));
 
     joined.close();
 

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.DurableException;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
@@ -95,7 +95,7 @@ class DurableActorCrashTest {
     Set<Integer> handled = ConcurrentHashMap.newKeySet();
     Poll.done(
         Orders.of(shop).consumer("billing").start(message -> handled.add(message.value())).ready());
-    Object heartbeat = field(PeerAccess.durableOf(shop.peer()).module(), "heartbeat");
+    Object heartbeat = field(PeerAccess.durableOf(shop.peer()), "heartbeat");
     Poll.until("the consumer is renewed", () -> renewedSlot(heartbeat).isPresent());
     Poll.done(Orders.of(keeper).publish(7));
     Poll.until("it handles an event", () -> handled.contains(7));
@@ -111,7 +111,7 @@ class DurableActorCrashTest {
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "", keeper);
     Poll.done(Orders.of(shop).consumer("billing").start(message -> {}).ready());
-    Object joins = field(PeerAccess.durableOf(shop.peer()).module(), "joins");
+    Object joins = field(PeerAccess.durableOf(shop.peer()), "joins");
     Poll.until("the first turn has ended", () -> !hasTurns(joins));
     keeper.close();
     Poll.until("the consumer has another turn", () -> hasTurns(joins));

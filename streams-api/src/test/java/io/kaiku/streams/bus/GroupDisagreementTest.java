@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.HandlerRole;
+import io.kaiku.streams.internal.spi.HandlerRole;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;

@@ -13,7 +13,7 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
@@ -153,8 +153,7 @@ class KeeperGroupPeersTest {
     assertThat(volumes.get(ids.getLast()).resolve("group-log")).doesNotExist();
     assertThat(keepers.values())
         .allSatisfy(
-            keeper ->
-                assertThat(PeerAccess.durableOf(keeper.peer()).module().keeperProblem()).isEmpty());
+            keeper -> assertThat(PeerAccess.durableOf(keeper.peer()).keeperProblem()).isEmpty());
   }
 
   @ParameterizedTest
@@ -180,7 +179,7 @@ class KeeperGroupPeersTest {
       Poll.done(catalogueOf(shop).found(hung, new GroupPlan(places, "preferred"), text -> {}));
       Poll.done(declare(shop, "orders"));
       Traffic before = isIdle ? null : new Traffic(shop);
-      var module = PeerAccess.durableOf(keepers.get(hung).peer()).module();
+      var module = PeerAccess.durableOf(keepers.get(hung).peer());
 
       database.signal("STOP");
 

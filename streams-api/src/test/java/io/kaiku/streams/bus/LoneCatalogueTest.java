@@ -13,7 +13,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
@@ -228,7 +228,7 @@ class LoneCatalogueTest {
     // A relay waits only a second for an offer, and then confirms the event.
     Poll.until(
         "the relay has the keeper's offer",
-        PeerAccess.durableOf(relay.peer()).module().catalogue()::knowsCatalogue);
+        PeerAccess.durableOf(relay.peer()).catalogue()::knowsCatalogue);
     relay.topic("orders", Codec.utf8()).subscribe(event -> {});
     EventBus device =
         BUSES.start("eu", "uplink.relays = [\"" + relay.peer().addresses().getFirst() + "\"]");

@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.Poll;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -49,10 +49,7 @@ class OrderedJdbcPositionsTest extends JdbcPositionsTest {
     awaitCaughtUp(keeper);
 
     Poll.done(
-        PeerAccess.durableOf(keeper.peer())
-            .module()
-            .catalogue()
-            .convert("orders", false, progress -> {}));
+        PeerAccess.durableOf(keeper.peer()).catalogue().convert("orders", false, progress -> {}));
     Poll.done(orders.publish(3, Meta.key("one").eventId("third")));
     publishWithOneKey(4);
     awaitCaughtUp(keeper);

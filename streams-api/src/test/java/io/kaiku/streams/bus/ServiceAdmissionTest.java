@@ -8,7 +8,7 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.trust.CertificateAuthority;
@@ -179,8 +179,7 @@ class ServiceAdmissionTest {
     List<String> seen = listen(admin);
     CertificateAuthority next = ServiceNetwork.newAuthority();
     var connection =
-        PeerAccess.runtimeOf(orders.peer())
-            .handle()
+        PeerAccess.handleOf(orders.peer())
             .swarm()
             .peer(admin.peer().id())
             .orElseThrow()
@@ -204,8 +203,7 @@ class ServiceAdmissionTest {
     Poll.until("all events have arrived", () -> seen.size() == 6);
     assertThat(trustOf(orders).certificate().authority()).isEqualTo(next.root().chain().getFirst());
     assertThat(
-            PeerAccess.runtimeOf(orders.peer())
-                .handle()
+            PeerAccess.handleOf(orders.peer())
                 .swarm()
                 .peer(admin.peer().id())
                 .orElseThrow()

@@ -6,7 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;

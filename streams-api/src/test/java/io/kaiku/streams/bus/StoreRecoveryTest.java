@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.internal.store.EventStores;
+import io.kaiku.streams.internal.spi.EventStores;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;

@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.KeeperGroups;
 import io.kaiku.streams.testing.Poll;
 import java.sql.Connection;
 import java.sql.SQLException;

@@ -2,9 +2,9 @@ package io.kaiku.streams.codec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.ContentTypes;
-import io.kaiku.streams.internal.access.KryoLayout;
+import io.kaiku.streams.internal.spi.KryoLayout;
 import io.kaiku.streams.testing.CapturedLog;
 import java.util.List;
 import java.util.Map;

@@ -12,8 +12,8 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
@@ -250,8 +250,7 @@ class PeerDatagramsTest {
       bob.acceptDatagrams(flow -> {}, "/echo");
       Poll.done(alice.connect(bob.addresses().getFirst()));
       var quic = Multiaddr.of("/ip4/127.0.0.1/udp/" + silent.getLocalPort() + "/quic-v1");
-      PeerAccess.runtimeOf(alice)
-          .handle()
+      PeerAccess.handleOf(alice)
           .peerstore()
           .update(
               (store, nowMs) ->

@@ -14,7 +14,7 @@ import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.hostile.harness.SmallHeapPeer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.Poll;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -194,10 +194,10 @@ class BorderCapacityTest {
   }
 
   private static Swarm swarmOf(Peer peer) {
-    return PeerAccess.runtimeOf(peer).handle().swarm();
+    return PeerAccess.handleOf(peer).swarm();
   }
 
   private static BorderStatus statusOf(Peer peer) {
-    return PeerAccess.runtimeOf(peer).protocols().nat().borderStatus();
+    return PeerAccess.natOf(peer).borderStatus();
   }
 }

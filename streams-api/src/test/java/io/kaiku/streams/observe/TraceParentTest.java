@@ -2,7 +2,7 @@ package io.kaiku.streams.observe;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.internal.TraceParent;
+import io.kaiku.node.metrics.TraceParent;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanContext;
 import io.opentelemetry.api.trace.propagation.W3CTraceContextPropagator;

@@ -7,7 +7,7 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.hostile.harness.KamonCounters;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import java.util.List;

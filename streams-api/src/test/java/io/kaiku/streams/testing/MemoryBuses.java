@@ -3,7 +3,7 @@ package io.kaiku.streams.testing;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -55,7 +55,7 @@ public final class MemoryBuses implements AutoCloseable {
   public void stopAll() {
     // Consumers need their keepers for a last commit.
     started.stream()
-        .filter(bus -> !PeerAccess.durableOf(bus.peer()).module().isKeeper())
+        .filter(bus -> !PeerAccess.durableOf(bus.peer()).isKeeper())
         .map(EventBus::stop)
         .toList()
         .forEach(Poll::done);

@@ -6,8 +6,8 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
+import io.kaiku.streams.Addresses;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.telemetry.core.AggregatorConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ public final class AggregatorDescriptor {
   public static AggregatorDescriptor of(Identity key, String address) {
     try {
       return new AggregatorDescriptor(
-          AggregatorConfig.of(key, AddressParser.parse("address", address)));
+          AggregatorConfig.of(key, Addresses.parse("address", address)));
     } catch (MalformedException e) {
       throw new KaikuException.Misconfigured(
           "aggregator", String.valueOf(e.getMessage()), "correct the key or the address", e);

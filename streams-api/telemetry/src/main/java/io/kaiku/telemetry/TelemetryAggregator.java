@@ -6,7 +6,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.telemetry.actor.RunningRole;
 import io.kaiku.telemetry.core.AggregatorKeys;
 import io.kaiku.telemetry.core.TelemetryEvent.LeaderState;
@@ -43,7 +43,7 @@ public final class TelemetryAggregator implements AutoCloseable {
   public static TelemetryAggregator start(Peer peer, List<TelemetryTask> tasks) {
     var aggregator = new TelemetryAggregator(List.copyOf(tasks));
     TelemetryTask.checkAll(aggregator.tasks);
-    PeerHandle handle = PeerAccess.runtimeOf(peer).handle();
+    PeerHandle handle = PeerAccess.handleOf(peer);
     if (handle.dataFolder().isEmpty()) {
       throw new KaikuException.Misconfigured(
           DataDirectoryFormat.SETTING,

@@ -3,7 +3,7 @@ package io.kaiku.telemetry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.telemetry.actor.RunningRole;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -115,7 +115,7 @@ public final class TelemetryReporter implements AutoCloseable {
       TelemetryTask.checkAll(tasks);
       return new TelemetryReporter(
           RunningRole.reporter(
-              PeerAccess.runtimeOf(peer).handle(),
+              PeerAccess.handleOf(peer),
               tasks.stream().map(TelemetryTask::config).toList(),
               Map.copyOf(measurements)));
     }

@@ -17,7 +17,7 @@ import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
@@ -240,7 +240,6 @@ public final class TestNetwork implements AutoCloseable {
     Peer founder = keepers.getFirst().peer();
     await(
         PeerAccess.durableOf(founder)
-            .module()
             .catalogue()
             .found(founder.id(), new GroupPlan(places, ""), progress -> {}),
         "founding the keeper group");
@@ -310,7 +309,7 @@ public final class TestNetwork implements AutoCloseable {
     // The stop would wait for the handlers that are running.
     await(handleOf(member).stop(), "killing " + name);
     // A successor needs the store before that stop has ended.
-    PeerAccess.durableOf(member.peer()).module().close();
+    PeerAccess.durableOf(member.peer()).close();
     var unused = member.peer().stop();
     forget(member);
   }
@@ -444,7 +443,7 @@ public final class TestNetwork implements AutoCloseable {
     }
     try {
       // A consumer whose keepers have gone would wait until its last commit times out.
-      stopAll(peers.stream().filter(peer -> !PeerAccess.durableOf(peer).module().isKeeper()));
+      stopAll(peers.stream().filter(peer -> !PeerAccess.durableOf(peer).isKeeper()));
       stopAll(peers.stream());
     } finally {
       system.terminate();

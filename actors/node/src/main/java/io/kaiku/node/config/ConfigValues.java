@@ -4,9 +4,12 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import java.util.regex.Pattern;
 
 /** Reads settings of types that {@link Config} does not check, and names the setting in errors. */
 public final class ConfigValues {
+  private static final Pattern PUNCTUATION = Pattern.compile("[^\\p{L}\\p{N}]");
 
   /** Parses one list element. */
   public interface Parser<V> {
@@ -44,5 +47,10 @@ public final class ConfigValues {
           prefix + key + " must be below 2 GiB, but is " + bytes + " bytes");
     }
     return (int) bytes;
+  }
+
+  /** Returns a name in lower case and without punctuation, as an environment variable has it. */
+  public static String uniform(String name) {
+    return PUNCTUATION.matcher(name).replaceAll("").toLowerCase(Locale.ROOT);
   }
 }

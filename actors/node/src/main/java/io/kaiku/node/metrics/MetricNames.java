@@ -44,6 +44,8 @@ import io.kaiku.kernel.error.ErrorCode;
  * </table>
  */
 public final class MetricNames {
+  /** The value of a tag that stands for any other topic, subscription or method. */
+  public static final String OTHER = "_other";
 
   /** Counter of named events; tags {@code peer}, {@code module}, {@code event}. */
   public static final String EVENTS = "kaiku.events";

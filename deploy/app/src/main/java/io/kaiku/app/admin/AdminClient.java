@@ -9,7 +9,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.peer.ProxyMode;
-import io.kaiku.streams.internal.peer.SiteMap;
+import io.kaiku.streams.internal.spi.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import java.io.BufferedReader;
 import java.io.IOException;

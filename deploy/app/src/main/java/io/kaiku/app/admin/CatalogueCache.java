@@ -5,7 +5,7 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.TopicCatalogue;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.KeeperGroups;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -5,7 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
-import io.kaiku.streams.internal.ConsumerDefaults;
+import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;

@@ -9,9 +9,9 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.TopicCatalogue;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.store.GroupReport;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.GroupReport;
+import io.kaiku.streams.internal.spi.KeeperGroups;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -36,7 +36,7 @@ final class Management {
           JsonFields.document()
               .put(
                   "topics",
-                  Blocking.join(catalogue.list()).stream().map(TopicFormat::summary).toList());
+                  ApiStages.join(catalogue.list()).stream().map(TopicFormat::summary).toList());
       case SHOW_TOPIC -> TopicFormat.complete(find(topic));
       case CREATE_TOPIC -> create(topic, given);
       case CHANGE_TOPIC -> change(topic, given);
@@ -66,7 +66,7 @@ final class Management {
   }
 
   private TopicDefinition find(String name) {
-    return Blocking.join(catalogue.find(name)).orElseThrow(() -> missing(name));
+    return ApiStages.join(catalogue.find(name)).orElseThrow(() -> missing(name));
   }
 
   private static HttpCall.Rejected missing(String name) {
@@ -80,14 +80,14 @@ final class Management {
    */
   private JsonFields create(String name, HttpParameters given) {
     TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));
-    Optional<TopicDefinition> before = Blocking.join(catalogue.find(name));
+    Optional<TopicDefinition> before = ApiStages.join(catalogue.find(name));
     // On Kafka and with sites, declaring an existing topic completes an interrupted creation.
     List<String> sites = before.map(TopicDefinition::sites).orElse(List.of());
     TopicDefinition existing =
         sites.isEmpty()
             ? TopicDefinition.of(name)
             : TopicDefinition.of(name).withSites(sites.toArray(String[]::new));
-    var unused = Blocking.join(catalogue.declare(before.isEmpty() ? wanted : existing));
+    var unused = ApiStages.join(catalogue.declare(before.isEmpty() ? wanted : existing));
     TopicDefinition topic = before.orElseGet(() -> find(name));
     // Another creation may have come first. Kafka adjusts the values, so they do not show that.
     boolean matches =
@@ -118,7 +118,7 @@ final class Management {
       groups.forceSites(name, sites);
     }
     return TopicFormat.complete(
-            Blocking.join(catalogue.change(name, topic -> TopicFormat.apply(given, topic))))
+            ApiStages.join(catalogue.change(name, topic -> TopicFormat.apply(given, topic))))
         .put("result", "changed");
   }
 
@@ -133,7 +133,7 @@ final class Management {
       return contentOf(name);
     }
     boolean existed =
-        isInSite ? groups.deleteInSite(name, site) : Blocking.join(catalogue.delete(name));
+        isInSite ? groups.deleteInSite(name, site) : ApiStages.join(catalogue.delete(name));
     return JsonFields.document().put("name", name).put("result", existed ? "deleted" : "absent");
   }
 
@@ -154,7 +154,7 @@ final class Management {
       return result.put("sites", topic.sites()); // Each has other subscriptions.
     }
     try {
-      LogStatus status = Blocking.join(bus.topic(name, Codec.bytes()).durable().status());
+      LogStatus status = ApiStages.join(bus.topic(name, Codec.bytes()).durable().status());
       return result
           .put(
               "events",

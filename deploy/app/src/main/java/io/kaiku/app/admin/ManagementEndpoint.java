@@ -2,7 +2,7 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.KeeperGroups;
 import java.util.List;
 
 /** Serves {@link ManagementRequest}s. Listings may need no token, so they have their own limit. */

@@ -9,7 +9,7 @@ import io.kaiku.nats.NatsGateway;
 import io.kaiku.nats.NatsGatewayBuilder;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -7,9 +7,8 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.peer.ServiceMap;
-import io.kaiku.streams.internal.peer.SiteMap;
+import io.kaiku.streams.internal.spi.ServiceMap;
+import io.kaiku.streams.internal.spi.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.OverlayDetails;
 import io.kaiku.streams.overlay.OverlayMonitor;
@@ -61,9 +60,8 @@ final class OverlayCache {
       subscriptions =
           List.of(
               peer.overlay().watchWithDetails(this::onSnapshot),
-              PeerAccess.runtimeOf(peer).watchSites(latest -> sites = latest),
-              PeerAccess.runtimeOf(peer)
-                  .watchServices(this::serviceOf, latest -> services = latest));
+              SiteMap.watch(peer, latest -> sites = latest),
+              ServiceMap.watch(peer, this::serviceOf, latest -> services = latest));
       CompletableFuture.delayedExecutor(WARM_UP_MS, TimeUnit.MILLISECONDS)
           .execute(this::onWarmedUp);
     }

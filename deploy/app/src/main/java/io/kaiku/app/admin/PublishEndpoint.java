@@ -4,17 +4,12 @@ import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.metrics.TraceParent;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.Meta;
-import io.kaiku.streams.internal.TraceParent;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.observe.RunningOperation;
-import io.kaiku.streams.observe.BusObserver.Kind;
-import io.kaiku.streams.topic.SingleEventPublisher;
-import io.kaiku.streams.topic.Topic;
+import io.kaiku.streams.internal.spi.ObservedPublish;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -34,20 +29,10 @@ final class PublishEndpoint {
 
   void serve(HttpCall call) {
     boolean traced = call.parameters().flag("traced");
-    Topic topic = peer.topic(call.variable());
-    RunningOperation operation =
-        PeerAccess.observationsOf(peer)
-            .point(Kind.PUBLISH, topic.name(), "")
-            .start(traceHeaders(call));
-    BiFunction<Bytes, Meta, CompletionStage<SingleEventPublisher.Result>> publisher =
-        (payload, meta) -> {
-          // Only replacing keeps the event within its limits.
-          var headers = new LinkedHashMap<>(meta.headers());
-          operation.context().forEach(headers::replace);
-          return SingleEventPublisher.publish(
-              topic, meta.key(), meta.subject(), headers, payload, traced);
-        };
-    call.respondWith(operation.endWith(() -> publish(call, publisher)).thenCompose(this::response));
+    var event = new ObservedPublish(peer, peer.topic(call.variable()), traceHeaders(call));
+    BiFunction<Bytes, Meta, CompletionStage<ObservedPublish.Result>> publisher =
+        (payload, meta) -> event.send(meta.key(), meta.subject(), meta.headers(), payload, traced);
+    call.respondWith(event.endWith(() -> publish(call, publisher)).thenCompose(this::response));
   }
 
   /** Returns the trace context of a request, from its query or else from its headers. */
@@ -116,7 +101,7 @@ final class PublishEndpoint {
     return state.isEmpty() ? List.of(parent) : List.of(parent, "tracestate=" + state);
   }
 
-  private CompletionStage<JsonFields> response(SingleEventPublisher.Result result) {
+  private CompletionStage<JsonFields> response(ObservedPublish.Result result) {
     var handed = result.handed();
     boolean ordered = result.sequence() > 0;
     return peer.dataCentres(handed)

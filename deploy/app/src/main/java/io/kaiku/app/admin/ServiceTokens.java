@@ -7,7 +7,7 @@ import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.PeerTrust;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package io.kaiku.app.admin;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Observation;
 import java.time.Duration;
 import kamon.Kamon;
@@ -71,8 +71,8 @@ final class Telemetry implements AutoCloseable {
       traces = new TraceExporter(peer, System.getenv(), config);
     }
     var unused =
-        PeerAccess.observationsOf(peer)
-            .install(traces == null ? operation -> Observation.NONE : traces.observer());
+        PeerAccess.observe(
+            peer, traces == null ? operation -> Observation.NONE : traces.observer());
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.kaiku.app.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.streams.internal.peer.SiteMap;
+import io.kaiku.streams.internal.spi.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.Overlay.Link;
 import io.kaiku.streams.overlay.Overlay.Member;

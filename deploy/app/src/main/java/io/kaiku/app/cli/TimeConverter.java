@@ -1,7 +1,7 @@
 package io.kaiku.app.cli;
 
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.streams.internal.TimeParser;
+import io.kaiku.node.config.TimeParser;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;

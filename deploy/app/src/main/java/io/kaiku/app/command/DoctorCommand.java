@@ -9,13 +9,13 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.Addresses;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PingSummary;
 import io.kaiku.streams.Standby;
-import io.kaiku.streams.internal.AddressParser;
-import io.kaiku.streams.internal.store.GroupReport;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.GroupReport;
+import io.kaiku.streams.internal.spi.KeeperGroups;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -61,7 +61,7 @@ public final class DoctorCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     Optional<Multiaddr> target =
-        Optional.ofNullable(address).map(text -> AddressParser.parse("ADDR", text));
+        Optional.ofNullable(address).map(text -> Addresses.parse("ADDR", text));
     var report = new DoctorReport(outputOptions.output());
     var host = new HostChecks(report);
     host.checkClock();

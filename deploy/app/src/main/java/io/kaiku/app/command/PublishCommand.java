@@ -28,9 +28,9 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.KeeperGroups;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileDescriptor;
@@ -226,7 +226,7 @@ public final class PublishCommand implements Callable<Integer> {
   /** Waits for a subscriber, and returns the failure if none appears in time. */
   private Optional<RuntimeException> awaitSubscriber(Peer peer, EventTopic<Bytes> target) {
     try {
-      var unused = Blocking.join(target.ready(1, wait));
+      var unused = ApiStages.join(target.ready(1, wait));
       return Optional.empty();
     } catch (KaikuException.NotReady notReady) {
       if (uplink.isSet()) {
@@ -251,7 +251,7 @@ public final class PublishCommand implements Callable<Integer> {
     try {
       return bus.isDurable(topic)
           || (new KeeperGroups(peer).isAnyKnown()
-              && Blocking.join(bus.catalogue().find(topic)).isPresent());
+              && ApiStages.join(bus.catalogue().find(topic)).isPresent());
     } catch (KaikuException e) {
       return false;
     }

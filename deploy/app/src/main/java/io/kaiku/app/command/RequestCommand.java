@@ -13,7 +13,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.Replies;
 import io.kaiku.streams.rpc.RequestTopic;
@@ -95,8 +95,8 @@ public final class RequestCommand implements Callable<Integer> {
           EventBus.of(live.peer()).requests(subject, Codec.bytes(), Codec.bytes());
       try {
         return all
-            ? printAll(Blocking.join(topic.requestAll(request, call)), output)
-            : print(Blocking.join(topic.request(request, call)), output);
+            ? printAll(ApiStages.join(topic.requestAll(request, call)), output)
+            : print(ApiStages.join(topic.request(request, call)), output);
       } catch (CallException failure) {
         options.throwIfSeedsAreDown(live.peer());
         throw new CommandException(

@@ -2,9 +2,8 @@ package io.kaiku.app.command;
 
 import io.kaiku.app.command.DoctorReport.Status;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.peer.PeerRuntime;
-import io.kaiku.streams.internal.peer.SiteMap;
+import io.kaiku.streams.internal.spi.PeerAccess;
+import io.kaiku.streams.internal.spi.SiteMap;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -18,8 +17,7 @@ final class SiteChecks {
 
   /** A missing path is only a warning, because it is no fault of this host. */
   static void check(Peer peer, DoctorReport report) {
-    PeerRuntime runtime = PeerAccess.runtimeOf(peer);
-    if (!runtime.dataCentres().isAnyKnown()) {
+    if (!PeerAccess.knowsDataCentres(peer)) {
       return;
     }
     if (!peer.overlay().isEnabled()) {
@@ -29,7 +27,8 @@ final class SiteChecks {
     var latest = new AtomicReference<>(SiteMap.EMPTY);
     var snapshots = new AtomicInteger();
     var watching =
-        runtime.watchSites(
+        SiteMap.watch(
+            peer,
             map -> {
               latest.set(map);
               snapshots.incrementAndGet();

@@ -14,7 +14,7 @@ import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.PrintOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.ConsumerDefaults;
+import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;

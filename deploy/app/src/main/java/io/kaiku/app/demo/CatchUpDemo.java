@@ -12,7 +12,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -128,7 +128,7 @@ final class CatchUpDemo implements AutoCloseable {
 
   private void publish() {
     var unused =
-        Blocking.join(
+        ApiStages.join(
             topic.publish(
                 Bytes.utf8(String.valueOf(stored)), Meta.key("customer-" + stored % CUSTOMERS)));
     synchronized (this) {

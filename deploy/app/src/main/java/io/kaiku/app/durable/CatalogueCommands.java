@@ -7,7 +7,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.TypedOnly;
-import io.kaiku.streams.internal.store.EventStores;
+import io.kaiku.streams.internal.spi.EventStores;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;

@@ -18,7 +18,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -217,7 +217,7 @@ public final class DeadLettersCommand extends CommandGroup {
       LetterSelection selection = selection();
       var counts = selection.retry(topic, replay(topic, selection, output));
       if (counts.isEmpty()) {
-        var unused = SubscriptionCommand.find(Blocking.join(topic.status()), subscription);
+        var unused = SubscriptionCommand.find(ApiStages.join(topic.status()), subscription);
         requireFound(selection);
       }
       long retrying = counts.getOrDefault(DeadLetter.State.RETRYING, 0L);
@@ -311,7 +311,8 @@ public final class DeadLettersCommand extends CommandGroup {
     }
 
     private void publish(DurableTopic<Bytes> topic, Message<DeadLetter> message, Output output) {
-      Stored stored = Blocking.join(topic.publish(message.value().bytes(), message.value().meta()));
+      Stored stored =
+          ApiStages.join(topic.publish(message.value().bytes(), message.value().meta()));
       ownEpochs.add(stored.epoch());
       count++;
       output.event(

@@ -8,7 +8,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.TypedOnly;
-import io.kaiku.streams.internal.store.StoppedKeepers;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

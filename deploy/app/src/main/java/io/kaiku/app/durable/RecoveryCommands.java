@@ -7,7 +7,7 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.internal.store.StoppedKeepers;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import picocli.CommandLine.Command;

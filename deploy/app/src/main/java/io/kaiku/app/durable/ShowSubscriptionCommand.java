@@ -11,7 +11,7 @@ import io.kaiku.streams.bus.ConsumerStatus;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -48,7 +48,7 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
 
   @Override
   int run(DurableTopic<Bytes> topic, Output output) {
-    LogStatus status = Blocking.join(log(topic).status());
+    LogStatus status = ApiStages.join(log(topic).status());
     LogStatus.Subscription subscription = SubscriptionCommand.find(status, name);
     SubscriptionCommand.printTable(status.topic(), List.of(subscription), output);
     printConsumers(subscription, output);

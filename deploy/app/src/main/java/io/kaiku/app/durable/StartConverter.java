@@ -2,8 +2,8 @@ package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.LogFormat;
+import io.kaiku.node.config.TimeParser;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.TimeParser;
 import java.time.Instant;
 import java.time.ZoneId;
 

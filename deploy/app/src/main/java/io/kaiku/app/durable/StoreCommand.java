@@ -9,9 +9,9 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
-import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.store.EventStores;
-import io.kaiku.streams.internal.store.StoppedKeepers;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.EventStores;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -289,7 +289,7 @@ public final class StoreCommand extends CommandGroup {
                 + "; restore a backup, or repeat this with --yes, which cannot be undone");
       }
       if (events > 0) {
-        var unused = Blocking.join(log.giveUpUnavailable());
+        var unused = ApiStages.join(log.giveUpUnavailable());
         awaitConfirmation(log);
       }
       output.event(
@@ -317,7 +317,7 @@ public final class StoreCommand extends CommandGroup {
     /** Returns the number of events without a copy, and throws if a keeper does not report. */
     private static long unavailable(EventLog<?> log) {
       long events = 0;
-      for (var keeper : Blocking.join(log.status()).keepers()) {
+      for (var keeper : ApiStages.join(log.status()).keepers()) {
         if (!keeper.reported()) {
           throw new CommandException(
               ExitCode.FAILED,

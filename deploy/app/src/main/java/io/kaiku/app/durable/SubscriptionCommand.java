@@ -11,7 +11,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -110,7 +110,7 @@ public final class SubscriptionCommand extends CommandGroup {
   static final class ListSubscriptions extends KeeperClientCommand {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
-      print(Blocking.join(log(topic).status()), output, next(output));
+      print(ApiStages.join(log(topic).status()), output, next(output));
       return ExitCode.OK;
     }
   }
@@ -133,7 +133,7 @@ public final class SubscriptionCommand extends CommandGroup {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
       EventLog<?> log = log(topic);
-      if (!Blocking.join(log.skip(subscription, event))) {
+      if (!ApiStages.join(log.skip(subscription, event))) {
         throw new CommandException(
             ExitCode.FAILED,
             "the event is not blocked, and may have been handled or given up meanwhile; `kaiku"
@@ -215,11 +215,11 @@ public final class SubscriptionCommand extends CommandGroup {
     @Override
     String apply(EventLog<?> log) {
       boolean existed =
-          Blocking.join(log.status()).subscriptions().stream()
+          ApiStages.join(log.status()).subscriptions().stream()
               .anyMatch(known -> known.name().equals(subscription));
       String[] patterns = subjects.toArray(String[]::new);
       var unused =
-          Blocking.join(
+          ApiStages.join(
               origins
                   .get()
                   .map(sites -> log.createSubscription(subscription, from, sites, patterns))
@@ -247,7 +247,7 @@ public final class SubscriptionCommand extends CommandGroup {
 
     @Override
     String apply(EventLog<?> log) {
-      var unused = Blocking.join(log.resetSubscription(subscription, from));
+      var unused = ApiStages.join(log.resetSubscription(subscription, from));
       return "reset";
     }
 
@@ -261,7 +261,7 @@ public final class SubscriptionCommand extends CommandGroup {
   static final class Delete extends Change {
     @Override
     String apply(EventLog<?> log) {
-      var unused = Blocking.join(log.deleteSubscription(subscription));
+      var unused = ApiStages.join(log.deleteSubscription(subscription));
       return "deleted";
     }
   }

@@ -11,7 +11,7 @@ import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -88,7 +88,7 @@ public final class SubscriptionPrinter {
     subjects.forEach(builder::subject);
     origins.get().ifPresent(builder::origins);
     try (var consumer = builder.start(this::handle)) {
-      var unused = Blocking.join(consumer.ready());
+      var unused = ApiStages.join(consumer.ready());
       output.notice(
           JsonFields.event("consuming").put("topic", topic.name()).put("subscription", name),
           () ->
@@ -103,7 +103,7 @@ public final class SubscriptionPrinter {
                           + "); --from has no effect if it existed, but `kaiku subscription reset`"
                           + " moves it"));
       started.complete(consumer);
-      Blocking.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
+      ApiStages.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
     }
     StdoutPipe.requireWritten(output);
     return missed ? ExitCode.FAILED : ExitCode.OK;

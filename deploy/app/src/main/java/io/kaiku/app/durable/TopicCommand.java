@@ -8,7 +8,7 @@ import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
@@ -49,9 +49,9 @@ public final class TopicCommand extends CommandGroup {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
       var deadLetters = topic.deadLetters().status();
-      LogStatus status = Blocking.join(isDeadLetters() ? deadLetters : topic.status());
+      LogStatus status = ApiStages.join(isDeadLetters() ? deadLetters : topic.status());
       List<String> deadLetterProblems =
-          LogFormat.deadLetterProblems(status, Blocking.join(deadLetters));
+          LogFormat.deadLetterProblems(status, ApiStages.join(deadLetters));
       printManifest(status, deadLetterProblems, output);
       boolean isOnKafka = status.kafkaTopic().isPresent();
       var keepers =

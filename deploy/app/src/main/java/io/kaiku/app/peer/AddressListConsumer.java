@@ -1,7 +1,7 @@
 package io.kaiku.app.peer;
 
+import io.kaiku.streams.Addresses;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.AddressParser;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Stack;
@@ -91,7 +91,7 @@ public final class AddressListConsumer implements IParameterConsumer {
       return false;
     }
     try {
-      return !AddressParser.parse("address", argument).components().isEmpty();
+      return !Addresses.parse("address", argument).components().isEmpty();
     } catch (KaikuException e) {
       return false;
     }

@@ -9,12 +9,12 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proxy.ProxyUrl;
+import io.kaiku.streams.Addresses;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.internal.AddressParser;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -91,7 +91,7 @@ public final class CommandPeer implements AutoCloseable {
 
   /** Validates an address and returns it, so that a command can fail before it starts a peer. */
   public static String checkAddress(String address) {
-    var unused = AddressParser.parse("ADDR", address);
+    var unused = Addresses.parse("ADDR", address);
     return address;
   }
 

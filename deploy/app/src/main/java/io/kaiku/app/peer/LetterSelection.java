@@ -5,7 +5,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumMap;
@@ -101,7 +101,7 @@ public final class LetterSelection {
     forEachPortion(
         replay,
         letters -> {
-          List<DeadLetter.State> states = Blocking.join(topic.retryDeadLetters(letters));
+          List<DeadLetter.State> states = ApiStages.join(topic.retryDeadLetters(letters));
           for (int i = 0; i < states.size(); i++) {
             counts.merge(states.get(i), 1L, Long::sum);
             if (states.get(i) == DeadLetter.State.EXPIRED && expired.size() < MAX_EXPIRED_IDS) {

@@ -2,7 +2,7 @@ package io.kaiku.app.peer;
 
 import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -71,7 +71,7 @@ public final class Replays {
 
   private static void await(CompletableFuture<?> replay) {
     try {
-      var unused = Blocking.join(replay);
+      var unused = ApiStages.join(replay);
     } catch (CancellationException e) {
       // The handler has ended the replay.
     }

@@ -8,7 +8,7 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.internal.NumberParser;
+import io.kaiku.node.config.NumberParser;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;

@@ -20,7 +20,7 @@ import io.kaiku.streams.Keys;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -364,7 +364,7 @@ class DurableApiTest {
         };
     var entry =
         new Batch.Entry(new EventAttributes("", subject, Map.of()).encode(), letter.encode());
-    var runtime = PeerAccess.durableOf(node.bus.peer());
+    var runtime = PeerAccess.runtimeOf(node.bus.peer()).durable();
     runtime
         .module()
         .publisher(DeadLetterRecord.topicFor(topic), runtime.pubSub())

@@ -9,7 +9,7 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.observe.BusObserver.Observation;
 import io.kaiku.streams.topic.TopicRules;
@@ -148,7 +148,8 @@ class ServicesConsoleTest {
         bus.topic(
             "salaries", Codec.utf8(), TopicRules.signed().withSubscribers(Set.of(bus.peer().id())));
     restricted.subscribe(event -> {});
-    var letters = PeerAccess.observationsOf(bus.peer()).point(Kind.PROCESS, "salaries.dead", "");
+    var letters =
+        PeerAccess.runtimeOf(bus.peer()).observations().point(Kind.PROCESS, "salaries.dead", "");
     Inventory inventory = bus.rpc().client(Inventory.class);
     Wait.value(orders.ready());
     Wait.value(prices.ready());

@@ -19,7 +19,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
@@ -138,7 +138,7 @@ final class Attempt {
     EventTopic<String> topic = site.topic(route);
     var unused = site.witness.topic(target).join();
     await("the witness subscribes", () -> topic.raw().peers().peers().contains(site.witness.id()));
-    var swarm = PeerAccess.runtimeOf(visitor.bus.peer()).handle().swarm();
+    var swarm = PeerAccess.handleOf(visitor.bus.peer()).swarm();
     PeerId owner = site.owner.peer().id();
     // Otherwise the visitor may dial the owner again before its absence has been seen.
     swarm.gate(gater -> gater.deny(owner));

@@ -13,7 +13,7 @@ import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.nats.client.Nats;
@@ -159,7 +159,7 @@ class PairsTest {
                 .dialPolicy(onlyTheRelay)
                 .config("reach.hole-punching.enabled = off")
                 .seeds(circuit));
-    Swarm swarm = PeerAccess.runtimeOf(client.peer()).handle().swarm();
+    Swarm swarm = PeerAccess.handleOf(client.peer()).swarm();
     Wait.until(
         "the client is connected through the relay", () -> swarm.peer(hub.peer().id()).isPresent());
     network.closing(

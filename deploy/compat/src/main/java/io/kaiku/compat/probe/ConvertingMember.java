@@ -15,7 +15,7 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
@@ -120,7 +120,6 @@ public final class ConvertingMember {
     }
     await(
         PeerAccess.durableOf(bus.peer())
-            .module()
             .catalogue()
             .found(bus.peer().id(), new GroupPlan(keepers, ""), text -> print("founding", text)));
   }

@@ -15,7 +15,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -100,7 +100,7 @@ record GroupAdmin(EventBus bus) {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(bus.peer()).module().catalogue();
+    return PeerAccess.durableOf(bus.peer()).catalogue();
   }
 
   private static void report(String progress) {

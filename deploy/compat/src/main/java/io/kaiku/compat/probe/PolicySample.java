@@ -9,7 +9,7 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.PeerTrust;
 import io.kaiku.trust.core.SignedPolicy;
 import java.math.BigInteger;

@@ -10,7 +10,7 @@ import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.streams.Keys;
-import io.kaiku.streams.internal.store.StoppedKeepers;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,7 +10,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.Services;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.PeerTrust;
 import io.kaiku.trust.TrustModule;
 import java.security.cert.X509Certificate;

@@ -16,7 +16,7 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.bus.DurableTopic;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -67,7 +67,7 @@ final class ConsumerApi {
   ConsumerApi(Gateway gateway, StreamApi streams) {
     this.gateway = gateway;
     this.streams = streams;
-    this.module = PeerAccess.durableOf(gateway.bus.peer()).module();
+    this.module = PeerAccess.durableOf(gateway.bus.peer());
   }
 
   ObjectNode create(Client client, String stream, String nameInSubject, ObjectNode request) {

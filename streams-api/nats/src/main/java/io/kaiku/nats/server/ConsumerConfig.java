@@ -10,7 +10,7 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
-import io.kaiku.streams.internal.ConsumerDefaults;
+import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import java.util.List;

@@ -7,8 +7,8 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.Map;
@@ -178,8 +178,7 @@ public final class Gateway {
             (value, failure) ->
                 execute(
                     () ->
-                        callback.accept(
-                            value, failure == null ? null : ApiFutures.cause(failure))));
+                        callback.accept(value, failure == null ? null : ApiStages.cause(failure))));
   }
 
   /** Computes a value on the loop, and waits for it. The loop itself must not call this. */

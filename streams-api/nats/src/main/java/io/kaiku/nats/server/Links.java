@@ -11,7 +11,7 @@ import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.ClientCall;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.core.Offer;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;

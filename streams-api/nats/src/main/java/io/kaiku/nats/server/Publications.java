@@ -15,7 +15,7 @@ import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Meta;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -228,7 +228,7 @@ final class Publications {
       CompletableFuture<?> result =
           route.topic.live.publishInTurn(message.payload(), meta).toCompletableFuture();
       if (result.isCompletedExceptionally()) {
-        client.refuse(message.subject(), Causes.describe(ApiFutures.cause(result.exceptionNow())));
+        client.refuse(message.subject(), Causes.describe(ApiStages.cause(result.exceptionNow())));
         return;
       }
       route.topic.published = result;

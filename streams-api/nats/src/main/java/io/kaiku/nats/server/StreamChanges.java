@@ -8,7 +8,7 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -22,7 +22,7 @@ final class StreamChanges {
   StreamChanges(Gateway gateway, StreamApi streams) {
     this.gateway = gateway;
     this.streams = streams;
-    this.catalogue = PeerAccess.durableOf(gateway.bus.peer()).module().catalogue();
+    this.catalogue = PeerAccess.durableOf(gateway.bus.peer()).catalogue();
   }
 
   ObjectNode create(Client client, String name, ObjectNode config) {

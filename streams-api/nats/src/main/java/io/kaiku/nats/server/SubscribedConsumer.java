@@ -10,8 +10,8 @@ import io.kaiku.streams.bus.AcknowledgingHandler;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.internal.CountsFailed;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
+import io.kaiku.streams.internal.spi.CountsFailed;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -458,7 +458,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     return Gateway.inBackground(() -> api.load(key))
         .handleAsync(
             (found, failure) -> {
-              if (failure != null && ApiError.of(ApiFutures.cause(failure)).isNotFound()) {
+              if (failure != null && ApiError.of(ApiStages.cause(failure)).isNotFound()) {
                 end(DELETED);
               } else if (hasFailed) {
                 end(PULL_AGAIN);

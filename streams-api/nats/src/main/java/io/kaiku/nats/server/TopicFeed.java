@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
-import io.kaiku.streams.internal.OwnEventFilter;
+import io.kaiku.streams.internal.spi.OwnEventFilter;
 import io.kaiku.streams.topic.Subscription;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -10,7 +10,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -96,7 +96,7 @@ final class Topics {
 
   Topics(Gateway gateway) {
     this.gateway = gateway;
-    this.module = PeerAccess.durableOf(gateway.bus.peer()).module();
+    this.module = PeerAccess.durableOf(gateway.bus.peer());
   }
 
   /** Returns a topic, or throws {@link KaikuException} if its name is invalid. */

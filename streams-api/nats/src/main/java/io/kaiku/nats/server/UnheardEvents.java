@@ -3,8 +3,7 @@ package io.kaiku.nats.server;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
-import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.internal.peer.Audience;
+import io.kaiku.streams.internal.spi.Audience;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Comparator;
@@ -45,7 +44,7 @@ final class UnheardEvents {
 
     Hold(EventTopic<Bytes> topic) {
       this.topic = topic;
-      this.audience = new Audience(PeerAccess.runtimeOf(gateway.bus.peer()), topic.name());
+      this.audience = new Audience(gateway.bus.peer(), topic.name());
     }
 
     /** Looks for subscribers. It must precede the events of each read from a client. */

@@ -2,7 +2,7 @@ package io.kaiku.records.actor;
 
 import io.kaiku.records.core.SlotId;
 import io.kaiku.streams.RecordException;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -61,10 +61,10 @@ public final class CallerQueue {
                   if (failure == null) {
                     result.complete(value);
                   } else {
-                    result.completeExceptionally(ApiFutures.cause(failure));
+                    result.completeExceptionally(ApiStages.cause(failure));
                   }
                 },
-                ApiFutures::runCallback);
+                ApiStages::runCallback);
     return result;
   }
 

@@ -22,7 +22,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerExtension;
 import io.kaiku.streams.RecordException;
-import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -222,7 +222,7 @@ public final class RecordModule
 
   /** Returns the cause of a failed lookup, without the remedy that the DHT's API adds. */
   private static String describe(Throwable failure) {
-    Throwable translated = ApiFutures.cause(failure);
+    Throwable translated = ApiStages.cause(failure);
     Throwable cause = Objects.requireNonNullElse(translated.getCause(), translated);
     return Causes.describe(cause).split(";", 2)[0];
   }

@@ -17,8 +17,6 @@ import org.slf4j.LoggerFactory;
 
 /** The observer of a peer, and the metrics of its operations. Thread-safe. */
 public final class Observations {
-  /** The name that stands for any other topic, subscription or method. */
-  public static final String OTHER = "_other";
 
   /**
    * The most pairs of a destination and a name with metrics of their own. Each kind of operation
@@ -99,7 +97,7 @@ public final class Observations {
         meters.computeIfAbsent(kind, first -> new ConcurrentHashMap<>());
     OperationMeter known = ofKind.get(key);
     if (known == null && ofKind.size() >= MAX_METERS) {
-      known = ofKind.get(new Key(kind, OTHER, ""));
+      known = ofKind.get(new Key(kind, MetricNames.OTHER, ""));
     }
     return known == null ? register(ofKind, key) : known;
   }
@@ -139,7 +137,7 @@ public final class Observations {
     }
     boolean fits = ofKind.size() < MAX_METERS || ofKind.containsKey(wanted);
     return ofKind.computeIfAbsent(
-        fits ? wanted : new Key(wanted.kind, OTHER, ""),
+        fits ? wanted : new Key(wanted.kind, MetricNames.OTHER, ""),
         key -> {
           Map<String, String> tags =
               Map.of(

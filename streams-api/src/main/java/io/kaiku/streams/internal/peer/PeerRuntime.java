@@ -27,7 +27,6 @@ import io.kaiku.resume.ResumeSettings;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
-import io.kaiku.streams.Registration;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
@@ -48,7 +47,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -368,25 +366,8 @@ public final class PeerRuntime {
     return overlay;
   }
 
-  /**
-   * Like {@link OverlayMonitor#watch}, for the paths between data centres. The overlay monitor must
-   * be enabled.
-   */
-  public Registration watchSites(Consumer<SiteMap> watcher) {
-    return overlayService.watch(view -> watcher.accept(SiteMap.of(view.peers(), view.sites())))
-        ::close;
-  }
-
-  /**
-   * Like {@link #watchSites}, for the services and their operations.
-   *
-   * @param verifiedName returns the service in the certificate of a peer, or null
-   */
-  public Registration watchServices(
-      Function<String, @Nullable String> verifiedName, Consumer<ServiceMap> watcher) {
-    return overlayService.watch(
-            view -> watcher.accept(ServiceMap.of(view.peers(), view.operations(), verifiedName)))
-        ::close;
+  public OverlayService overlayService() {
+    return overlayService;
   }
 
   /**
@@ -478,11 +459,6 @@ public final class PeerRuntime {
                   });
     }
     return stopped.copy();
-  }
-
-  /** Ends the durable consumers that {@link #drainHandlers} has not ended in time. */
-  public void abortDurableConsumers() {
-    durable.module().abortMembers();
   }
 
   /**

@@ -143,7 +143,7 @@ public final class SubscriberFinderModule
     peers.forEach(peer -> protections.computeIfAbsent(peer, context.swarm()::protect));
   }
 
-  static TopicFilter.Key keyOf(String topic, PubSub pubSub) {
+  public static TopicFilter.Key keyOf(String topic, PubSub pubSub) {
     boolean isRestricted = pubSub.topicConfig(topic).access().subscribers() != null;
     return isRestricted ? TopicFilter.Key.RESTRICTED : TopicFilter.Key.of(topic);
   }

@@ -15,7 +15,7 @@ import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
@@ -63,12 +63,12 @@ final class KaikuLog implements LogClient {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(bus.peer()).module().catalogue();
+    return PeerAccess.durableOf(bus.peer()).catalogue();
   }
 
   /** Returns the bytes that all open connections have sent. */
   long bytesSent() {
-    return PeerAccess.runtimeOf(bus.peer()).handle().swarm().peers().stream()
+    return PeerAccess.handleOf(bus.peer()).swarm().peers().stream()
         .flatMap(peer -> peer.connections().stream())
         .mapToLong(connection -> connection.stats().bytesOut())
         .sum();

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.kernel.bytes.Bytes;
 import org.jspecify.annotations.Nullable;

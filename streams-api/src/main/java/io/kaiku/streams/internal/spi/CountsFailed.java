@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.streams.internal.spi;
 
 /** Marks a durable handler whose failed events count as unacknowledged until they are finished. */
 public interface CountsFailed {}

@@ -1,21 +1,31 @@
-package io.kaiku.streams.internal.access;
+package io.kaiku.streams.internal.spi;
 
+import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.resume.PeerResumption;
+import io.kaiku.nat.NatTraversal;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.resume.ResumeSettings;
 import io.kaiku.services.Services;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.trust.TrustModule;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 import java.lang.invoke.VarHandle;
 import java.lang.reflect.UndeclaredThrowableException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Gives the bus, calls and Kaiku's optional modules what {@link Peer} does not make public. It uses
@@ -53,12 +63,12 @@ public final class PeerAccess {
     }
   }
 
-  /** Returns the running parts of a peer. */
+  /** Returns the running parts of a peer. Only this module may use them. */
   public static PeerRuntime runtimeOf(Peer peer) {
     return (PeerRuntime) RUNTIME.get(peer);
   }
 
-  /** Returns the assumed names of a peer. */
+  /** Returns the assumed names of a peer. Only this module may use them. */
   public static AssumedNames assumedNamesOf(Peer peer) {
     return (AssumedNames) ASSUMED_NAMES.get(peer);
   }
@@ -68,19 +78,56 @@ public final class PeerAccess {
     return runtimeOf(peer).services();
   }
 
+  /** Records the names whose spelling is assumed, and checks some topics against them. */
+  public static void assumeNames(
+      Peer peer, Map<List<String>, String> variables, Collection<String> topics) {
+    variables.forEach(assumedNamesOf(peer)::add);
+    topics.forEach(assumedNamesOf(peer)::checkTopic);
+  }
+
+  /** Returns the handle to the actors of a peer. */
+  public static PeerHandle handleOf(Peer peer) {
+    return runtimeOf(peer).handle();
+  }
+
   /** Returns the durable topics of a peer. */
-  public static DurableRuntime durableOf(Peer peer) {
-    return runtimeOf(peer).durable();
+  public static DurableModule durableOf(Peer peer) {
+    return runtimeOf(peer).durable().module();
   }
 
-  /** Returns the observer and the operation metrics of a peer. */
-  public static Observations observationsOf(Peer peer) {
-    return runtimeOf(peer).observations();
+  /** Calls {@link DurableRuntime#keeperProblem}. */
+  public static Optional<String> keeperProblemOf(Peer peer) {
+    return runtimeOf(peer).durable().keeperProblem();
   }
 
-  /** Returns the resumable substreams of a peer. */
-  public static PeerResumption resumptionOf(Peer peer) {
-    return runtimeOf(peer).resumption();
+  /** Returns the protocols with which a peer crosses NATs and firewalls. */
+  public static NatTraversal natOf(Peer peer) {
+    return runtimeOf(peer).protocols().nat();
+  }
+
+  /** Returns the modules that the application has added to a peer. */
+  public static List<ProtocolModule<?>> customModulesOf(Peer peer) {
+    return runtimeOf(peer).protocols().custom();
+  }
+
+  /** Returns the settings of a peer's resumable substreams. */
+  public static ResumeSettings resumeSettingsOf(Peer peer) {
+    return runtimeOf(peer).resumeSettings();
+  }
+
+  /** Returns whether a peer knows the data centre of any peer. */
+  public static boolean knowsDataCentres(Peer peer) {
+    return runtimeOf(peer).dataCentres().isAnyKnown();
+  }
+
+  /** Calls {@link Observations#install}. */
+  public static Registration observe(Peer peer, BusObserver observer) {
+    return runtimeOf(peer).observations().install(observer);
+  }
+
+  /** Calls {@link PeerRuntime#drainHandlers} for a caller that waits for the result. */
+  public static CompletableFuture<Void> drainHandlers(Peer peer) {
+    return runtimeOf(peer).drainHandlers(true);
   }
 
   /** Returns the certificate and the policy of a peer, if it is a service. */

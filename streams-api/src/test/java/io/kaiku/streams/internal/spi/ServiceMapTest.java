@@ -1,11 +1,11 @@
-package io.kaiku.streams.internal.peer;
+package io.kaiku.streams.internal.spi;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.OperationReport;
-import io.kaiku.streams.internal.peer.ServiceMap.Service;
+import io.kaiku.streams.internal.spi.ServiceMap.Service;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;

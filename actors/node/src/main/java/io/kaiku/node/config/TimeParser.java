@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.node.config;
 
 import io.kaiku.kernel.error.Causes;
 import java.math.BigDecimal;

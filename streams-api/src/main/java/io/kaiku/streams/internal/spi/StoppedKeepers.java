@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal.store;
+package io.kaiku.streams.internal.spi;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.durable.actor.StoreSettings;

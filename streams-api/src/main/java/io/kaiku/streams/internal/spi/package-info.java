@@ -1,9 +1,9 @@
 /**
- * The access of the command line to event stores and keeper groups.
+ * The only internal package of this module that the optional modules and the command may use.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */
 @NullMarked
-package io.kaiku.streams.internal.store;
+package io.kaiku.streams.internal.spi;
 
 import org.jspecify.annotations.NullMarked;

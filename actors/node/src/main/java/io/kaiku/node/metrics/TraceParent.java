@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.node.metrics;
 
 import java.util.HexFormat;
 import java.util.regex.Pattern;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal.store;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal.store;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Leadership;

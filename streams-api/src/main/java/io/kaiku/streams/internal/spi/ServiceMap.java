@@ -1,8 +1,10 @@
-package io.kaiku.streams.internal.peer;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.OperationReport;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -14,6 +16,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +71,19 @@ public record ServiceMap(
 
   /** An entry of one replica, and the factor that turns its counts into rates. */
   private record Part(OperationReport.Entry entry, double perSecond) {}
+
+  /**
+   * Reports the map with each snapshot of the overlay monitor, which must be enabled.
+   *
+   * @param verifiedName returns the service in the certificate of a peer, or null
+   */
+  public static Registration watch(
+      Peer peer, Function<String, @Nullable String> verifiedName, Consumer<ServiceMap> watcher) {
+    return PeerAccess.runtimeOf(peer)
+            .overlayService()
+            .watch(view -> watcher.accept(of(view.peers(), view.operations(), verifiedName)))
+        ::close;
+  }
 
   /**
    * Sums the reports of some members.

@@ -1,9 +1,12 @@
-package io.kaiku.streams.internal.peer;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.services.core.TopicFilter;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.streams.internal.peer.SubscriberFinderModule;
 
 /**
  * Tells a publisher whether anyone would see the live events of a topic. While nobody would, it can
@@ -15,8 +18,8 @@ public final class Audience {
   private final String topic;
   private final TopicFilter.Key key;
 
-  public Audience(PeerRuntime peer, String topic) {
-    this.peer = peer;
+  public Audience(Peer publisher, String topic) {
+    this.peer = PeerAccess.runtimeOf(publisher);
     this.pubSub = peer.durable().pubSub();
     this.topic = topic;
     this.key = SubscriberFinderModule.keyOf(topic, pubSub);

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.node.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

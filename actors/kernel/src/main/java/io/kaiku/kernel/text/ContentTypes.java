@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.kernel.text;
 
 import java.util.Locale;
 import java.util.regex.Matcher;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.streams.internal.spi;
 
 /**
  * Implemented by a handler that is interchangeable only with handlers of the same role, such as one

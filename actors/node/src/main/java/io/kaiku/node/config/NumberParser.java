@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.node.config;
 
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigValueFactory;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal.store;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.actor.DurableFailure;
@@ -12,9 +12,8 @@ import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.store.GroupReport.Role;
+import io.kaiku.streams.internal.spi.GroupReport.Role;
 import io.kaiku.swarm.dial.DialFailure;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,8 +44,8 @@ public final class KeeperGroups {
 
   public KeeperGroups(Peer peer) {
     this.peer = peer;
-    this.catalogue = PeerAccess.durableOf(peer).module().catalogue();
-    this.hasKafkaTopics = !PeerAccess.durableOf(peer).module().externalTopics().isEmpty();
+    this.catalogue = PeerAccess.durableOf(peer).catalogue();
+    this.hasKafkaTopics = !PeerAccess.durableOf(peer).externalTopics().isEmpty();
   }
 
   /** Returns whether the catalogue has topics that need no keeper. */
@@ -56,7 +55,7 @@ public final class KeeperGroups {
 
   /** Returns whether this peer's settings put a topic on Kafka. */
   public boolean isOnKafka(String topic) {
-    return PeerAccess.durableOf(peer).module().isExternal(topic);
+    return PeerAccess.durableOf(peer).isExternal(topic);
   }
 
   /** Returns whether a keeper of a catalogue is known, without waiting for one. */

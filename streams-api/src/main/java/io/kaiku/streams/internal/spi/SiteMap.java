@@ -1,8 +1,10 @@
-package io.kaiku.streams.internal.peer;
+package io.kaiku.streams.internal.spi;
 
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.SiteStatus;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -12,6 +14,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +82,14 @@ public record SiteMap(List<Path> sites, List<Border> borders) {
   /** See {@link SiteStatus.BorderLink}. */
   public record Link(
       String peer, String dataCentre, boolean up, @Nullable Double rttMs, long bytes) {}
+
+  /** Reports the map with each snapshot of the overlay monitor, which must be enabled. */
+  public static Registration watch(Peer peer, Consumer<SiteMap> watcher) {
+    return PeerAccess.runtimeOf(peer)
+            .overlayService()
+            .watch(view -> watcher.accept(of(view.peers(), view.sites())))
+        ::close;
+  }
 
   /**
    * Summarises the members of the overlay.

@@ -1,8 +1,8 @@
-package io.kaiku.streams.internal.access;
+package io.kaiku.streams.internal.spi;
 
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.KryoCodec;
-import io.kaiku.streams.internal.ContentTypes;
 import java.lang.invoke.MethodHandles;
 import java.util.Map;
 import java.util.Objects;

@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal.peer;
+package io.kaiku.streams.internal.spi;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
