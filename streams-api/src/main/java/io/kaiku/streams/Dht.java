@@ -4,8 +4,8 @@ import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.DhtKeyParser;
 import io.kaiku.kademlia.core.Kademlia;
+import io.kaiku.kademlia.core.KademliaMessage;
 import io.kaiku.kademlia.core.Lookup;
-import io.kaiku.kademlia.core.Message;
 import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -232,7 +232,7 @@ public final class Dht {
     }
     var stored = new CompletableFuture<Integer>();
     lookUp(
-        Lookup.Goal.store(Message.put(key, value)),
+        Lookup.Goal.store(KademliaMessage.put(key, value)),
         stored,
         event -> {},
         Lookup.Event.Finished::stored);
@@ -364,7 +364,7 @@ public final class Dht {
       switch (event) {
         case Lookup.Event.Queried(PeerId peer) ->
             watcher.accept(new Step(peer, Step.What.ASKED, 0));
-        case Lookup.Event.Responded(PeerId peer, Message response) -> {
+        case Lookup.Event.Responded(PeerId peer, KademliaMessage response) -> {
           responded[0] = true;
           watcher.accept(new Step(peer, Step.What.ANSWERED, response.closerPeers().size()));
         }

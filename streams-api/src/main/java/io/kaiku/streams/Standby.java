@@ -1,10 +1,10 @@
 package io.kaiku.streams;
 
 import io.kaiku.discovery.standby.core.Advert;
-import io.kaiku.discovery.standby.core.Role;
 import io.kaiku.discovery.standby.core.RoleState;
-import io.kaiku.discovery.standby.core.Roster;
 import io.kaiku.discovery.standby.core.SelfHealing;
+import io.kaiku.discovery.standby.core.StandbyRole;
+import io.kaiku.discovery.standby.core.StandbyRoster;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -44,7 +44,7 @@ public final class Standby {
   private final String role;
   private final State state;
 
-  private Standby(PeerId peer, Role role, RoleState state) {
+  private Standby(PeerId peer, StandbyRole role, RoleState state) {
     this.peer = peer;
     this.role = role.key();
     this.state = stateOf(state);
@@ -76,7 +76,7 @@ public final class Standby {
     List<Standby> all = new ArrayList<>();
     snapshot.roles().forEach((role, status) -> all.add(new Standby(self, role, status.state())));
     snapshot.adverts().stream()
-        .map(Roster.Entry::advert)
+        .map(StandbyRoster.Entry::advert)
         .filter(advert -> !advert.peer().equals(self))
         .sorted(Comparator.comparing(Advert::peer).thenComparing(Advert::role))
         .forEach(advert -> all.add(new Standby(advert.peer(), advert.role(), advert.state())));
@@ -87,7 +87,7 @@ public final class Standby {
   static void addGauges(PeerRuntime runtime) {
     var module = runtime.protocols().selfHealing();
     String peerTag = Metrics.peerTag(runtime.handle().id());
-    for (Role role : module.roles()) {
+    for (StandbyRole role : module.roles()) {
       for (State state : State.values()) {
         runtime.addGauge(
             MetricNames.STANDBY,

@@ -11,7 +11,7 @@ import io.kaiku.services.call.ClientCall;
 import io.kaiku.services.call.Deadline;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceProtocols;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
@@ -33,7 +33,7 @@ public final class GatewayCalls {
     CallEnvironment environment = services.environment();
     return !services.isStopping()
         && !environment.endpoints().containsKey(GATEWAY.protocol())
-        && environment.directory().offered() < Offer.MAX_SERVICES
+        && environment.directory().offered() < ServiceOffer.MAX_SERVICES
         && services.authorizer().allows(environment.peer().id(), GATEWAY.permission());
   }
 
@@ -56,7 +56,7 @@ public final class GatewayCalls {
         .thenCompose(done -> environment.directory().lookUp(environment.peer(), GATEWAY));
   }
 
-  public List<Offer> offers() {
+  public List<ServiceOffer> offers() {
     return services.environment().directory().index().providersOf(GATEWAY);
   }
 
@@ -67,7 +67,7 @@ public final class GatewayCalls {
     return Stream.concat(
         Stream.of(environment.peer().id())
             .filter(self -> environment.endpoints().containsKey(claim.protocol())),
-        environment.directory().index().providersOf(claim).stream().map(Offer::peer));
+        environment.directory().index().providersOf(claim).stream().map(ServiceOffer::peer));
   }
 
   /** Returns a call that has not been started. */

@@ -11,15 +11,15 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.StateMachineAdapter;
-import io.kaiku.services.core.GroupEvent;
-import io.kaiku.services.core.GroupEvent.Signal;
-import io.kaiku.services.core.GroupJob;
-import io.kaiku.services.core.GroupMember;
-import io.kaiku.services.core.GroupMember.Command;
-import io.kaiku.services.core.GroupMember.Tick;
-import io.kaiku.services.core.GroupNotice;
-import io.kaiku.services.core.GroupOptions;
-import io.kaiku.services.core.GroupStatus;
+import io.kaiku.services.core.QueueGroupEvent;
+import io.kaiku.services.core.QueueGroupEvent.Signal;
+import io.kaiku.services.core.QueueGroupJob;
+import io.kaiku.services.core.QueueGroupMember;
+import io.kaiku.services.core.QueueGroupMember.Command;
+import io.kaiku.services.core.QueueGroupMember.Tick;
+import io.kaiku.services.core.QueueGroupNotice;
+import io.kaiku.services.core.QueueGroupOptions;
+import io.kaiku.services.core.QueueGroupStatus;
 import io.kaiku.services.core.ShareLimit;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -27,18 +27,18 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one {@link GroupMember} in an actor, and its queue in a {@link HandlerRunner}, whose lock
- * guards both. If the actor fails, the peer joins again as a new member. Thread-safe.
+ * Runs one {@link QueueGroupMember} in an actor, and its queue in a {@link HandlerRunner}, whose
+ * lock guards both. If the actor fails, the peer joins again as a new member. Thread-safe.
  *
  * @param <E> the event type
  */
 public final class QueueGroup<E> {
   private final Services services;
   private final PeerHandle peer;
-  private final GroupOptions options;
+  private final QueueGroupOptions options;
   private final Application<E> application;
-  private final GroupWarnings log;
-  private final GroupCalls calls;
+  private final QueueGroupWarnings log;
+  private final QueueGroupCalls calls;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
   private final CompletableFuture<Void> handedOver = new CompletableFuture<>();
   private final CompletableFuture<Void> left = new CompletableFuture<>();
@@ -64,19 +64,20 @@ public final class QueueGroup<E> {
   /** The consumer of a member's events. */
   public interface Application<E> {
     /** Returns the runner for the queue of a new member. */
-    HandlerRunner<GroupJob<E>> newRunner(KeyedQueue<GroupJob<E>> queue, Runnable wakeSource);
+    HandlerRunner<QueueGroupJob<E>> newRunner(
+        KeyedQueue<QueueGroupJob<E>> queue, Runnable wakeSource);
 
     /** Logs a loss, of which the handler is notified through its queue. It must not block. */
-    void onMissed(GroupEvent.Missed missed);
+    void onMissed(QueueGroupEvent.Missed missed);
   }
 
-  private record Run<E>(GroupMember<E> member, HandlerRunner<GroupJob<E>> runner) {}
+  private record Run<E>(QueueGroupMember<E> member, HandlerRunner<QueueGroupJob<E>> runner) {}
 
   /**
    * The message of the actor. Requests come from calls instead of a substream, so they are messages
    * too.
    */
-  private record Input(In<Command, GroupStatus, Tick> in) {}
+  private record Input(In<Command, QueueGroupStatus, Tick> in) {}
 
   /**
    * Creates a member that has not joined yet.
@@ -87,7 +88,7 @@ public final class QueueGroup<E> {
       Services services,
       String topic,
       String group,
-      GroupOptions options,
+      QueueGroupOptions options,
       Predicate<PeerId> members,
       Application<E> application) {
     this.services = services;
@@ -95,15 +96,15 @@ public final class QueueGroup<E> {
     this.options = options;
     this.application = application;
     this.log =
-        new GroupWarnings(
+        new QueueGroupWarnings(
             peer.tools().log(), services.environment().counters(), topic, group, options.filter());
-    this.calls = new GroupCalls(services, topic, group, members, log);
+    this.calls = new QueueGroupCalls(services, topic, group, members, log);
     this.run = newRun();
   }
 
   private Run<E> newRun() {
     var member =
-        new GroupMember<E>(peer.tools().random().nextLong(), options, calls::offered, nowMs());
+        new QueueGroupMember<E>(peer.tools().random().nextLong(), options, calls::offered, nowMs());
     return new Run<>(
         member, application.newRunner(member.queue(), () -> send(new In.Do<>(Command.WAKE_UP))));
   }
@@ -123,12 +124,12 @@ public final class QueueGroup<E> {
             });
   }
 
-  /** See {@link GroupMember#limitShare}. */
+  /** See {@link QueueGroupMember#limitShare}. */
   public synchronized void limitShare(ShareLimit limit) {
     run.runner.update(() -> run.member.limitShare(limit));
   }
 
-  /** See {@link GroupMember#add}. */
+  /** See {@link QueueGroupMember#add}. */
   public synchronized boolean add(
       Bytes stream, long sequence, String key, String subject, E event, int size) {
     run.runner.update(
@@ -139,12 +140,12 @@ public final class QueueGroup<E> {
     return !overflowed;
   }
 
-  /** See {@link GroupMember#addGap}. */
+  /** See {@link QueueGroupMember#addGap}. */
   public synchronized void addGap(long count) {
     run.runner.update(() -> run.member.addGap(count, nowMs()));
   }
 
-  public GroupMember.ShareCounts counts() {
+  public QueueGroupMember.ShareCounts counts() {
     Run<E> current = run;
     return current.runner.read(current.member::counts);
   }
@@ -200,7 +201,7 @@ public final class QueueGroup<E> {
   }
 
   /** Passes an input to the actor. Returns false if none is running. */
-  private boolean send(In<Command, GroupStatus, Tick> in) {
+  private boolean send(In<Command, QueueGroupStatus, Tick> in) {
     Adapter current = actor;
     if (current != null) {
       current.send(in);
@@ -233,8 +234,9 @@ public final class QueueGroup<E> {
     return peer.tools().clock().nowMs();
   }
 
-  private final class Adapter extends StateMachineAdapter<Input, GroupStatus, Tick, GroupEvent> {
-    Adapter(Incarnation<Input, GroupStatus> incarnation) {
+  private final class Adapter
+      extends StateMachineAdapter<Input, QueueGroupStatus, Tick, QueueGroupEvent> {
+    Adapter(Incarnation<Input, QueueGroupStatus> incarnation) {
       super(incarnation);
       onStart(
           () -> {
@@ -252,19 +254,19 @@ public final class QueueGroup<E> {
           });
     }
 
-    void send(In<Command, GroupStatus, Tick> in) {
+    void send(In<Command, QueueGroupStatus, Tick> in) {
       submit(new Input(in));
     }
 
     @Override
     @SuppressWarnings("unchecked") // Only In.Do has a value of the command type.
-    public Machine<Input, GroupStatus, Tick, GroupEvent> machine() {
+    public Machine<Input, QueueGroupStatus, Tick, QueueGroupEvent> machine() {
       Run<E> current = run;
       return (in, nowMs, out) -> {
-        In<Command, GroupStatus, Tick> input =
+        In<Command, QueueGroupStatus, Tick> input =
             in instanceof In.Do(Input message)
                 ? message.in
-                : (In<Command, GroupStatus, Tick>) (In<?, GroupStatus, Tick>) in;
+                : (In<Command, QueueGroupStatus, Tick>) (In<?, QueueGroupStatus, Tick>) in;
         if (!isOver()) {
           current.runner.update(() -> current.member.handle(input, nowMs, out));
         }
@@ -272,15 +274,15 @@ public final class QueueGroup<E> {
     }
 
     @Override
-    public Carrier<GroupStatus> carrier() {
+    public Carrier<QueueGroupStatus> carrier() {
       return calls;
     }
 
     @Override
-    public void emitted(GroupEvent event) {
+    public void emitted(QueueGroupEvent event) {
       switch (event) {
-        case GroupNotice notice -> log.report(notice);
-        case GroupEvent.Missed missed -> application.onMissed(missed);
+        case QueueGroupNotice notice -> log.report(notice);
+        case QueueGroupEvent.Missed missed -> application.onMissed(missed);
         case Signal.LOOK_UP -> {
           var unused =
               calls

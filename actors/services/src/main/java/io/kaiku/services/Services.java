@@ -11,15 +11,15 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.resume.PeerResumption;
 import io.kaiku.services.actor.DirectoryModule;
-import io.kaiku.services.actor.GroupModule;
+import io.kaiku.services.actor.QueueGroupModule;
 import io.kaiku.services.call.CallEnvironment;
 import io.kaiku.services.call.CallLimits;
-import io.kaiku.services.call.Endpoint;
 import io.kaiku.services.call.ReplicaDialer;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceClient;
+import io.kaiku.services.call.ServiceEndpoint;
 import io.kaiku.services.call.ServiceProtocols;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +51,7 @@ public final class Services {
   private final PeerHandle peer;
   private final CallEnvironment environment;
   private final PeerNames names;
-  private final GroupModule groupModule;
+  private final QueueGroupModule groupModule;
   private final Set<Runnable> stopActions = ConcurrentHashMap.newKeySet();
   private final Map<Claim, ServiceClient> clients = new ConcurrentHashMap<>();
 
@@ -67,12 +67,12 @@ public final class Services {
   /** A service of this peer. */
   public final class Served {
     private final Claim claim;
-    private final Endpoint endpoint;
+    private final ServiceEndpoint endpoint;
     private final Registration handler;
     private final Registration resumableHandler;
     private @Nullable CompletionStage<Void> closed;
 
-    private Served(Claim claim, Endpoint endpoint) {
+    private Served(Claim claim, ServiceEndpoint endpoint) {
       String protocol = claim.protocol();
       this.claim = claim;
       this.endpoint = endpoint;
@@ -118,7 +118,7 @@ public final class Services {
       PeerHandle peer,
       PeerResumption resumption,
       DirectoryModule directory,
-      GroupModule groupModule,
+      QueueGroupModule groupModule,
       Counters counters,
       Function<PeerId, CompletionStage<?>> dial,
       Supplier<CompletionStage<?>> bootstrap) {
@@ -159,7 +159,7 @@ public final class Services {
     return environment;
   }
 
-  GroupModule groupModule() {
+  QueueGroupModule groupModule() {
     return groupModule;
   }
 
@@ -225,16 +225,16 @@ public final class Services {
       ServerCall.Handler handler,
       CallLimits limits,
       @Nullable Supplier<CompletionStage<Void>> onDrain) {
-    if (environment.directory().offered() >= Offer.MAX_SERVICES) {
+    if (environment.directory().offered() >= ServiceOffer.MAX_SERVICES) {
       throw new IllegalArgumentException(
           "a peer can have at most "
-              + Offer.MAX_SERVICES
+              + ServiceOffer.MAX_SERVICES
               + " services, queue groups and kept topics");
     }
     var service =
         new Served(
             claim,
-            new Endpoint(
+            new ServiceEndpoint(
                 version,
                 callers,
                 handler,

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 public final class DurableHistoryChecker {
   private final Map<String, Fates> publishers = new HashMap<>();
   private final Map<Integer, Owner> owners = new HashMap<>();
-  private final TopicOrder order = new TopicOrder();
-  private final Map<String, TopicOrder.Sequence> keys = new HashMap<>();
+  private final ObservedOrder order = new ObservedOrder();
+  private final Map<String, ObservedOrder.Sequence> keys = new HashMap<>();
   private boolean isOrdered;
   private long invented;
   private long repeated;
@@ -203,7 +203,7 @@ public final class DurableHistoryChecker {
   public synchronized Verdict verdictOf(Iterable<Event> replay) {
     Map<Fates, BitSet> replayed = new HashMap<>();
     publishers.values().forEach(fates -> replayed.put(fates, new BitSet()));
-    TopicOrder.Sequence sequence = order.new Sequence();
+    ObservedOrder.Sequence sequence = order.new Sequence();
     long twice = 0;
     long late = 0;
     long unknown = 0;

@@ -19,7 +19,7 @@ final class ConnectRequestHandler extends ConnectStreamHandler {
 
   private boolean responded;
 
-  ConnectRequestHandler(Session session) {
+  ConnectRequestHandler(WebTransportSession session) {
     super(session);
   }
 

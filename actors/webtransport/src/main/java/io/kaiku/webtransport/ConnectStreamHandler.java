@@ -10,10 +10,10 @@ import io.netty.handler.codec.quic.QuicStreamResetException;
 
 /** Reads the CONNECT stream of a session, whose end is the end of the session. */
 abstract class ConnectStreamHandler extends Http3RequestStreamInboundHandler {
-  final Session session;
+  final WebTransportSession session;
   private final Capsules capsules = new Capsules();
 
-  ConnectStreamHandler(Session session) {
+  ConnectStreamHandler(WebTransportSession session) {
     this.session = session;
   }
 

@@ -33,7 +33,7 @@ class SessionHandshake extends QuicHandshake {
   private static final long REFUSAL_LINGER_MS = 250;
 
   private final RawConnection raw;
-  private final Session session;
+  private final WebTransportSession session;
   private final Supplier<Handshake> newNoise;
   private final List<QuicStreamChannel> earlyStreams = new ArrayList<>(0);
   private boolean established;
@@ -41,7 +41,7 @@ class SessionHandshake extends QuicHandshake {
 
   SessionHandshake(
       RawConnection raw,
-      Session session,
+      WebTransportSession session,
       Supplier<Handshake> newNoise,
       Executor afterRead,
       long timeoutMs,
@@ -79,11 +79,11 @@ class SessionHandshake extends QuicHandshake {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     switch (event) {
-      case Session.Event.Established ignored -> {
+      case WebTransportSession.Event.Established ignored -> {
         established = true;
         completeIfReady();
       }
-      case Session.Event.Refused(String reason) -> {
+      case WebTransportSession.Event.Refused(String reason) -> {
         var unused =
             raw.schedule(
                 REFUSAL_LINGER_MS,

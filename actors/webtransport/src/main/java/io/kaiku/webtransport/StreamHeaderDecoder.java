@@ -47,7 +47,7 @@ final class StreamHeaderDecoder extends ChannelInboundHandlerAdapter {
   /** Returns whether the header is complete and valid. */
   private boolean readHeader(ChannelHandlerContext ctx, ByteBuf in) {
     for (long value = varint.read(in); value != QuicVarint.INCOMPLETE; value = varint.read(in)) {
-      if (value != (signalRead ? Session.ID : SIGNAL)) {
+      if (value != (signalRead ? WebTransportSession.ID : SIGNAL)) {
         reject(ctx, "a stream does not belong to the WebTransport session");
         return false;
       }

@@ -73,7 +73,7 @@ final class WebTransportServer implements QuicApplication {
 
   @Override
   public int maxUnidirectionalStreams() {
-    return Session.MAX_UNIDIRECTIONAL_STREAMS;
+    return WebTransportSession.MAX_UNIDIRECTIONAL_STREAMS;
   }
 
   @Override
@@ -95,7 +95,7 @@ final class WebTransportServer implements QuicApplication {
   @Override
   public QuicHandshake newHandshake(
       RawConnection raw, Executor afterRead, long timeoutMs, UpgradeHandler.Callback callback) {
-    Session session = new Session(raw);
+    WebTransportSession session = new WebTransportSession(raw);
     session.install(http3(new ConnectRequestHandler(session)));
     List<Bytes> hashes = schedule.now().confirmed();
     EventLoop loop = raw.channel().eventLoop();

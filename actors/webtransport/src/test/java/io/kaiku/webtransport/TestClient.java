@@ -95,7 +95,7 @@ class TestClient implements QuicApplication {
 
   @Override
   public int maxUnidirectionalStreams() {
-    return Session.MAX_UNIDIRECTIONAL_STREAMS;
+    return WebTransportSession.MAX_UNIDIRECTIONAL_STREAMS;
   }
 
   @Override
@@ -121,7 +121,7 @@ class TestClient implements QuicApplication {
             remote,
             false);
     QuicChannel channel = (QuicChannel) raw.channel();
-    Session session = new Session(raw);
+    WebTransportSession session = new WebTransportSession(raw);
     session.install(
         new Http3ClientConnectionHandler(null, null, null, Http3Profile.settings(), true));
     NoiseProtocol noise =
@@ -172,7 +172,7 @@ class TestClient implements QuicApplication {
   }
 
   private static final class ResponseHandler extends ConnectStreamHandler {
-    ResponseHandler(Session session) {
+    ResponseHandler(WebTransportSession session) {
       super(session);
     }
 

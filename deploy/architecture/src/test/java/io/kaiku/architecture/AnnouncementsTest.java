@@ -3,7 +3,7 @@ package io.kaiku.architecture;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.discovery.pex.core.PeerMetadata;
-import io.kaiku.discovery.standby.core.Role;
+import io.kaiku.discovery.standby.core.StandbyRole;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.services.actor.OfferIndex;
 import java.lang.reflect.RecordComponent;
@@ -43,7 +43,8 @@ class AnnouncementsTest {
 
   @Test
   void theAnnouncementsOutsideTheDirectoryNeedOnlyAdmission() {
-    assertThat(Role.values()).containsExactly(Role.RELAY, Role.DHT, Role.SEED);
+    assertThat(StandbyRole.values())
+        .containsExactly(StandbyRole.RELAY, StandbyRole.DHT, StandbyRole.SEED);
     assertThat(PeerMetadata.class.getRecordComponents())
         .extracting(RecordComponent::getName)
         .containsExactly("peerId", "seq", "network", "dataCentre");

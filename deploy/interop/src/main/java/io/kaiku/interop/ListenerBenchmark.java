@@ -48,8 +48,8 @@ public final class ListenerBenchmark implements Callable<Integer> {
     String address = webTransport ? PeerProcess.LOCAL_WEBTRANSPORT : LOCAL_WEBRTC;
     try (var kaiku = PeerProcess.kaikuNode("--echo", "--listen", address);
         var go = PeerProcess.foreignListener("go", "--listen", address);
-        var toKaiku = new LossyUdpRelay(kaiku.address(), lossPercent / 100);
-        var toGo = new LossyUdpRelay(go.address(), lossPercent / 100)) {
+        var toKaiku = new LossyUdpProxy(kaiku.address(), lossPercent / 100);
+        var toGo = new LossyUdpProxy(go.address(), lossPercent / 100)) {
       // The current go-libp2p cannot dial our WebTransport listener.
       for (String language : webTransport ? List.of("browser") : dialers) {
         if (lossPercent > 0) {

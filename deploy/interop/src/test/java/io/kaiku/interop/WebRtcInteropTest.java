@@ -100,7 +100,7 @@ class WebRtcInteropTest {
   /** go uses a new stream ID for each, and does not repeat a reset request that was rejected. */
   @Test
   void thousandsOfSubstreamsOfGoLeaveNothingBehindOnALossyPath() throws IOException {
-    try (var path = new LossyUdpRelay(address, 0.005);
+    try (var path = new LossyUdpProxy(address, 0.005);
         var go = PeerProcess.foreign("go", "bench")) {
       go.await("ready", is("ready"));
 
@@ -116,7 +116,7 @@ class WebRtcInteropTest {
   @ParameterizedTest
   @ValueSource(strings = {"go", "browser"})
   void echoesAtTwoPercentLoss(String language) throws IOException {
-    try (var path = new LossyUdpRelay(address, 0.02);
+    try (var path = new LossyUdpProxy(address, 0.02);
         var dialer =
             PeerProcess.foreign(language, "dial", path.address(), "echo", "--bytes", "2000000")) {
       assertThat(dialer.await("result", is("result")).path("bytes").asInt()).isEqualTo(2_000_000);

@@ -3,8 +3,8 @@ package io.kaiku.natlab;
 import io.kaiku.natlab.SiteEntry.Message;
 import io.kaiku.natlab.SiteEntry.Mode;
 import io.kaiku.simkit.DurableHistoryChecker;
-import io.kaiku.simkit.GroupHistoryChecker;
 import io.kaiku.simkit.HistoryChecker;
+import io.kaiku.simkit.QueueGroupHistoryChecker;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -26,7 +26,7 @@ final class SiteHistory {
   private final Map<Route, Progress> routes = new LinkedHashMap<>();
   private final HistoryChecker live = new HistoryChecker();
   private final Map<String, HistoryChecker.Subscriber> subscribers = new HashMap<>();
-  private final GroupHistoryChecker group = new GroupHistoryChecker();
+  private final QueueGroupHistoryChecker group = new QueueGroupHistoryChecker();
 
   /** A checker for the subscription of each site. */
   private final Map<String, DurableHistoryChecker> durable = new LinkedHashMap<>();

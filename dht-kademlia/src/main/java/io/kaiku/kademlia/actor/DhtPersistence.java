@@ -3,7 +3,7 @@ package io.kaiku.kademlia.actor;
 import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.DatastoreEntry;
 import io.kaiku.kademlia.core.Kademlia;
-import io.kaiku.kademlia.core.Message;
+import io.kaiku.kademlia.core.KademliaMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -38,7 +38,7 @@ final class DhtPersistence {
         (key, value) -> {
           try {
             var entry = DatastoreEntry.decode(value);
-            if (entry.message().type() == Message.Type.FIND_NODE) {
+            if (entry.message().type() == KademliaMessage.Type.FIND_NODE) {
               entry
                   .message()
                   .closerPeers()
@@ -64,9 +64,9 @@ final class DhtPersistence {
         servers.remove(peer);
         datastore.remove(DatastoreEntry.ofServer(new Contact(peer, List.of())).key());
       }
-      case Kademlia.Event.RecordStored(Message request, long atMs) ->
+      case Kademlia.Event.RecordStored(KademliaMessage request, long atMs) ->
           put(new DatastoreEntry(request, atMs), datastore);
-      case Kademlia.Event.RecordRemoved(Message request) ->
+      case Kademlia.Event.RecordRemoved(KademliaMessage request) ->
           datastore.remove(new DatastoreEntry(request, 0).key());
     }
   }

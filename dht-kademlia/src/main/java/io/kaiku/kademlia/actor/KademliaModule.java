@@ -3,8 +3,8 @@ package io.kaiku.kademlia.actor;
 import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.DatastoreEntry;
 import io.kaiku.kademlia.core.Kademlia;
+import io.kaiku.kademlia.core.KademliaMessage;
 import io.kaiku.kademlia.core.Lookup;
-import io.kaiku.kademlia.core.Message;
 import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * one peer. The public methods are thread-safe.
  */
 public final class KademliaModule
-    extends MachineModule<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> {
+    extends MachineModule<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> {
   private final KademliaSettings settings;
   private final ValidatorRegistry validators;
   private final LookupRunner lookups;
@@ -136,7 +136,7 @@ public final class KademliaModule
   }
 
   @Override
-  protected void began(Life<Kademlia.Command, Message> incarnation) {
+  protected void began(Life<Kademlia.Command, KademliaMessage> incarnation) {
     actor = incarnation.self();
   }
 
@@ -173,14 +173,17 @@ public final class KademliaModule
   }
 
   @Override
-  protected Carrier<Message> carrier() {
-    return UnaryProtocol.<Message>of(
+  protected Carrier<KademliaMessage> carrier() {
+    return UnaryProtocol.<KademliaMessage>of(
             settings.protocol(),
-            Message.MAX_BYTES,
+            KademliaMessage.MAX_BYTES,
             message -> message.withoutAddresslessPeers().encoded(Instant.now()),
-            (connection, bytes) -> Message.decodeRequest(bytes))
-        .responses(Message.MAX_RESPONSE_BYTES, (connection, bytes) -> Message.decodeResponse(bytes))
-        .emptyResponse(Message.NONE, request -> request.type() == Message.Type.ADD_PROVIDER)
+            (connection, bytes) -> KademliaMessage.decodeRequest(bytes))
+        .responses(
+            KademliaMessage.MAX_RESPONSE_BYTES,
+            (connection, bytes) -> KademliaMessage.decodeResponse(bytes))
+        .emptyResponse(
+            KademliaMessage.NONE, request -> request.type() == KademliaMessage.Type.ADD_PROVIDER)
         .served(isServed())
         .persistent()
         .truncatingResponses()
@@ -205,7 +208,8 @@ public final class KademliaModule
   }
 
   @Override
-  protected void happened(Kademlia.Event event, Life<Kademlia.Command, Message> incarnation) {
+  protected void happened(
+      Kademlia.Event event, Life<Kademlia.Command, KademliaMessage> incarnation) {
     Tools tools = incarnation.context().tools();
     switch (event) {
       case Kademlia.Event.StartLookup start -> lookups.start(start, incarnation);
@@ -214,7 +218,7 @@ public final class KademliaModule
             resolve(peer, incarnation, Kademlia.Command.ServerResolved::new)
                 .thenRun(() -> ready.complete(null));
       }
-      case Kademlia.Event.ResolveTarget(long exchange, Message response, PeerId peer) -> {
+      case Kademlia.Event.ResolveTarget(long exchange, KademliaMessage response, PeerId peer) -> {
         var unused =
             resolve(
                 peer,
@@ -234,7 +238,7 @@ public final class KademliaModule
   /** Reads a peer's addresses from the peerstore and passes them to the state machine. */
   private CompletionStage<Void> resolve(
       PeerId peer,
-      Life<Kademlia.Command, Message> incarnation,
+      Life<Kademlia.Command, KademliaMessage> incarnation,
       Function<Contact, Kademlia.Command> command) {
     return incarnation
         .context()

@@ -2,8 +2,8 @@ package io.kaiku.kademlia.actor;
 
 import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.Kademlia;
+import io.kaiku.kademlia.core.KademliaMessage;
 import io.kaiku.kademlia.core.Lookup;
-import io.kaiku.kademlia.core.Message;
 import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.metrics.MetricNames;
@@ -44,7 +44,8 @@ final class LookupRunner {
   }
 
   /** Starts a lookup unless its caller has stopped waiting. Called in the DHT's actor. */
-  void start(Kademlia.Event.StartLookup start, Life<Kademlia.Command, Message> incarnation) {
+  void start(
+      Kademlia.Event.StartLookup start, Life<Kademlia.Command, KademliaMessage> incarnation) {
     Predicate<Lookup.Event> listener =
         start.requestId() == Kademlia.BACKGROUND
             ? event -> true

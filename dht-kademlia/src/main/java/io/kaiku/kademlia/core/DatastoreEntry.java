@@ -15,12 +15,14 @@ import java.time.Instant;
  * @param storedAtMs the time at which the value or provider record was stored; 0 for a routing
  *     table entry
  */
-public record DatastoreEntry(Message message, long storedAtMs) {
+public record DatastoreEntry(KademliaMessage message, long storedAtMs) {
 
   /** Returns the entry for a server of the routing table. */
   public static DatastoreEntry ofServer(Contact server) {
     return new DatastoreEntry(
-        Message.request(Message.Type.FIND_NODE, server.peer().bytes()).withCloserPeer(server), 0);
+        KademliaMessage.request(KademliaMessage.Type.FIND_NODE, server.peer().bytes())
+            .withCloserPeer(server),
+        0);
   }
 
   /** Decodes the result of {@link #encoded}. */
@@ -28,7 +30,7 @@ public record DatastoreEntry(Message message, long storedAtMs) {
     if (bytes.size() < Long.BYTES) {
       throw new MalformedException("the datastore entry is truncated");
     }
-    return new DatastoreEntry(Message.decode(bytes.slice(Long.BYTES)), bytes.beLong(0));
+    return new DatastoreEntry(KademliaMessage.decode(bytes.slice(Long.BYTES)), bytes.beLong(0));
   }
 
   /** Returns the datastore key. A DHT key has one entry for its value and one for each provider. */

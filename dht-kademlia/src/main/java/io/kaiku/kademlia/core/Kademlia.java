@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * machine, which the actor starts on {@link Event.StartLookup}.
  */
 public final class Kademlia
-    implements Machine<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> {
+    implements Machine<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> {
 
   /** The request ID of a lookup whose results no caller awaits. */
   public static final long BACKGROUND = 0;
@@ -52,7 +52,8 @@ public final class Kademlia
     record ServerResolved(Contact contact) implements Command {}
 
     /** Completes {@link Event.ResolveTarget} by sending the response with the target added. */
-    record TargetResolved(long exchange, Message response, Contact target) implements Command {}
+    record TargetResolved(long exchange, KademliaMessage response, Contact target)
+        implements Command {}
 
     /**
      * Reports a server that replaces lost ones. Once it has responded, the local peer publishes its
@@ -88,7 +89,7 @@ public final class Kademlia
      * The target of a FIND_NODE request is connected but missing from the response, typically
      * because it is a client. The actor must supply its addresses.
      */
-    record ResolveTarget(long exchange, Message response, PeerId target) implements Event {}
+    record ResolveTarget(long exchange, KademliaMessage response, PeerId target) implements Event {}
 
     /** A change of the state that the actor persists. */
     sealed interface Change extends Event {}
@@ -100,10 +101,10 @@ public final class Kademlia
     record ServerRemoved(PeerId peer) implements Change {}
 
     /** A record was stored. It is described by its PUT_VALUE or ADD_PROVIDER request. */
-    record RecordStored(Message request, long atMs) implements Change {}
+    record RecordStored(KademliaMessage request, long atMs) implements Change {}
 
     /** A stored record expired or was evicted. */
-    record RecordRemoved(Message request) implements Change {}
+    record RecordRemoved(KademliaMessage request) implements Change {}
 
     /** A remote peer's request to store a record was rejected. */
     record Rejected(PeerId from, String reason) implements Event {}
@@ -240,7 +241,7 @@ public final class Kademlia
    * Restores a record of an earlier run. The local peer's own provider records are skipped, because
    * it may no longer have the content.
    */
-  public void restore(Message request, long storedAtMs) {
+  public void restore(KademliaMessage request, long storedAtMs) {
     if (request.value() == null) {
       request.providers().stream()
           .filter(provider -> !provider.peer().equals(selfId))
@@ -256,29 +257,32 @@ public final class Kademlia
 
   @Override
   public void handle(
-      In<Command, Message, Timer> in, long nowMs, Outbox<Message, Timer, Event> out) {
+      In<Command, KademliaMessage, Timer> in,
+      long nowMs,
+      Outbox<KademliaMessage, Timer, Event> out) {
     switch (in) {
-      case In.Do<Command, Message, Timer>(Command command) -> onCommand(command, nowMs, out);
-      case In.PeerUp<Command, Message, Timer>(var peer, var link) -> {
+      case In.Do<Command, KademliaMessage, Timer>(Command command) ->
+          onCommand(command, nowMs, out);
+      case In.PeerUp<Command, KademliaMessage, Timer>(var peer, var link) -> {
         connectedServers.add(peer);
         probeIfAdmissible(peer, out);
       }
       // The peer stays in the table until a probe fails, since it can probably be dialed again.
-      case In.PeerDown<Command, Message, Timer>(var peer) -> {
+      case In.PeerDown<Command, KademliaMessage, Timer>(var peer) -> {
         connectedServers.remove(peer);
         replacements.remove(peer);
       }
-      case In.Asked<Command, Message, Timer>(var from, long exchange, var request) -> {
+      case In.Asked<Command, KademliaMessage, Timer>(var from, long exchange, var request) -> {
         var response = serve(from, request, nowMs, out);
         var target =
-            request.type() == Message.Type.FIND_NODE ? missingTarget(from, response) : null;
+            request.type() == KademliaMessage.Type.FIND_NODE ? missingTarget(from, response) : null;
         if (target == null) {
           out.reply(exchange, response);
         } else {
           out.emit(new Event.ResolveTarget(exchange, response, target));
         }
       }
-      case In.Answered<Command, Message, Timer>(long exchange, var response) -> {
+      case In.Answered<Command, KademliaMessage, Timer>(long exchange, var response) -> {
         var contact = probes.remove(exchange);
         if (contact != null) {
           networkSize.addSample(contact, response.closerPeers());
@@ -290,7 +294,7 @@ public final class Kademlia
           }
         }
       }
-      case In.Failed<Command, Message, Timer>(long exchange, var reason) -> {
+      case In.Failed<Command, KademliaMessage, Timer>(long exchange, var reason) -> {
         var contact = probes.remove(exchange);
         if (contact != null && table.contains(contact)) {
           table.remove(contact);
@@ -298,7 +302,7 @@ public final class Kademlia
           probeReplacements(out); // The dead server may have kept them out of the table.
         }
       }
-      case In.Fired<Command, Message, Timer>(Timer timer) -> {
+      case In.Fired<Command, KademliaMessage, Timer>(Timer timer) -> {
         switch (timer) {
           case REFRESH -> refresh(nowMs, out);
           case ANNOUNCE -> republish(nowMs, out);
@@ -324,7 +328,7 @@ public final class Kademlia
     records.drainChanges().forEach(out::emit);
   }
 
-  private void onCommand(Command command, long nowMs, Outbox<Message, Timer, Event> out) {
+  private void onCommand(Command command, long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     switch (command) {
       case Command.Find(long requestId, var goal) -> {
         goal.followUps().forEach(request -> values.remember(request, nowMs));
@@ -363,7 +367,7 @@ public final class Kademlia
     }
   }
 
-  private List<Lookup.Event> localResults(Message request, long nowMs) {
+  private List<Lookup.Event> localResults(KademliaMessage request, long nowMs) {
     Stream<Lookup.Event> results =
         switch (request.type()) {
           case GET_VALUE ->
@@ -386,15 +390,16 @@ public final class Kademlia
     return lookup(BACKGROUND, goal, List.of());
   }
 
-  private void provide(long requestId, Bytes key, long nowMs, Outbox<Message, Timer, Event> out) {
+  private void provide(
+      long requestId, Bytes key, long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     out.emit(lookup(requestId, Lookup.Goal.announce(announcement(key, nowMs)), List.of()));
   }
 
   /** Marks a key as announced now, and returns the request that announces it. */
-  private Message announcement(Bytes key, long nowMs) {
+  private KademliaMessage announcement(Bytes key, long nowMs) {
     provided.put(Key.of(key), new Provided(key, nowMs));
     if (key.equals(ValidatorRegistry.peerRecordKey(selfId))) {
-      return Message.put(key, self.record);
+      return KademliaMessage.put(key, self.record);
     }
     if (self.contact.addresses().isEmpty()) {
       unannounced.put(Key.of(key), key);
@@ -402,7 +407,7 @@ public final class Kademlia
       unannounced.remove(Key.of(key));
     }
     records.provide(key, self.contact, nowMs);
-    return Message.provide(key, self.contact);
+    return KademliaMessage.provide(key, self.contact);
   }
 
   private boolean canAnnounce() {
@@ -413,7 +418,7 @@ public final class Kademlia
     return values.hasQueued() && table.size() > 0;
   }
 
-  private void handOver(PeerId server, long nowMs, Outbox<Message, Timer, Event> out) {
+  private void handOver(PeerId server, long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     if (server.equals(selfId)) {
       values.own(nowMs).forEach(request -> restore(request, nowMs));
     } else if (isConnected.test(server)) {
@@ -429,7 +434,7 @@ public final class Kademlia
     }
   }
 
-  private void probeReplacements(Outbox<Message, Timer, Event> out) {
+  private void probeReplacements(Outbox<KademliaMessage, Timer, Event> out) {
     replacements.removeIf(server -> !isConnected.test(server));
     for (PeerId server : replacements) {
       if (probes.values().stream().noneMatch(probed -> probed.peer().equals(server))) {
@@ -449,7 +454,7 @@ public final class Kademlia
   }
 
   /** Publishes the next keys and values that are queued, with one lookup for each region. */
-  private void republish(long nowMs, Outbox<Message, Timer, Event> out) {
+  private void republish(long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     isAnnounceScheduled = false;
     if (table.size() > 3 * bucketSize && nowMs < nextPurgeMs && !probes.isEmpty()) {
       return; // A lookup might start from dead servers only.
@@ -458,7 +463,7 @@ public final class Kademlia
     int lookups = 0;
     for (; lookups < ANNOUNCE_BATCH && canAnnounce(); lookups++) {
       Key first = unannounced.firstKey();
-      var requests = new ArrayList<Message>();
+      var requests = new ArrayList<KademliaMessage>();
       while (requests.size() < MAX_RECORDS_PER_LOOKUP
           && !unannounced.isEmpty()
           && first.commonPrefixLength(unannounced.firstKey()) >= bits) {
@@ -477,7 +482,7 @@ public final class Kademlia
    * #REPROVIDE_INTERVAL_MS}. When it reaches a key, a single lookup announces the following keys of
    * the same region too.
    */
-  private void reprovide(long nowMs, Outbox<Message, Timer, Event> out) {
+  private void reprovide(long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     // Cap the step, so that a long suspension of the process does not cause a burst of lookups.
     long elapsedMs = Math.min(nowMs - sweptMs, 10 * PROBE_INTERVAL_MS);
     double end = sweepPosition + (double) elapsedMs / REPROVIDE_INTERVAL_MS;
@@ -515,7 +520,7 @@ public final class Kademlia
   }
 
   /** Probes a new server whose bucket has room. It enters the table only if it responds. */
-  private void probeIfAdmissible(PeerId peer, Outbox<Message, Timer, Event> out) {
+  private void probeIfAdmissible(PeerId peer, Outbox<KademliaMessage, Timer, Event> out) {
     var contact = new Contact(peer, List.of());
     if (!table.contains(contact) && table.hasRoomFor(contact)) {
       probe(contact, out);
@@ -523,19 +528,19 @@ public final class Kademlia
   }
 
   /** Requests a peer's neighbours, which tests its liveness and samples the network size. */
-  private void probe(Contact contact, Outbox<Message, Timer, Event> out) {
+  private void probe(Contact contact, Outbox<KademliaMessage, Timer, Event> out) {
     probes.put(++lastExchange, contact);
     out.ask(
         contact.peer(),
         lastExchange,
-        Message.request(Message.Type.FIND_NODE, contact.peer().bytes()));
+        KademliaMessage.request(KademliaMessage.Type.FIND_NODE, contact.peer().bytes()));
   }
 
   /**
    * Looks up the local key, which makes this peer known to its neighbours, and a random key in each
    * more distant bucket that is not full. Also probes random servers to update the size estimate.
    */
-  private void refresh(long nowMs, Outbox<Message, Timer, Event> out) {
+  private void refresh(long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     // Retry the servers that were dropped because their addresses were not yet known.
     connectedServers.forEach(peer -> probeIfAdmissible(peer, out));
     out.emit(backgroundLookup(Lookup.Goal.closestPeers(selfId.bytes())));
@@ -576,7 +581,7 @@ public final class Kademlia
   }
 
   /** Returns the target of a FIND_NODE request if it is connected but not in the response. */
-  private @Nullable PeerId missingTarget(PeerId requester, Message response) {
+  private @Nullable PeerId missingTarget(PeerId requester, KademliaMessage response) {
     try {
       var target = PeerId.fromBytes(response.key());
       boolean isIncluded =
@@ -587,8 +592,8 @@ public final class Kademlia
     }
   }
 
-  private Message serve(
-      PeerId from, Message request, long nowMs, Outbox<Message, Timer, Event> out) {
+  private KademliaMessage serve(
+      PeerId from, KademliaMessage request, long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
     var key = request.key();
     var closer = table.closest(Key.of(key), bucketSize, from);
     return switch (request.type()) {
@@ -609,7 +614,7 @@ public final class Kademlia
           yield request;
         } catch (MalformedException e) {
           out.emit(new Event.Rejected(from, String.valueOf(e.getMessage())));
-          yield Message.NONE; // older go-libp2p releases panic on any other response
+          yield KademliaMessage.NONE; // older go-libp2p releases panic on any other response
         }
       }
       case ADD_PROVIDER -> {
@@ -624,7 +629,7 @@ public final class Kademlia
                             from,
                             "the sender is not the announced provider, or has used its storage"
                                 + " quota")));
-        yield Message.NONE;
+        yield KademliaMessage.NONE;
       }
     };
   }

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * <p>With several disjoint paths, no peer is queried on more than one, so a malicious peer can
  * mislead only its own path (S/Kademlia, section 4.4).
  */
-public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup.Event> {
+public final class Lookup implements Machine<Lookup.Start, KademliaMessage, Long, Lookup.Event> {
 
   /** The only command, which starts the lookup. */
   public record Start() {}
@@ -38,14 +38,14 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
    * @param quorum the number of values or providers that ends the lookup early; 0 for none
    * @param followUps the requests that are sent to the closest peers at the end, one at a time
    */
-  public record Goal(Message request, int quorum, List<Message> followUps) {
+  public record Goal(KademliaMessage request, int quorum, List<KademliaMessage> followUps) {
     public Goal {
       followUps = List.copyOf(followUps);
     }
 
     /** Returns the parameters of a lookup that finds the peers closest to a key. */
     public static Goal closestPeers(Bytes key) {
-      return new Goal(Message.request(Message.Type.FIND_NODE, key), 0, List.of());
+      return new Goal(KademliaMessage.request(KademliaMessage.Type.FIND_NODE, key), 0, List.of());
     }
 
     /**
@@ -53,16 +53,18 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
      * quorum} valid values.
      */
     public static Goal value(Bytes key, int quorum) {
-      return new Goal(Message.request(Message.Type.GET_VALUE, key), quorum, List.of());
+      return new Goal(
+          KademliaMessage.request(KademliaMessage.Type.GET_VALUE, key), quorum, List.of());
     }
 
     /** Returns the parameters of a lookup that finds up to {@code quorum} providers of a key. */
     public static Goal providers(Bytes key, int quorum) {
-      return new Goal(Message.request(Message.Type.GET_PROVIDERS, key), quorum, List.of());
+      return new Goal(
+          KademliaMessage.request(KademliaMessage.Type.GET_PROVIDERS, key), quorum, List.of());
     }
 
     /** Returns the parameters of a lookup that sends a request to the peers closest to its key. */
-    public static Goal store(Message message) {
+    public static Goal store(KademliaMessage message) {
       return store(List.of(message));
     }
 
@@ -70,22 +72,25 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
      * Returns the parameters of a lookup that sends several requests whose keys have the same
      * closest peers.
      */
-    static Goal store(List<Message> messages) {
+    static Goal store(List<KademliaMessage> messages) {
       var middle = messages.get(messages.size() / 2).key();
-      return new Goal(Message.request(Message.Type.FIND_NODE, middle), 0, messages);
+      return new Goal(KademliaMessage.request(KademliaMessage.Type.FIND_NODE, middle), 0, messages);
     }
 
     /**
      * Announces a provider. go-libp2p and js-libp2p silently drop a provider without addresses, so
      * such a record is read back to learn which servers have stored it.
      */
-    static Goal announce(Message record) {
+    static Goal announce(KademliaMessage record) {
       return isAddressless(record)
-          ? store(List.of(record, Message.request(Message.Type.GET_PROVIDERS, record.key())))
+          ? store(
+              List.of(
+                  record,
+                  KademliaMessage.request(KademliaMessage.Type.GET_PROVIDERS, record.key())))
           : store(record);
     }
 
-    private static boolean isAddressless(Message record) {
+    private static boolean isAddressless(KademliaMessage record) {
       return record.providers().stream().anyMatch(provider -> provider.addresses().isEmpty());
     }
   }
@@ -99,7 +104,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     record Queried(PeerId peer) implements Event {}
 
     /** A peer responded. */
-    record Responded(PeerId peer, Message response) implements Event {}
+    record Responded(PeerId peer, KademliaMessage response) implements Event {}
 
     /** A request to a peer failed. */
     record Failed(PeerId peer, Reason reason) implements Event {}
@@ -300,11 +305,12 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   }
 
   @Override
-  public void handle(In<Start, Message, Long> in, long now, Outbox<Message, Long, Event> out) {
+  public void handle(
+      In<Start, KademliaMessage, Long> in, long now, Outbox<KademliaMessage, Long, Event> out) {
     nowMs = now;
     switch (in) {
-      case In.Do<Start, Message, Long> command -> start(out);
-      case In.Answered<Start, Message, Long>(long exchange, var response) -> {
+      case In.Do<Start, KademliaMessage, Long> command -> start(out);
+      case In.Answered<Start, KademliaMessage, Long>(long exchange, var response) -> {
         var candidate = inFlight.remove(exchange);
         if (followUpsInFlight.remove(exchange) != null) {
           stored += confirmsStorage(goal.followUps.get(followUpsSent - 1), response) ? 1 : 0;
@@ -317,7 +323,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
           }
         }
       }
-      case In.Failed<Start, Message, Long>(long exchange, var reason) -> {
+      case In.Failed<Start, KademliaMessage, Long>(long exchange, var reason) -> {
         var candidate = inFlight.remove(exchange);
         var failedTarget = followUpsInFlight.remove(exchange);
         if (failedTarget != null) {
@@ -327,7 +333,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
           onFailure(candidate, reason, out);
         }
       }
-      case In.Fired<Start, Message, Long>(Long exchange) -> {
+      case In.Fired<Start, KademliaMessage, Long>(Long exchange) -> {
         var candidate = inFlight.get(exchange);
         if (searching && candidate != null) {
           checkResponseTime(candidate, exchange, out);
@@ -341,7 +347,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
    * Returns whether a response shows that the server has stored the record that this lookup
    * publishes.
    */
-  private boolean confirmsStorage(Message request, Message response) {
+  private boolean confirmsStorage(KademliaMessage request, KademliaMessage response) {
     return switch (request.type()) {
       case ADD_PROVIDER -> !Goal.isAddressless(request); // the protocol has no acknowledgement
       case GET_PROVIDERS ->
@@ -350,7 +356,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     };
   }
 
-  private void start(Outbox<Message, Long, Event> out) {
+  private void start(Outbox<KademliaMessage, Long, Event> out) {
     searching = true;
     for (int i = 0; i < seeds.size(); i++) {
       addCandidate(seeds.get(i), i % config.paths);
@@ -360,8 +366,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   }
 
   /** Reports every occurrence of the target peer, because the first addresses may be wrong. */
-  private void emitIfFound(List<Contact> contacts, Outbox<Message, Long, Event> out) {
-    if (goal.request.type() == Message.Type.FIND_NODE) {
+  private void emitIfFound(List<Contact> contacts, Outbox<KademliaMessage, Long, Event> out) {
+    if (goal.request.type() == KademliaMessage.Type.FIND_NODE) {
       contacts.stream()
           .filter(contact -> contact.peer().bytes().equals(goal.request.key()))
           .forEach(contact -> out.emit(new Event.PeerFound(contact)));
@@ -373,7 +379,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
         && candidates.putIfAbsent(contact.key(), new Candidate(contact, path)) == null;
   }
 
-  private void onResponse(Candidate from, Message response, Outbox<Message, Long, Event> out) {
+  private void onResponse(
+      Candidate from, KademliaMessage response, Outbox<KademliaMessage, Long, Event> out) {
     responseTimesOf(from).add(nowMs - from.queriedMs);
     transition(from, State.RESPONDED);
     responses++;
@@ -384,14 +391,14 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
         .filter(contact -> addCandidate(contact, from.path))
         .forEach(contact -> out.emit(new Event.Discovered(contact)));
     emitIfFound(response.closerPeers(), out);
-    if (goal.request.type() == Message.Type.GET_PROVIDERS) {
+    if (goal.request.type() == KademliaMessage.Type.GET_PROVIDERS) {
       for (var provider : response.providers()) {
         if (providers.size() < goal.quorum && providers.add(provider.peer())) {
           out.emit(new Event.Provider(provider));
         }
       }
     }
-    if (goal.request.type() == Message.Type.GET_VALUE
+    if (goal.request.type() == KademliaMessage.Type.GET_VALUE
         && response.value() != null
         && response.key().equals(goal.request.key())) {
       from.value = response.value();
@@ -413,7 +420,8 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     candidate.state = state;
   }
 
-  private void onFailure(Candidate candidate, Reason reason, Outbox<Message, Long, Event> out) {
+  private void onFailure(
+      Candidate candidate, Reason reason, Outbox<KademliaMessage, Long, Event> out) {
     transition(candidate, State.FAILED);
     out.emit(new Event.Failed(candidate.contact.peer(), reason));
     advance(out);
@@ -424,7 +432,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
    * timeout of every dead peer would make lookups many times slower.
    */
   private void checkResponseTime(
-      Candidate candidate, long exchange, Outbox<Message, Long, Event> out) {
+      Candidate candidate, long exchange, Outbox<KademliaMessage, Long, Event> out) {
     long ageMs = nowMs - candidate.queriedMs;
     if (ageMs >= Math.max(responseTimesOf(candidate).thresholdMs(3), MIN_LATE_MS)) {
       transition(candidate, State.LATE);
@@ -439,7 +447,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   }
 
   /** Validates a value and reports it if it is the best so far. */
-  private void onValue(Bytes value, Outbox<Message, Long, Event> out) {
+  private void onValue(Bytes value, Outbox<KademliaMessage, Long, Event> out) {
     try {
       var key = goal.request.key();
       validators.check(key, value, nowMs);
@@ -457,7 +465,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
    * Sends requests up to the concurrency limit, and finishes if no peer is left to query or to
    * await.
    */
-  private void advance(Outbox<Message, Long, Event> out) {
+  private void advance(Outbox<KademliaMessage, Long, Event> out) {
     // Late peers are still awaited, up to the request deadline, while there is no response at all.
     boolean waiting = responses == 0 && !inFlight.isEmpty();
     for (int path = 0; path < config.paths; path++) {
@@ -472,7 +480,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
    * Sends requests on one path up to its concurrency limit. Returns whether one of its closest
    * peers has yet to respond.
    */
-  private boolean advance(int path, Outbox<Message, Long, Event> out) {
+  private boolean advance(int path, Outbox<KademliaMessage, Long, Event> out) {
     int freeSlots = config.alpha / config.paths;
     for (var candidate : inFlight.values()) {
       freeSlots -= candidate.path == path && candidate.state == State.WAITING ? 1 : 0;
@@ -524,7 +532,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
     return closest;
   }
 
-  private void query(Candidate candidate, Outbox<Message, Long, Event> out) {
+  private void query(Candidate candidate, Outbox<KademliaMessage, Long, Event> out) {
     candidate.state = State.WAITING;
     candidate.queriedMs = nowMs;
     candidate.connected = isConnected.test(candidate.contact.peer());
@@ -538,13 +546,13 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
    * Ends the search, sends the best value to the closest peers that lack it, and starts the
    * follow-ups.
    */
-  private void finish(Outbox<Message, Long, Event> out) {
+  private void finish(Outbox<KademliaMessage, Long, Event> out) {
     searching = false;
     for (var candidate : closestCandidates(ALL_PATHS)) {
       if (candidate.state == State.RESPONDED) {
         closest.add(candidate.contact);
         if (best != null && !best.equals(candidate.value)) {
-          var better = Message.put(goal.request.key(), best);
+          var better = KademliaMessage.put(goal.request.key(), best);
           out.ask(candidate.contact.peer(), ++lastExchange, better);
         }
       }
@@ -554,7 +562,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   }
 
   /** Sends the next follow-up once the previous one has completed everywhere, or finishes. */
-  private void sendNextFollowUp(Outbox<Message, Long, Event> out) {
+  private void sendNextFollowUp(Outbox<KademliaMessage, Long, Event> out) {
     if (followUpsInFlight.isEmpty() && followUpsSent < goal.followUps.size()) {
       for (var contact : followUpTargets) {
         followUpsInFlight.put(++lastExchange, contact);

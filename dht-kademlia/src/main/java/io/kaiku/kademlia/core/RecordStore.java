@@ -99,7 +99,7 @@ final class RecordStore {
     values.put(key, new Value(value, expiresMs, from));
     valueBytes += size(key, value);
     charge(from, size(key, value), 1);
-    changes.add(new Kademlia.Event.RecordStored(Message.put(key, value), nowMs));
+    changes.add(new Kademlia.Event.RecordStored(KademliaMessage.put(key, value), nowMs));
     while (values.size() > maxKeys || valueBytes > MAX_BYTES) {
       var eldest = values.pollFirstEntry();
       evict(eldest.getKey(), eldest.getValue());
@@ -113,7 +113,7 @@ final class RecordStore {
 
   private boolean evict(Bytes key, Value value) {
     release(key, value);
-    return changes.add(new Kademlia.Event.RecordRemoved(Message.put(key, value.bytes)));
+    return changes.add(new Kademlia.Event.RecordRemoved(KademliaMessage.put(key, value.bytes)));
   }
 
   private static int size(Bytes key, Bytes value) {
@@ -127,10 +127,10 @@ final class RecordStore {
   }
 
   /** Returns the unexpired values, each as its PUT_VALUE request. */
-  List<Message> values(long nowMs) {
+  List<KademliaMessage> values(long nowMs) {
     return values.entrySet().stream()
         .filter(entry -> nowMs < entry.getValue().expiresMs)
-        .map(entry -> Message.put(entry.getKey(), entry.getValue().bytes))
+        .map(entry -> KademliaMessage.put(entry.getKey(), entry.getValue().bytes))
         .toList();
   }
 
@@ -147,7 +147,7 @@ final class RecordStore {
     var added = new Provider(stored, nowMs);
     ofKey.put(provider.peer(), added);
     charge(provider.peer(), size(added), 1);
-    changes.add(new Kademlia.Event.RecordStored(Message.provide(key, stored), nowMs));
+    changes.add(new Kademlia.Event.RecordStored(KademliaMessage.provide(key, stored), nowMs));
     if (ofKey.size() > MAX_PROVIDERS) {
       evict(key, ofKey.pollFirstEntry().getValue());
     }
@@ -161,7 +161,8 @@ final class RecordStore {
 
   private boolean evict(Bytes key, Provider provider) {
     charge(provider.contact.peer(), size(provider), -1);
-    return changes.add(new Kademlia.Event.RecordRemoved(Message.provide(key, provider.contact)));
+    return changes.add(
+        new Kademlia.Event.RecordRemoved(KademliaMessage.provide(key, provider.contact)));
   }
 
   private static long size(Bytes key, Map<PeerId, Provider> ofKey) {

@@ -98,7 +98,9 @@ public final class ValidatorRegistry {
   public void check(Bytes key, Bytes value) throws MalformedException {
     Validator validator = validatorFor(key);
     int maxBytes =
-        validator instanceof IpnsValidator ? IpnsValidator.MAX_BYTES : Message.MAX_VALUE_BYTES;
+        validator instanceof IpnsValidator
+            ? IpnsValidator.MAX_BYTES
+            : KademliaMessage.MAX_VALUE_BYTES;
     if (value.size() > maxBytes) {
       throw new MalformedException(
           "a value may have at most " + maxBytes + " bytes, not " + value.size());

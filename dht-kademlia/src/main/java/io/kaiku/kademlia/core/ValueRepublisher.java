@@ -27,7 +27,7 @@ final class ValueRepublisher {
 
   private final ValidatorRegistry validators;
   private final LinkedHashMap<Bytes, Own> own = new LinkedHashMap<>();
-  private final TreeMap<Key, Message> queue = new TreeMap<>();
+  private final TreeMap<Key, KademliaMessage> queue = new TreeMap<>();
   private long ownBytes;
 
   ValueRepublisher(ValidatorRegistry validators) {
@@ -35,7 +35,7 @@ final class ValueRepublisher {
   }
 
   /** Remembers the value of a PUT_VALUE request, unless servers would reject it. */
-  void remember(Message request, long nowMs) {
+  void remember(KademliaMessage request, long nowMs) {
     Bytes key = request.key();
     Bytes value = request.value();
     Own previous = own.get(key);
@@ -62,10 +62,10 @@ final class ValueRepublisher {
   }
 
   /** Returns the unexpired values of the local peer, each as its PUT_VALUE request. */
-  List<Message> own(long nowMs) {
+  List<KademliaMessage> own(long nowMs) {
     return own.values().stream()
         .filter(value -> nowMs < value.expiresMs)
-        .map(value -> Message.put(value.key, value.value))
+        .map(value -> KademliaMessage.put(value.key, value.value))
         .toList();
   }
 
@@ -73,13 +73,13 @@ final class ValueRepublisher {
    * Replaces the queue with the local peer's own values and those that it stores as a server. Of
    * two values for a key, the better one is queued.
    */
-  void enqueue(List<Message> stored, long nowMs) {
+  void enqueue(List<KademliaMessage> stored, long nowMs) {
     queue.clear();
     stored.forEach(request -> queue.put(Key.of(request.key()), request));
     own(nowMs).forEach(request -> queue.merge(Key.of(request.key()), request, this::better));
   }
 
-  private Message better(Message one, Message other) {
+  private KademliaMessage better(KademliaMessage one, KademliaMessage other) {
     Bytes known = one.value();
     Bytes candidate = other.value();
     return known == null || (candidate != null && validators.prefers(one.key(), candidate, known))
@@ -92,9 +92,9 @@ final class ValueRepublisher {
   }
 
   /** Removes and returns the next queued values whose keys share a prefix of this length. */
-  List<Message> nextBatch(int prefixBits, int maxSize) {
+  List<KademliaMessage> nextBatch(int prefixBits, int maxSize) {
     Key first = queue.firstKey();
-    List<Message> batch = new ArrayList<>();
+    List<KademliaMessage> batch = new ArrayList<>();
     while (batch.size() < maxSize
         && !queue.isEmpty()
         && first.commonPrefixLength(queue.firstKey()) >= prefixBits) {

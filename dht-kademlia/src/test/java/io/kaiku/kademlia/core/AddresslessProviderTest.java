@@ -120,15 +120,17 @@ class AddresslessProviderTest {
     nowMs = endMs;
   }
 
-  private void handle(In<Kademlia.Command, Message, Kademlia.Timer> in) {
-    var out = new Outbox<Message, Kademlia.Timer, Kademlia.Event>();
+  private void handle(In<Kademlia.Command, KademliaMessage, Kademlia.Timer> in) {
+    var out = new Outbox<KademliaMessage, Kademlia.Timer, Kademlia.Event>();
     kademlia.handle(in, nowMs, out);
     out.drain(
         effect -> {
           switch (effect) {
-            case Out.After<Message, Kademlia.Timer, Kademlia.Event>(long delayMs, var timer) ->
+            case Out.After<KademliaMessage, Kademlia.Timer, Kademlia.Event>(
+                    long delayMs,
+                    var timer) ->
                 timers.add(new Due(nowMs + delayMs, timer));
-            case Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(
+            case Out.Emit<KademliaMessage, Kademlia.Timer, Kademlia.Event>(
                     Kademlia.Event.StartLookup start) ->
                 lookUp(start.goal());
             default -> {}
@@ -139,21 +141,21 @@ class AddresslessProviderTest {
   private void lookUp(Lookup.Goal goal) {
     var config = new Lookup.Config(20, 10, 1);
     var lookup = new Lookup(SELF, goal, config, VALIDATORS, List.of(SERVER), 0, peer -> true);
-    var out = new Outbox<Message, Long, Lookup.Event>();
+    var out = new Outbox<KademliaMessage, Long, Lookup.Event>();
     lookup.handle(new In.Do<>(new Lookup.Start()), nowMs, out);
     out.drain(
         effect -> {
           switch (effect) {
-            case Out.Ask<Message, Long, Lookup.Event> ask ->
+            case Out.Ask<KademliaMessage, Long, Lookup.Event> ask ->
                 lookup.handle(new In.Answered<>(ask.exchange(), serve(ask.question())), nowMs, out);
-            case Out.Emit<Message, Long, Lookup.Event>(var event) -> events.add(event);
+            case Out.Emit<KademliaMessage, Long, Lookup.Event>(var event) -> events.add(event);
             default -> {}
           }
         });
   }
 
-  private Message serve(Message request) {
-    if (request.type() != Message.Type.ADD_PROVIDER) {
+  private KademliaMessage serve(KademliaMessage request) {
+    if (request.type() != KademliaMessage.Type.ADD_PROVIDER) {
       Contact provider = stored.get(request.key());
       return request.response(null, provider == null ? List.of() : List.of(provider), List.of());
     }
@@ -162,6 +164,6 @@ class AddresslessProviderTest {
     if (!serverNeedsAddresses || !provider.addresses().isEmpty()) {
       stored.put(request.key(), provider);
     }
-    return Message.NONE;
+    return KademliaMessage.NONE;
   }
 }

@@ -22,9 +22,9 @@ class DatastoreEntryTest {
     var entries =
         List.of(
             DatastoreEntry.ofServer(contact(1)),
-            new DatastoreEntry(Message.put(KEY, Bytes.utf8("v")), 7),
-            new DatastoreEntry(Message.provide(KEY, contact(1)), 8),
-            new DatastoreEntry(Message.provide(KEY, contact(2)), 9));
+            new DatastoreEntry(KademliaMessage.put(KEY, Bytes.utf8("v")), 7),
+            new DatastoreEntry(KademliaMessage.provide(KEY, contact(1)), 8),
+            new DatastoreEntry(KademliaMessage.provide(KEY, contact(2)), 9));
 
     for (var entry : entries) {
       assertThat(DatastoreEntry.decode(entry.encoded())).isEqualTo(entry);
@@ -34,7 +34,7 @@ class DatastoreEntryTest {
 
   @Test
   void keepsTheFormatOfExistingDataDirectories() {
-    var entry = new DatastoreEntry(Message.put(KEY, Bytes.utf8("v")), 7);
+    var entry = new DatastoreEntry(KademliaMessage.put(KEY, Bytes.utf8("v")), 7);
 
     assertThat(entry.key()).isEqualTo(Bytes.utf8("PUT_VALUE\u0001k"));
     assertThat(entry.encoded().hex()).startsWith("0000000000000007" + "080012016b");

@@ -44,7 +44,7 @@ class ForeignResponsesTest {
       response.addProviderPeers(peer(number, 1));
     }
 
-    var message = Message.decode(ProtoBytes.encode(response.build()));
+    var message = KademliaMessage.decode(ProtoBytes.encode(response.build()));
 
     assertThat(message.closerPeers()).hasSize(1);
     assertThat(message.providers()).hasSize(256);
@@ -58,7 +58,7 @@ class ForeignResponsesTest {
       response.addCloserPeers(peer(number, 800));
     }
 
-    assertThat(Message.decode(ProtoBytes.encode(response.build())).closerPeers())
+    assertThat(KademliaMessage.decode(ProtoBytes.encode(response.build())).closerPeers())
         .hasSize(20)
         .allSatisfy(contact -> assertThat(contact.addresses()).hasSize(64));
   }
@@ -76,7 +76,8 @@ class ForeignResponsesTest {
       var head = DhtMessage.newBuilder().setType(3).setKey(ByteString.copyFrom(new byte[shift]));
       Bytes whole = ProtoBytes.encode(head.addCloserPeers(peer(0, 1)).build()).concat(tail);
 
-      var message = Message.decodeResponse(whole.slice(0, Message.MAX_RESPONSE_BYTES));
+      var message =
+          KademliaMessage.decodeResponse(whole.slice(0, KademliaMessage.MAX_RESPONSE_BYTES));
 
       assertThat(message.closerPeers()).hasSize(1);
       assertThat(message.providers()).hasSize(256);
@@ -92,7 +93,7 @@ class ForeignResponsesTest {
             .addCloserPeers(peer(1, 1).addAddrs(oversized))
             .addCloserPeers(peer(2, 1).setId(oversized));
 
-    assertThat(Message.decode(ProtoBytes.encode(response.build())).closerPeers())
+    assertThat(KademliaMessage.decode(ProtoBytes.encode(response.build())).closerPeers())
         .containsExactly(new Contact(SimPeer.numbered(1), List.of(address(1))));
   }
 
@@ -109,17 +110,17 @@ class ForeignResponsesTest {
     return peer;
   }
 
-  private static Message responseWithoutKey(Bytes recordKey) throws MalformedException {
+  private static KademliaMessage responseWithoutKey(Bytes recordKey) throws MalformedException {
     var record =
         DhtRecord.newBuilder()
             .setKey(ProtoBytes.toByteString(recordKey))
             .setValue(ProtoBytes.toByteString(VALUE));
-    return Message.decode(
+    return KademliaMessage.decode(
         ProtoBytes.encode(DhtMessage.newBuilder().setType(1).setRecord(record).build()));
   }
 
   /** Returns the events of a lookup of {@link #KEY} whose only server sends this response. */
-  private static List<Lookup.Event> lookUp(Message response) {
+  private static List<Lookup.Event> lookUp(KademliaMessage response) {
     var lookup =
         new Lookup(
             SimPeer.numbered(0),
@@ -129,15 +130,15 @@ class ForeignResponsesTest {
             List.of(new Contact(SimPeer.numbered(1), List.of())),
             0,
             peer -> true);
-    var out = new Outbox<Message, Long, Lookup.Event>();
+    var out = new Outbox<KademliaMessage, Long, Lookup.Event>();
     var events = new ArrayList<Lookup.Event>();
     lookup.handle(new In.Do<>(new Lookup.Start()), 0, out);
     out.drain(
         effect -> {
           switch (effect) {
-            case Out.Ask<Message, Long, Lookup.Event> ask ->
+            case Out.Ask<KademliaMessage, Long, Lookup.Event> ask ->
                 lookup.handle(new In.Answered<>(ask.exchange(), response), 0, out);
-            case Out.Emit<Message, Long, Lookup.Event>(var event) -> events.add(event);
+            case Out.Emit<KademliaMessage, Long, Lookup.Event>(var event) -> events.add(event);
             default -> {}
           }
         });

@@ -32,8 +32,8 @@ class HandOverSimTest {
   /** The keys that each peer has stored. */
   private final Map<PeerId, Set<Bytes>> stored = new LinkedHashMap<>();
 
-  private SimNetwork<Command, Message, Timer, Event> network;
-  private SimPeer<Command, Message, Timer, Event> publisher;
+  private SimNetwork<Command, KademliaMessage, Timer, Event> network;
+  private SimPeer<Command, KademliaMessage, Timer, Event> publisher;
 
   /** Starts a publisher whose routing table holds only dead servers, and publishes its records. */
   private void start(int deadServers) {
@@ -42,7 +42,7 @@ class HandOverSimTest {
             .mapToObj(number -> new Contact(SimPeer.numbered(number), ADDRESSES))
             .toList();
     network =
-        SimNetwork.<Command, Message, Timer, Event>seeded(
+        SimNetwork.<Command, KademliaMessage, Timer, Event>seeded(
                 1,
                 (peer, random) ->
                     new Kademlia(
@@ -59,14 +59,14 @@ class HandOverSimTest {
     network.command(
         publisher, new Command.SetSelf(new Contact(publisher.id(), ADDRESSES), Bytes.EMPTY));
     for (int i = 0; i < RECORDS; i++) {
-      var put = Message.put(Bytes.utf8("/text/" + i), Bytes.utf8("value"));
+      var put = KademliaMessage.put(Bytes.utf8("/text/" + i), Bytes.utf8("value"));
       network.command(publisher, new Command.Find(1, Lookup.Goal.store(put)));
       network.command(publisher, new Command.Provide(1, Bytes.utf8("content " + i)));
     }
     network.runForMs(2_000);
   }
 
-  private void onEvent(SimPeer<Command, Message, Timer, Event> peer, Event event) {
+  private void onEvent(SimPeer<Command, KademliaMessage, Timer, Event> peer, Event event) {
     switch (event) {
       case Event.StartLookup start when start.requestId() == Kademlia.BACKGROUND ->
           network
@@ -84,20 +84,21 @@ class HandOverSimTest {
               .accept(new Lookup.Start());
       case Event.ResolveServer(PeerId server) ->
           network.command(peer, new Command.ServerResolved(new Contact(server, ADDRESSES)));
-      case Event.ResolveTarget(long exchange, Message response, PeerId target) ->
+      case Event.ResolveTarget(long exchange, KademliaMessage response, PeerId target) ->
           network.command(
               peer, new Command.TargetResolved(exchange, response, new Contact(target, ADDRESSES)));
-      case Event.RecordStored(Message request, long atMs) -> storedAt(peer).add(request.key());
+      case Event.RecordStored(KademliaMessage request, long atMs) ->
+          storedAt(peer).add(request.key());
       default -> {}
     }
   }
 
-  private Set<Bytes> storedAt(SimPeer<Command, Message, Timer, Event> peer) {
+  private Set<Bytes> storedAt(SimPeer<Command, KademliaMessage, Timer, Event> peer) {
     return stored.computeIfAbsent(peer.id(), absent -> new LinkedHashSet<>());
   }
 
-  private SimPeer<Command, Message, Timer, Event> handOver(
-      SimPeer<Command, Message, Timer, Event> from) {
+  private SimPeer<Command, KademliaMessage, Timer, Event> handOver(
+      SimPeer<Command, KademliaMessage, Timer, Event> from) {
     var server = network.add();
     network.connect(from, server);
     network.command(from, new Command.HandOver(server.id()));
@@ -146,15 +147,15 @@ class HandOverSimTest {
   void onlyTheBestUnexpiredValuesAreRememberedWithinTheLimit() {
     var values = new ValueRepublisher(VALIDATORS);
     Bytes key = Bytes.utf8("/text/a");
-    values.remember(Message.put(key, Bytes.utf8("2")), 0);
-    values.remember(Message.put(key, Bytes.utf8("1")), 0);
-    values.remember(Message.put(Bytes.utf8("/unknown/a"), Bytes.utf8("1")), 0);
-    assertThat(values.own(0)).containsExactly(Message.put(key, Bytes.utf8("2")));
+    values.remember(KademliaMessage.put(key, Bytes.utf8("2")), 0);
+    values.remember(KademliaMessage.put(key, Bytes.utf8("1")), 0);
+    values.remember(KademliaMessage.put(Bytes.utf8("/unknown/a"), Bytes.utf8("1")), 0);
+    assertThat(values.own(0)).containsExactly(KademliaMessage.put(key, Bytes.utf8("2")));
     assertThat(values.own(RecordStore.VALUE_TTL_MS)).isEmpty();
 
     Bytes large = Bytes.wrap(new byte[8_000]);
     for (int i = 0; i < 1_000; i++) {
-      values.remember(Message.put(Bytes.utf8("/text/" + i), large), 0);
+      values.remember(KademliaMessage.put(Bytes.utf8("/text/" + i), large), 0);
     }
     assertThat(values.own(0)).hasSizeBetween(200, (int) (ValueRepublisher.MAX_BYTES / 8_000));
     assertThat(values.own(0).getLast().key()).isEqualTo(Bytes.utf8("/text/999"));

@@ -30,9 +30,10 @@ class KademliaSimTest {
     return 100;
   }
 
-  private SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network(long seed) {
+  private SimNetwork<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> network(
+      long seed) {
     var network =
-        SimNetwork.<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event>seeded(
+        SimNetwork.<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event>seeded(
                 seed,
                 (peer, random) ->
                     new Kademlia(peer, K, 1_000, VALIDATORS, id -> false, List.of(), random))
@@ -42,8 +43,8 @@ class KademliaSimTest {
   }
 
   private void startLookup(
-      SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network,
-      SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> peer,
+      SimNetwork<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> network,
+      SimPeer<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> peer,
       Kademlia.Event event) {
     if (event
         instanceof
@@ -65,8 +66,8 @@ class KademliaSimTest {
     }
   }
 
-  private SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> bootstrapped(
-      long seed) {
+  private SimNetwork<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event>
+      bootstrapped(long seed) {
     var network = network(seed).add(size());
     var random = new SplittableRandom(seed);
     for (int i = 1; i < size(); i++) {
@@ -76,7 +77,7 @@ class KademliaSimTest {
   }
 
   private Lookup.Event.Finished lookUp(
-      SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network,
+      SimNetwork<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> network,
       int from,
       Lookup.Goal goal) {
     events.clear();
@@ -130,7 +131,8 @@ class KademliaSimTest {
                     && contact.peer().equals(wanted));
 
     var key = Bytes.utf8("/text/greeting");
-    var put = lookUp(network, 1, Lookup.Goal.store(Message.put(key, Bytes.utf8("good morning"))));
+    var put =
+        lookUp(network, 1, Lookup.Goal.store(KademliaMessage.put(key, Bytes.utf8("good morning"))));
     assertThat(put.stored()).isEqualTo(K);
     lookUp(network, 2, Lookup.Goal.value(key, 3));
     assertThat(events).contains(new Lookup.Event.Value(Bytes.utf8("good morning")));

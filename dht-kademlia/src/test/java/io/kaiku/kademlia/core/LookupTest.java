@@ -25,11 +25,12 @@ class LookupTest {
   private static final ValidatorRegistry VALIDATORS =
       new ValidatorRegistry(Map.of("text", ValidatorRegistryTest.LONGEST), List.of());
 
-  private final Outbox<Message, Long, Lookup.Event> out = new Outbox<>();
+  private final Outbox<KademliaMessage, Long, Lookup.Event> out = new Outbox<>();
   private final List<Lookup.Event> events = new ArrayList<>();
 
   /** The latest request to each peer. */
-  private final Map<PeerId, Out.Ask<Message, Long, Lookup.Event>> requests = new LinkedHashMap<>();
+  private final Map<PeerId, Out.Ask<KademliaMessage, Long, Lookup.Event>> requests =
+      new LinkedHashMap<>();
 
   private long nowMs;
 
@@ -52,13 +53,13 @@ class LookupTest {
     return lookup;
   }
 
-  private void handle(Lookup lookup, In<Lookup.Start, Message, Long> in) {
+  private void handle(Lookup lookup, In<Lookup.Start, KademliaMessage, Long> in) {
     lookup.handle(in, nowMs, out);
     out.drain(
         effect -> {
-          if (effect instanceof Out.Ask<Message, Long, Lookup.Event> ask) {
+          if (effect instanceof Out.Ask<KademliaMessage, Long, Lookup.Event> ask) {
             requests.put(ask.to(), ask);
-          } else if (effect instanceof Out.Emit<Message, Long, Lookup.Event>(var event)) {
+          } else if (effect instanceof Out.Emit<KademliaMessage, Long, Lookup.Event>(var event)) {
             events.add(event);
           }
         });
@@ -136,7 +137,8 @@ class LookupTest {
     respond(lookup, 2, null, List.of());
     respond(lookup, 3, null, List.of());
     var check =
-        new In.Fired<Lookup.Start, Message, Long>(requests.get(SimPeer.numbered(1)).exchange());
+        new In.Fired<Lookup.Start, KademliaMessage, Long>(
+            requests.get(SimPeer.numbered(1)).exchange());
     nowMs = 800; // late after 850 ms: a mean of 400 plus three deviations of 150
     handle(lookup, check);
     assertThat(events.getLast()).isNotInstanceOf(Lookup.Event.Finished.class);
@@ -184,13 +186,13 @@ class LookupTest {
     assertThat(requests.keySet())
         .containsExactlyInAnyOrder(SimPeer.numbered(1), SimPeer.numbered(3), SimPeer.numbered(4));
     assertThat(requests.values())
-        .allMatch(ask -> ask.question().equals(Message.put(KEY, Bytes.utf8("longer"))));
+        .allMatch(ask -> ask.question().equals(KademliaMessage.put(KEY, Bytes.utf8("longer"))));
   }
 
   @Test
   void sendsFollowUpsInSequenceAndSkipsFailedPeers() {
-    var first = Message.provide(KEY, contact(0, "/ip4/192.0.2.1/tcp/1"));
-    var second = Message.provide(Bytes.utf8("/text/b"), contact(0, "/ip4/192.0.2.1/tcp/1"));
+    var first = KademliaMessage.provide(KEY, contact(0, "/ip4/192.0.2.1/tcp/1"));
+    var second = KademliaMessage.provide(Bytes.utf8("/text/b"), contact(0, "/ip4/192.0.2.1/tcp/1"));
     var lookup = lookup(Lookup.Goal.store(List.of(first, second)), 2, 2, 1, 1, 2);
     respond(lookup, 1, null, List.of());
     respond(lookup, 2, null, List.of());

@@ -25,8 +25,8 @@ class RecordStoreTest {
 
   @Test
   void evictsLeastRecentlyUsedValuesAtTheByteLimit() throws MalformedException {
-    int many = (int) (RecordStore.MAX_BYTES / Message.MAX_VALUE_BYTES) + 100;
-    var value = Bytes.wrap(new byte[Message.MAX_VALUE_BYTES]);
+    int many = (int) (RecordStore.MAX_BYTES / KademliaMessage.MAX_VALUE_BYTES) + 100;
+    var value = Bytes.wrap(new byte[KademliaMessage.MAX_VALUE_BYTES]);
     for (int number = 0; number < many; number++) {
       records.put(key(number), value, PEER, 0);
       records.put(key(number), value, PEER, 0); // a duplicate uses no further space

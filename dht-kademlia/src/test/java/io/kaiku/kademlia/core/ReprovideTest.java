@@ -20,7 +20,7 @@ class ReprovideTest {
   private static final int KEYS = 10_000;
   private static final long HOUR_MS = 3_600_000;
 
-  private final Outbox<Message, Kademlia.Timer, Kademlia.Event> out = new Outbox<>();
+  private final Outbox<KademliaMessage, Kademlia.Timer, Kademlia.Event> out = new Outbox<>();
 
   /** The time of each key's last announcement. */
   private final Map<Bytes, Long> announcedMs = new HashMap<>();
@@ -30,15 +30,15 @@ class ReprovideTest {
 
   /** Runs the machine, responds to its probes and records the lookups that announce keys. */
   private void handle(
-      Kademlia kademlia, In<Kademlia.Command, Message, Kademlia.Timer> in, long nowMs) {
+      Kademlia kademlia, In<Kademlia.Command, KademliaMessage, Kademlia.Timer> in, long nowMs) {
     kademlia.handle(in, nowMs, out);
     out.drain(
         effect -> {
-          if (effect instanceof Out.Ask<Message, Kademlia.Timer, Kademlia.Event> ask) {
-            kademlia.handle(new In.Answered<>(ask.exchange(), Message.NONE), nowMs, out);
+          if (effect instanceof Out.Ask<KademliaMessage, Kademlia.Timer, Kademlia.Event> ask) {
+            kademlia.handle(new In.Answered<>(ask.exchange(), KademliaMessage.NONE), nowMs, out);
           } else if (effect
                   instanceof
-                  Out.Emit<Message, Kademlia.Timer, Kademlia.Event>(
+                  Out.Emit<KademliaMessage, Kademlia.Timer, Kademlia.Event>(
                       Kademlia.Event.StartLookup start)
               && !start.goal().followUps().isEmpty()) {
             lookups++;

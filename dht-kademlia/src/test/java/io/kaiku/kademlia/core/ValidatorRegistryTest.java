@@ -75,7 +75,7 @@ class ValidatorRegistryTest {
           .as(key)
           .hasMessageContaining("in one of the namespaces text, open, pk, peer");
     }
-    byte[] large = new byte[Message.MAX_VALUE_BYTES + 1];
+    byte[] large = new byte[KademliaMessage.MAX_VALUE_BYTES + 1];
     new SplittableRandom(1).nextBytes(large);
     assertThatThrownBy(() -> validators.check(Bytes.utf8("/text/a"), Bytes.wrap(large)))
         .hasMessageContaining("8193");

@@ -1,8 +1,8 @@
 package io.kaiku.gossipsub.actor;
 
-import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Counter;
+import io.kaiku.gossipsub.core.ordering.StreamDelivery;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
@@ -77,7 +77,7 @@ final class OrderingMetrics {
                     + "; it can recover them only from other subscribers");
   }
 
-  void onHeartbeat(OrderedDelivery.Usage current) {
+  void onHeartbeat(StreamDelivery.Usage current) {
     usage.accept(
         Map.of(
             "streams", (double) current.streams(),

@@ -4,7 +4,7 @@ import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.Mesh.Member;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
-import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
+import io.kaiku.gossipsub.core.ordering.StreamDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link SubscriptionHandler} tracks the subscribers of each topic. {@link Mesh} and {@link
  * ChokeManager} select among them, using the scores of {@link PeerScorer}. Messages enter through
- * {@link MessageHandler} or {@link Publisher}, and leave through {@link MessageForwarder}. {@link
+ * {@link MessageIntake} or {@link Publisher}, and leave through {@link MessageForwarder}. {@link
  * GossipEmitter} and {@link IWantScheduler} recover the messages that were not pushed. {@link
- * OrderedDelivery} puts the batches of ordered streams in order, and repairs their gaps.
+ * StreamDelivery} puts the batches of ordered streams in order, and repairs their gaps.
  */
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
@@ -59,21 +59,21 @@ public final class Gossipsub
   private final MessageForwarder forwarder;
   private final SubscriptionHandler subscriptions;
   private final OrderingAdapter streams;
-  private final OrderedDelivery ordering;
+  private final StreamDelivery ordering;
   private final Publisher publisher;
-  private final MessageHandler messages;
+  private final MessageIntake messages;
   private boolean heartbeatStarted;
   private long opportunisticGraftMs;
 
   /** The state that a router passes to its successor after a crash. */
   public static final class RetainedState {
     final DataCentreAcks dataCentreAcks;
-    final OrderedDelivery.State ordering;
+    final StreamDelivery.State ordering;
     private final SeenMessages seen;
     private final PublishTracker publishes = new PublishTracker();
 
     RetainedState(PeerId self, GossipsubConfig config, long salt) {
-      this.ordering = new OrderedDelivery.State(self, config.ordering());
+      this.ordering = new StreamDelivery.State(self, config.ordering());
       this.seen = new SeenMessages(config, salt);
       this.dataCentreAcks = new DataCentreAcks(config.timing().minAckTimeoutMs());
     }
@@ -113,11 +113,10 @@ public final class Gossipsub
     this.choker = new ChokeManager(context, mesh);
     this.forwarder = new MessageForwarder(context, gossip, partials);
     this.streams = new OrderingAdapter(context);
-    this.ordering =
-        new OrderedDelivery(self, config.ordering(), context.retained.ordering, streams);
+    this.ordering = new StreamDelivery(self, config.ordering(), context.retained.ordering, streams);
     this.subscriptions = new SubscriptionHandler(context, mesh, partials, ordering);
     this.publisher = new Publisher(context, forwarder, ordering, inherited != null);
-    this.messages = new MessageHandler(context, iwants, forwarder, choker, ordering);
+    this.messages = new MessageIntake(context, iwants, forwarder, choker, ordering);
   }
 
   /** Returns the RPC that announces extensions, which must open every v1.3 substream. */
@@ -219,7 +218,7 @@ public final class Gossipsub
   }
 
   /** Returns the size of the state of ordered streams. */
-  public OrderedDelivery.Usage orderingUsage() {
+  public StreamDelivery.Usage orderingUsage() {
     return ordering.usage();
   }
 

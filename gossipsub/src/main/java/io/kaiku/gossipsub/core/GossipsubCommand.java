@@ -75,7 +75,7 @@ public sealed interface GossipsubCommand {
   /**
    * Requests one {@link GossipsubEvent.Flushed} as soon as no publish waits for room in a send
    * queue, and the ordered streams are {@linkplain
-   * io.kaiku.gossipsub.core.ordering.OrderedDelivery#isReadyToClose ready to close}.
+   * io.kaiku.gossipsub.core.ordering.StreamDelivery#isReadyToClose ready to close}.
    */
   record AwaitFlush() implements GossipsubCommand {}
 

@@ -2,9 +2,9 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
-import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.ordering.RouterView;
+import io.kaiku.gossipsub.core.ordering.StreamDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** Gives {@link OrderedDelivery} its view of the router, and batches the heads that it sends. */
+/** Gives {@link StreamDelivery} its view of the router, and batches the heads that it sends. */
 final class OrderingAdapter implements RouterView {
 
   /** The part of an RPC's room for fields other than the payload that a batch may use. */
@@ -233,7 +233,7 @@ final class OrderingAdapter implements RouterView {
   public void scheduleTick() {
     if (!tickScheduled) {
       tickScheduled = true;
-      context.out.after(OrderedDelivery.TICK_MS, GossipsubTimer.ORDERING);
+      context.out.after(StreamDelivery.TICK_MS, GossipsubTimer.ORDERING);
     }
   }
 

@@ -6,7 +6,7 @@ import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.MessageCache.Entry;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.PublishTracker.Publication;
-import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
+import io.kaiku.gossipsub.core.ordering.StreamDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
@@ -64,7 +64,7 @@ final class Publisher {
   private final RouterContext context;
   private final MessageForwarder forwarder;
   private final PublishTracker tracker;
-  private final OrderedDelivery ordering;
+  private final StreamDelivery ordering;
 
   /** The due times of the {@link GossipsubTimer#ACK_TIMEOUT} timers that have not fired. */
   private final Queue<Long> ackTimersMs = new PriorityQueue<>(1);
@@ -109,7 +109,7 @@ final class Publisher {
    * @param paused whether nothing is sent before {@link #resume}
    */
   Publisher(
-      RouterContext context, MessageForwarder forwarder, OrderedDelivery ordering, boolean paused) {
+      RouterContext context, MessageForwarder forwarder, StreamDelivery ordering, boolean paused) {
     this.ordering = ordering;
     this.context = context;
     this.forwarder = forwarder;

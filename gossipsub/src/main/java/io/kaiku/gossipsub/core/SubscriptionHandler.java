@@ -3,7 +3,7 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
-import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
+import io.kaiku.gossipsub.core.ordering.StreamDelivery;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.access.Authorizer;
@@ -32,13 +32,13 @@ final class SubscriptionHandler {
   private final RouterContext context;
   private final Mesh mesh;
   private final PartialMessages partials;
-  private final OrderedDelivery ordering;
+  private final StreamDelivery ordering;
 
   /** The cached RPCs with the public subscriptions; null after a topic was joined or left. */
   private @Nullable List<Rpc> initialRpcs;
 
   SubscriptionHandler(
-      RouterContext context, Mesh mesh, PartialMessages partials, OrderedDelivery ordering) {
+      RouterContext context, Mesh mesh, PartialMessages partials, StreamDelivery ordering) {
     this.ordering = ordering;
     this.context = context;
     this.mesh = mesh;

@@ -2,10 +2,10 @@ package io.kaiku.gossipsub.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Counter;
+import io.kaiku.gossipsub.core.ordering.StreamDelivery;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
@@ -307,7 +307,7 @@ class HostileStreamsSimTest {
       sendToVictim(Rpc.ofMessage(batch, batch.id(MessageIdFunction.ORIGIN), Rpc.Priority.FORWARD));
       if (i % 500 == 0) {
         world.publishFor(100, PUBLISHER);
-        OrderedDelivery.Usage usage = world.peer(VICTIM).router.orderingUsage();
+        StreamDelivery.Usage usage = world.peer(VICTIM).router.orderingUsage();
         assertThat(usage.streams()).isLessThanOrEqualTo(distinctAuthors ? 1_000 : 65);
         assertThat(usage.cacheBytes()).isLessThanOrEqualTo(CACHE_BYTES);
       }

@@ -31,7 +31,7 @@ final class Committer {
   private static final int MIN_METADATA_CHARS = 256;
 
   private final KafkaMember member;
-  private final Subscription subscription;
+  private final KafkaSubscription subscription;
   private final Consumer<byte[], byte[]> consumer;
   private final PartitionReader reader;
   private final long sessionMs;
@@ -59,7 +59,7 @@ final class Committer {
    */
   Committer(
       KafkaMember member,
-      Subscription subscription,
+      KafkaSubscription subscription,
       Consumer<byte[], byte[]> consumer,
       PartitionReader reader,
       long sessionMs) {

@@ -25,7 +25,7 @@ final class FromKafka implements KafkaBridge {
   /** How long {@link #close} waits for the copies in flight. */
   private static final Duration GRACE = Duration.ofSeconds(5);
 
-  private final Route route;
+  private final BridgeRoute route;
   private final KafkaClients clients;
   private final Admin admin;
   private final Thread thread;
@@ -33,7 +33,7 @@ final class FromKafka implements KafkaBridge {
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
   private long nextWarningNanos = System.nanoTime();
 
-  private FromKafka(Route route, KafkaClients clients) {
+  private FromKafka(BridgeRoute route, KafkaClients clients) {
     this.route = route;
     this.clients = clients;
     this.admin = clients.checked(clients::admin);
@@ -44,7 +44,7 @@ final class FromKafka implements KafkaBridge {
             .unstarted(this::run);
   }
 
-  static KafkaBridge start(Route route, KafkaClients clients) {
+  static KafkaBridge start(BridgeRoute route, KafkaClients clients) {
     clients.checked(clients::consumer).close();
     var bridge = new FromKafka(route, clients);
     bridge.thread.start();

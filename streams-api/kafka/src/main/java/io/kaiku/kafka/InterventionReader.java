@@ -24,10 +24,10 @@ final class InterventionReader implements AutoCloseable {
   private static final long FETCH_MS = 100;
 
   private final KafkaMember member;
-  private final Subscription subscription;
+  private final KafkaSubscription subscription;
   private final RecordFetcher fetcher;
 
-  InterventionReader(KafkaMember member, Subscription subscription) {
+  InterventionReader(KafkaMember member, KafkaSubscription subscription) {
     this.member = member;
     this.subscription = subscription;
     this.fetcher = new RecordFetcher(member.admin.cluster);

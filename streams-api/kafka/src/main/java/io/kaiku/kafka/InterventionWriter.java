@@ -17,13 +17,13 @@ import org.apache.kafka.clients.admin.OffsetSpec;
 final class InterventionWriter {
   private static final long TIMEOUT_MS = 10_000;
 
-  private final Subscription subscription;
+  private final KafkaSubscription subscription;
   private final TopicAdmin admin;
   private final ControlLog log;
   private final TopicInfo topic;
   private final String name;
 
-  InterventionWriter(Subscription subscription) {
+  InterventionWriter(KafkaSubscription subscription) {
     this.subscription = subscription;
     this.admin = subscription.admin();
     this.log = subscription.log();
@@ -57,7 +57,7 @@ final class InterventionWriter {
     log.put(
         ControlLog.Kind.SKIP,
         name,
-        Subscription.idOf(event),
+        KafkaSubscription.idOf(event),
         ControlLog.Mark.of(position.generation(), event, 0));
     return InterventionState.PENDING;
   }
@@ -78,7 +78,7 @@ final class InterventionWriter {
       InterventionState state = stateOf(retry, starts);
       if (state == InterventionState.OPEN && request.applies()) {
         room = (room == 0 ? awaitRoom() : room) - 1;
-        String id = Subscription.idOf(retry.letter());
+        String id = KafkaSubscription.idOf(retry.letter());
         if (log.mark(ControlLog.Kind.RESOLVED, name, id) != null) {
           // The mark belongs to a lost dead letter that had the same offset.
           log.remove(ControlLog.Kind.RESOLVED, name, id);
@@ -106,7 +106,7 @@ final class InterventionWriter {
   }
 
   private boolean isMarked(ControlLog.Kind kind, FailureState.Retry retry) {
-    ControlLog.Mark mark = log.mark(kind, name, Subscription.idOf(retry.letter()));
+    ControlLog.Mark mark = log.mark(kind, name, KafkaSubscription.idOf(retry.letter()));
     return mark != null && mark.isForEventAt(retry.timeMs());
   }
 

@@ -89,7 +89,7 @@ public final class KafkaBridgeBuilder {
    * the beginning. An event that Kafka refuses for good becomes a dead letter.
    */
   public KafkaBridge startToKafka() {
-    Route route = route();
+    BridgeRoute route = route();
     var clients = new KafkaClients(name, properties);
     return ToKafka.start(route, clients.checked(clients::producer));
   }
@@ -104,13 +104,14 @@ public final class KafkaBridgeBuilder {
     return bridge;
   }
 
-  private Route route() {
+  private BridgeRoute route() {
     if (!KAFKA_TOPIC.matcher(kafkaTopic).matches()) {
       throw new KaikuException.Misconfigured(
           "kafkaTopic",
           "the name of the Kafka topic is invalid",
           "use 1 to 249 ASCII letters, digits, dots, hyphens and underscores");
     }
-    return new Route(name, topic, kafkaTopic, bus.peer().counters("kafka"), onMissed, onRejected);
+    return new BridgeRoute(
+        name, topic, kafkaTopic, bus.peer().counters("kafka"), onMissed, onRejected);
   }
 }

@@ -76,7 +76,7 @@ final class KafkaMember {
     try {
       TopicInfo info = admin.require(topic);
       try (var log = new ControlLog(admin, topic)) {
-        var subscription = new Subscription(admin, log, info, options.name());
+        var subscription = new KafkaSubscription(admin, log, info, options.name());
         if (!isReady) {
           subscription.open(options.subjects(), options.start());
         }

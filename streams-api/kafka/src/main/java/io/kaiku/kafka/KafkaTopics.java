@@ -149,13 +149,13 @@ final class KafkaTopics implements ExternalBackend {
   }
 
   private <R> CompletionStage<R> onSubscription(
-      String topic, String name, Function<Subscription, R> request) {
+      String topic, String name, Function<KafkaSubscription, R> request) {
     return call(
         topic,
         admin -> {
           TopicInfo info = admin.require(topic);
           try (var log = new ControlLog(admin, topic)) {
-            return request.apply(new Subscription(admin, log, info, name));
+            return request.apply(new KafkaSubscription(admin, log, info, name));
           }
         });
   }

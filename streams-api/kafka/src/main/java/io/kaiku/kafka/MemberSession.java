@@ -36,7 +36,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
 
   private final KafkaMember member;
   private final MemberHost host;
-  private final Subscription subscription;
+  private final KafkaSubscription subscription;
   private final TopicInfo topic;
   private final Consumer<byte[], byte[]> consumer;
   private final Committer committer;
@@ -55,7 +55,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   private boolean isStuck;
   private boolean isClosing;
 
-  MemberSession(KafkaMember member, Subscription subscription) {
+  MemberSession(KafkaMember member, KafkaSubscription subscription) {
     KafkaClients clients = member.admin.cluster.clients;
     this.member = member;
     this.host = member.host;

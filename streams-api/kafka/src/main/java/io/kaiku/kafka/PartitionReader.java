@@ -32,7 +32,7 @@ final class PartitionReader {
   private static final long MAX_QUEUED_BYTES = 32 << 20;
 
   private final KafkaMember member;
-  private final Subscription subscription;
+  private final KafkaSubscription subscription;
   private final Consumer<byte[], byte[]> consumer;
   private final EpochChecker checker;
   private final Map<Integer, KafkaPartition> partitions = new HashMap<>();
@@ -47,7 +47,7 @@ final class PartitionReader {
   private final LogThrottle lostChangeLog = new LogThrottle();
 
   PartitionReader(
-      KafkaMember member, Subscription subscription, Consumer<byte[], byte[]> consumer) {
+      KafkaMember member, KafkaSubscription subscription, Consumer<byte[], byte[]> consumer) {
     this.member = member;
     this.subscription = subscription;
     this.consumer = consumer;

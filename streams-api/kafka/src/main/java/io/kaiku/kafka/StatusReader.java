@@ -101,10 +101,10 @@ final class StatusReader {
   }
 
   private List<Wire.SubscriptionReport> subscriptions(ControlLog log) {
-    List<Subscription> all =
+    List<KafkaSubscription> all =
         log.names().stream()
             .limit(KeeperStatus.MAX_SUBSCRIPTIONS)
-            .map(name -> new Subscription(admin, log, topic, name))
+            .map(name -> new KafkaSubscription(admin, log, topic, name))
             .toList();
     if (all.isEmpty()) {
       return List.of();
@@ -114,7 +114,7 @@ final class StatusReader {
     var commits = admin.cluster.admin().listConsumerGroupOffsets(groups);
     var descriptions = admin.cluster.admin().describeConsumerGroups(groups.keySet());
     List<Wire.SubscriptionReport> statuses = new ArrayList<>();
-    for (Subscription each : all) {
+    for (KafkaSubscription each : all) {
       try {
         statuses.add(
             statusOf(
@@ -143,7 +143,7 @@ final class StatusReader {
   }
 
   private Wire.SubscriptionReport statusOf(
-      Subscription subscription,
+      KafkaSubscription subscription,
       Map<TopicPartition, OffsetAndMetadata> commits,
       Collection<MemberDescription> group) {
     List<CommitMetadata> positions =

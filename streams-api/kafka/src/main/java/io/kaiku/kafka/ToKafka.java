@@ -38,7 +38,7 @@ final class ToKafka implements KafkaBridge {
   }
 
   /** Starts a bridge, which owns the producer. */
-  static KafkaBridge start(Route route, Producer<byte[], byte[]> producer) {
+  static KafkaBridge start(BridgeRoute route, Producer<byte[], byte[]> producer) {
     try {
       return new ToKafka(
           producer,
@@ -58,7 +58,7 @@ final class ToKafka implements KafkaBridge {
   }
 
   /** Passes events to the producer, whose thread settles them. */
-  private record Sender(Route route, RecordMapping mapping, Producer<byte[], byte[]> producer)
+  private record Sender(BridgeRoute route, RecordMapping mapping, Producer<byte[], byte[]> producer)
       implements AcknowledgingHandler<Bytes>, HandlerRole {
     /** Declares the target to the other bridges of the same name. */
     @Override

@@ -56,7 +56,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   private static final Duration KAFKA_TIMEOUT = Duration.ofSeconds(5);
   private static final int MAX_CAUSE_CHARS = 512;
 
-  private final Route route;
+  private final BridgeRoute route;
   private final RecordMapping mapping;
   private final Admin admin;
   private final KafkaClients clients;
@@ -74,7 +74,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   private long checkedNanos = System.nanoTime();
 
   TopicCopier(
-      Route route,
+      BridgeRoute route,
       Admin admin,
       KafkaClients clients,
       java.util.function.Consumer<KafkaException> onFailure)

@@ -95,7 +95,7 @@ abstract class BridgeFixture {
   KafkaBridge countedFromKafka(EventBus bus, Map<String, Object> timeouts) {
     Counters counters = (counter, times) -> counts.merge(counter, times, Long::sum);
     var route =
-        new Route(
+        new BridgeRoute(
             name,
             bus.topic(name, Codec.bytes()).durable(),
             name,

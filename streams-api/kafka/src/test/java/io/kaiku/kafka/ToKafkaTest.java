@@ -53,7 +53,7 @@ class ToKafkaTest {
     }
     var producer = new ManualProducer();
     var route =
-        new Route(
+        new BridgeRoute(
             "bridge",
             orders,
             "orders",

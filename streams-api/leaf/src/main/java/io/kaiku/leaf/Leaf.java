@@ -67,7 +67,7 @@ public final class Leaf implements AutoCloseable {
   private final List<SubscriptionReader.Subscription> subscriptions = new ArrayList<>();
 
   /** The gateway that has last completed each task, and is tried first. Guarded by the lock. */
-  private final Map<String, Gateway> preferred = new HashMap<>();
+  private final Map<String, UplinkAddress> preferred = new HashMap<>();
 
   /** The damaged events that the running sync has found. Guarded by the lock. */
   private int damaged;
@@ -93,7 +93,7 @@ public final class Leaf implements AutoCloseable {
 
   /** A part of a sync, which any gateway may complete. */
   private interface Task {
-    void runWith(Gateway gateway) throws IOException;
+    void runWith(UplinkAddress gateway) throws IOException;
   }
 
   Leaf(LeafBuilder settings, Disk disk) throws IOException {
@@ -227,7 +227,7 @@ public final class Leaf implements AutoCloseable {
   private List<IOException> exchange() throws IOException {
     List<IOException> failures = new ArrayList<>();
     var credentials = new SecureLayer.Credentials(noise, network, readNetworkKeys(), random);
-    try (var sockets = new Sockets(credentials, Math.ceilDiv(reading.timeoutMs(), 3))) {
+    try (var sockets = new SyncSockets(credentials, Math.ceilDiv(reading.timeoutMs(), 3))) {
       long last = outbox.lastNumber();
       send(sockets, 0, last, failures);
       for (var subscription : subscriptions) {
@@ -248,7 +248,7 @@ public final class Leaf implements AutoCloseable {
     return failures;
   }
 
-  private void send(Sockets sockets, long after, long last, List<IOException> failures)
+  private void send(SyncSockets sockets, long after, long last, List<IOException> failures)
       throws InterruptedIOException {
     run(
         OUTBOX,
@@ -259,14 +259,14 @@ public final class Leaf implements AutoCloseable {
   /** Tries a task with each gateway until it succeeds, and otherwise adds one failure. */
   private void run(String name, Task task, List<IOException> failures)
       throws InterruptedIOException {
-    List<Gateway> gateways = new ArrayList<>(reading.gateways());
-    Gateway first = preferred.get(name);
+    List<UplinkAddress> gateways = new ArrayList<>(reading.gateways());
+    UplinkAddress first = preferred.get(name);
     if (first != null) {
       gateways.remove(first);
       gateways.addFirst(first);
     }
     List<IOException> attempts = new ArrayList<>();
-    for (Gateway gateway : gateways) {
+    for (UplinkAddress gateway : gateways) {
       try {
         task.runWith(gateway);
         preferred.put(name, gateway);

@@ -29,7 +29,7 @@ public final class LeafBuilder {
 
   final Path directory;
   final Map<String, Leaf.Handler> handlers = new LinkedHashMap<>();
-  List<Gateway> gateways = List.of();
+  List<UplinkAddress> gateways = List.of();
   String network = "";
   @Nullable Path networkKeyFile;
   long timeoutMs = 30_000;
@@ -49,12 +49,12 @@ public final class LeafBuilder {
    *     as {@code /dns/example.org/tcp/4001/p2p/12D3Koo…}
    */
   public LeafBuilder gateways(String... addresses) {
-    List<Gateway> parsed = Stream.of(addresses).map(Gateway::parse).toList();
+    List<UplinkAddress> parsed = Stream.of(addresses).map(UplinkAddress::parse).toList();
     require(
         !parsed.isEmpty() && parsed.size() <= MAX_GATEWAYS,
         "a leaf needs 1 to " + MAX_GATEWAYS + " gateways, not " + parsed.size());
     require(
-        parsed.stream().map(Gateway::id).distinct().count() == parsed.size(),
+        parsed.stream().map(UplinkAddress::id).distinct().count() == parsed.size(),
         "two gateways have the same PeerId; use a DNS name for a gateway with several addresses");
     gateways = parsed;
     return this;

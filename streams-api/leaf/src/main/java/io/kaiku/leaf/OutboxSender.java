@@ -8,7 +8,7 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.leaf.core.GatewaySession;
+import io.kaiku.leaf.core.LeafSession;
 import io.kaiku.leaf.core.OutboxStore;
 import io.kaiku.uplink.core.UplinkClient;
 import io.kaiku.uplink.core.UplinkFrame;
@@ -37,8 +37,8 @@ final class OutboxSender {
   private static final int WINDOW_BYTES = 32 << 10;
 
   private final Context context;
-  private final Sockets sockets;
-  private final Gateway gateway;
+  private final SyncSockets sockets;
+  private final UplinkAddress gateway;
   private final long last;
   private final long deadlineMs;
 
@@ -75,14 +75,14 @@ final class OutboxSender {
       Runnable onDamaged) {}
 
   /** Creates a sender for the events with numbers above {@code after} and up to {@code last}. */
-  OutboxSender(Context context, Sockets sockets, Gateway gateway, long after, long last) {
+  OutboxSender(Context context, SyncSockets sockets, UplinkAddress gateway, long after, long last) {
     this.context = context;
     this.sockets = sockets;
     this.gateway = gateway;
     this.offered = after;
     this.last = last;
     this.repeatable = Math.min(context.outbox.size(), UplinkFrame.MAX_OUTBOX);
-    this.deadlineMs = Sockets.nowMs() + context.timeoutMs;
+    this.deadlineMs = SyncSockets.nowMs() + context.timeoutMs;
     // The deadline of this class ends a stalled uplink, before those of the client.
     long neverMs = 2 * context.timeoutMs;
     this.client =
@@ -96,9 +96,9 @@ final class OutboxSender {
   void run() throws IOException {
     try {
       for (fillWindow(); !unanswered.isEmpty(); fillWindow()) {
-        if (Sockets.nowMs() >= deadlineMs) {
+        if (SyncSockets.nowMs() >= deadlineMs) {
           throw new IOException("it has not confirmed all events within the timeout");
-        } else if (Sockets.nowMs() >= timerMs) {
+        } else if (SyncSockets.nowMs() >= timerMs) {
           var timer = new UplinkClient.Timer(timerMs);
           timerMs = Long.MAX_VALUE;
           step(new In.Fired<>(timer));
@@ -152,17 +152,17 @@ final class OutboxSender {
     return new UplinkFrame(message, frame.hasAttributes(), frame.id(), frame.outbox());
   }
 
-  private void onEvent(Sockets.@Nullable Event event) throws IOException {
-    if (event instanceof Sockets.Lost(Gateway from, String reason) && from.equals(gateway)) {
+  private void onEvent(SyncSockets.@Nullable Event event) throws IOException {
+    if (event instanceof SyncSockets.Lost(UplinkAddress from, String reason)
+        && from.equals(gateway)) {
       command(new UplinkClient.Ended(0, false, reason));
-    } else if (event instanceof Sockets.Received(Gateway from, GatewaySession.Input input)
+    } else if (event instanceof SyncSockets.Received(UplinkAddress from, LeafSession.Input input)
         && from.equals(gateway)
         && input.protocol().equals(PROTOCOL)) {
       switch (input) {
-        case GatewaySession.Frame frame -> onFrame(frame.content());
-        case GatewaySession.Reset reset ->
-            command(new UplinkClient.Ended(0, false, reset.reason()));
-        case GatewaySession.Unsupported unsupported ->
+        case LeafSession.Frame frame -> onFrame(frame.content());
+        case LeafSession.Reset reset -> command(new UplinkClient.Ended(0, false, reset.reason()));
+        case LeafSession.Unsupported unsupported ->
             throw new IOException("it does not serve uplinks; start it with --uplink-service");
       }
     }
@@ -190,7 +190,7 @@ final class OutboxSender {
 
   private void step(In<UplinkClient.Command, Void, UplinkClient.Timer> in) throws IOException {
     var out = new Outbox<Void, UplinkClient.Timer, UplinkClient.Event>();
-    client.handle(in, Sockets.nowMs(), out);
+    client.handle(in, SyncSockets.nowMs(), out);
     for (var effect : out.effects()) {
       if (effect instanceof Out.After(long delayMs, UplinkClient.Timer timer)) {
         timerMs = timer.dueMs();

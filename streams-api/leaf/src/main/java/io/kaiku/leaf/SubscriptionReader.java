@@ -26,7 +26,7 @@ import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
-import io.kaiku.leaf.core.GatewaySession;
+import io.kaiku.leaf.core.LeafSession;
 import io.kaiku.leaf.core.ReadGuard;
 import io.kaiku.leaf.core.ReadPacer;
 import java.io.IOException;
@@ -57,8 +57,8 @@ final class SubscriptionReader {
 
   private final Context context;
   private final Subscription subscription;
-  private final Sockets sockets;
-  private final Gateway seed;
+  private final SyncSockets sockets;
+  private final UplinkAddress seed;
   private final SubscriptionMember member;
   private final ReadGuard guard;
   private final ReadPacer pacer = new ReadPacer();
@@ -78,7 +78,7 @@ final class SubscriptionReader {
   /** What the readers of one leaf share. */
   record Context(
       PeerId self,
-      List<Gateway> gateways,
+      List<UplinkAddress> gateways,
       long timeoutMs,
       ObjLongConsumer<String> onMissed,
       RandomGenerator random) {}
@@ -90,12 +90,13 @@ final class SubscriptionReader {
    */
   record Subscription(String topic, @Nullable MailboxCipher cipher, Leaf.Handler handler) {}
 
-  SubscriptionReader(Context context, Subscription subscription, Sockets sockets, Gateway seed) {
+  SubscriptionReader(
+      Context context, Subscription subscription, SyncSockets sockets, UplinkAddress seed) {
     this.context = context;
     this.subscription = subscription;
     this.sockets = sockets;
     this.seed = seed;
-    this.deadlineMs = Sockets.nowMs() + context.timeoutMs;
+    this.deadlineMs = SyncSockets.nowMs() + context.timeoutMs;
     long client = context.random.nextLong(1, Long.MAX_VALUE);
     MailboxCipher cipher = subscription.cipher;
     this.guard = new ReadGuard(subscription.topic, client);
@@ -119,7 +120,7 @@ final class SubscriptionReader {
                 new QueuePolicy(1, Integer.MAX_VALUE, 0),
                 ""),
             context.random,
-            read -> pacer.limit(read, Sockets.nowMs()));
+            read -> pacer.limit(read, SyncSockets.nowMs()));
   }
 
   /** Returns when all stored events are handled and committed, and otherwise throws the reason. */
@@ -128,9 +129,9 @@ final class SubscriptionReader {
     command(new SubscriptionMember.StopWhenCaughtUp());
     while (!stopped) {
       requireKeepers();
-      if (Sockets.nowMs() >= deadlineMs) {
+      if (SyncSockets.nowMs() >= deadlineMs) {
         stop(new IOException("it was not read to its end within the timeout: " + delay));
-      } else if (Sockets.nowMs() >= tickMs) {
+      } else if (SyncSockets.nowMs() >= tickMs) {
         step(new In.Fired<>(Tick.TICK));
         sockets.flush();
       } else if (!runTasks()) {
@@ -156,7 +157,7 @@ final class SubscriptionReader {
       throw failure;
     }
     failure = cause;
-    deadlineMs = Sockets.nowMs() + Math.min(COMMIT_MS, context.timeoutMs);
+    deadlineMs = SyncSockets.nowMs() + Math.min(COMMIT_MS, context.timeoutMs);
     command(new SubscriptionMember.Stop());
   }
 
@@ -182,28 +183,28 @@ final class SubscriptionReader {
   }
 
   private @Nullable String problemOf(PeerId keeper) {
-    Gateway gateway = gatewayOf(keeper);
+    UplinkAddress gateway = gatewayOf(keeper);
     return gateway == null ? "it is not among the leaf's gateways" : sockets.failureOf(gateway);
   }
 
-  private @Nullable Gateway gatewayOf(PeerId peer) {
+  private @Nullable UplinkAddress gatewayOf(PeerId peer) {
     return context.gateways.stream().filter(one -> one.id().equals(peer)).findAny().orElse(null);
   }
 
-  private void onEvent(Sockets.@Nullable Event event) throws IOException {
-    if (event instanceof Sockets.Lost lost) {
+  private void onEvent(SyncSockets.@Nullable Event event) throws IOException {
+    if (event instanceof SyncSockets.Lost lost) {
       inbox.add(new In.PeerDown<>(lost.gateway().id()));
-    } else if (event instanceof Sockets.Received(Gateway from, GatewaySession.Input input)
+    } else if (event instanceof SyncSockets.Received(UplinkAddress from, LeafSession.Input input)
         && input.protocol().equals(PROTOCOL)) {
       switch (input) {
-        case GatewaySession.Frame frame -> onFrame(from, frame.content());
-        case GatewaySession.Unsupported unsupported -> onNotKept(from);
-        case GatewaySession.Reset reset -> {} // the member repeats its requests
+        case LeafSession.Frame frame -> onFrame(from, frame.content());
+        case LeafSession.Unsupported unsupported -> onNotKept(from);
+        case LeafSession.Reset reset -> {} // the member repeats its requests
       }
     }
   }
 
-  private void onFrame(Gateway from, Bytes frame) throws IOException {
+  private void onFrame(UplinkAddress from, Bytes frame) throws IOException {
     List<DurableMessage> messages;
     try {
       messages = guard.decode(frame);
@@ -215,13 +216,13 @@ final class SubscriptionReader {
       if (message instanceof DurableMessage.Description description) {
         onDescription(from, description);
       } else if (message instanceof DurableMessage.Page page) {
-        pacer.onPage(page, Sockets.nowMs());
+        pacer.onPage(page, SyncSockets.nowMs());
       }
       inbox.add(new In.Received<>(from.id(), message));
     }
   }
 
-  private void onDescription(Gateway from, DurableMessage.Description description)
+  private void onDescription(UplinkAddress from, DurableMessage.Description description)
       throws IOException {
     if (description.refusal() == Refusal.NOT_KEPT) {
       onNotKept(from);
@@ -230,7 +231,7 @@ final class SubscriptionReader {
     }
   }
 
-  private void onNotKept(Gateway gateway) throws IOException {
+  private void onNotKept(UplinkAddress gateway) throws IOException {
     if (manifest == null && gateway.equals(seed)) {
       throw new IOException(
           "it does not keep the topic; start it with --keep " + subscription.topic);
@@ -243,10 +244,10 @@ final class SubscriptionReader {
 
   private void step(In<SubscriptionMember.Command, DurableMessage, Tick> in) throws IOException {
     var out = new Outbox<DurableMessage, Tick, MemberEvent>();
-    member.handle(in, Sockets.nowMs(), out);
+    member.handle(in, SyncSockets.nowMs(), out);
     for (var effect : out.effects()) {
       switch (effect) {
-        case Out.After(long delayMs, var timer) -> tickMs = Sockets.nowMs() + delayMs;
+        case Out.After(long delayMs, var timer) -> tickMs = SyncSockets.nowMs() + delayMs;
         case Out.Send(PeerId to, DurableMessage message) -> send(to, message);
 
         case Out.Emit(MemberEvent.Waiting(String cause)) -> delay = cause;
@@ -259,7 +260,7 @@ final class SubscriptionReader {
 
   /** Any message may be lost, because the member repeats its requests. */
   private void send(PeerId to, DurableMessage message) {
-    Gateway gateway = gatewayOf(to);
+    UplinkAddress gateway = gatewayOf(to);
     if (gateway == null) {
       return;
     }
@@ -276,14 +277,14 @@ final class SubscriptionReader {
   /** Handles queued events for a while, and returns whether there were any. */
   private boolean runTasks() throws IOException {
     KeyedQueue<MemberJob> queue = member.queue();
-    long endMs = Sockets.nowMs() + TASK_MS;
-    Task<MemberJob> task = queue.poll(Sockets.nowMs());
+    long endMs = SyncSockets.nowMs() + TASK_MS;
+    Task<MemberJob> task = queue.poll(SyncSockets.nowMs());
     if (task == null) {
       return false;
     }
     while (task != null) {
       Outcome outcome = run(task.jobs().getFirst());
-      long nowMs = Sockets.nowMs();
+      long nowMs = SyncSockets.nowMs();
       queue.settle(task, outcome, nowMs);
       queue.onReturned(task);
       task = nowMs < endMs ? queue.poll(nowMs) : null;

@@ -31,9 +31,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.leaf.HostileGateway.Script;
-import io.kaiku.leaf.HostileGateway.Victim;
-import io.kaiku.leaf.core.GatewayEnd;
+import io.kaiku.leaf.HostileServer.Script;
+import io.kaiku.leaf.HostileServer.Victim;
+import io.kaiku.leaf.core.ServerEnd;
 import io.kaiku.uplink.core.UplinkResponse;
 import java.io.EOFException;
 import java.nio.ByteBuffer;
@@ -59,7 +59,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   /** The message with which the leaf's handler ends a flood. */
   static final String ENOUGH = "enough";
 
-  private static final PeerId KEEPER = GatewayEnd.IDENTITY.peerId();
+  private static final PeerId KEEPER = ServerEnd.IDENTITY.peerId();
   private static final Generation GENERATION = new Generation(1, 1, 1);
   private static final StreamId LOG = new LogStream(1, 0, 1, 0, 1).idIn(TOPIC);
   private static final Cursor CURSOR = new Cursor(1, 1);
@@ -255,10 +255,10 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   /** Begins the largest frame on each of ever more substreams. */
   private static void openSubstreams(Victim victim) throws Exception {
     Bytes start =
-        GatewayEnd.negotiation(Envelope.PROTOCOL)
+        ServerEnd.negotiation(Envelope.PROTOCOL)
             .concat(Varint.encode(1 << 20), Bytes.wrap(new byte[250_000]));
     for (int id = 2; id < 300; id += 2) {
-      victim.plaintext(GatewayEnd.data(GatewayEnd.SYN, id, start));
+      victim.plaintext(ServerEnd.data(ServerEnd.SYN, id, start));
     }
     throw new EOFException();
   }
@@ -368,7 +368,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   }
 
   static Bytes batch(long stream, long first, int events, Bytes attributes, int bytes) {
-    return MessageAuthor.of(GatewayEnd.IDENTITY, 1)
+    return MessageAuthor.of(ServerEnd.IDENTITY, 1)
         .createBatch(
             TOPIC,
             new Batch.Header(epoch(stream), first, 1, 1, 1, Bytes.EMPTY),

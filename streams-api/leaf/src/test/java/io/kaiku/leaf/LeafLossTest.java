@@ -8,7 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.leaf.HostileGateway.Script;
+import io.kaiku.leaf.HostileServer.Script;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,7 +27,7 @@ class LeafLossTest {
   void expiredEventsAreReportedBeforeTheNextOneIsHandled() throws IOException {
     List<String> calls = new ArrayList<>();
     Script keeper = Hostility.keeper("", "", LeafLossTest::fourthEvent).script();
-    try (var gateway = new HostileGateway(keeper);
+    try (var gateway = new HostileServer(keeper);
         Leaf leaf =
             leaf(gateway)
                 .subscribe(Hostility.TOPIC, event -> calls.add(event.id().replaceAll(".*/", "")))
@@ -54,7 +54,7 @@ class LeafLossTest {
           }
           victim.frame(Hostility.confirmation(1).encode());
         };
-    try (var gateway = new HostileGateway(confirmsOnlyTheLast);
+    try (var gateway = new HostileServer(confirmsOnlyTheLast);
         Leaf leaf = leaf(gateway).open()) {
       leaf.publish("readings", "a");
       leaf.publish("readings", "b");
@@ -78,7 +78,7 @@ class LeafLossTest {
         };
     // A directory has a size, but reading it fails as a bad block does.
     Files.createDirectories(directory.resolve("outbox/1/some content"));
-    try (var gateway = new HostileGateway(confirms);
+    try (var gateway = new HostileServer(confirms);
         Leaf leaf = leaf(gateway).open()) {
       leaf.publish("readings", "21.5");
       assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("outbox/1");
@@ -87,7 +87,7 @@ class LeafLossTest {
     }
   }
 
-  private LeafBuilder leaf(HostileGateway gateway) {
+  private LeafBuilder leaf(HostileServer gateway) {
     return Leaf.builder(directory).gateways(gateway.address()).timeout(Backend.MINUTE);
   }
 

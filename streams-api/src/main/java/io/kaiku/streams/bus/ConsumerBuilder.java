@@ -288,7 +288,7 @@ public final class ConsumerBuilder<T> {
     }
     Subscription subscription = null;
     try {
-      var member = new GroupReceiver(topic, name, members, buffer, application);
+      var member = new QueueGroupReceiver(topic, name, members, buffer, application);
       subscription = member.subscribe(topic.raw());
       member.join();
       return subscription;

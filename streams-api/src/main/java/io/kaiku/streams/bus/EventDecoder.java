@@ -22,7 +22,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.Element;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
@@ -60,7 +60,7 @@ final class EventDecoder<T> {
   private String lastAuthorText = "";
 
   // The batch of the last ordered event, and what all its events share.
-  private OrderedEvent.@Nullable Origin origin;
+  private NumberedEvent.@Nullable Origin origin;
   private Publisher publisher = new Publisher("", "", Instant.EPOCH);
 
   // Consecutive events often have the same subject and headers.
@@ -110,7 +110,7 @@ final class EventDecoder<T> {
 
   /** Decodes a tombstone, which is an event even if the codec has no value for it. */
   @SuppressWarnings("unchecked") // ReceivedMessage never returns the substitute.
-  Delivery<T> decodeTombstone(OrderedEvent event) {
+  Delivery<T> decodeTombstone(NumberedEvent event) {
     Delivery<T> decoded = decodeOrdered(event);
     if (decoded instanceof Event<T>) {
       return decoded;
@@ -127,7 +127,7 @@ final class EventDecoder<T> {
   /** Decodes like {@link #decode}, but does not count an unreadable event. */
   Delivery<T> tryDecode(Element element) {
     return switch (element) {
-      case OrderedEvent event -> decodeOrdered(event);
+      case NumberedEvent event -> decodeOrdered(event);
       case Element.Plain message ->
           decodePayload(
               publisherOf(message.author(), message.receivedAtMs()), message.payload(), null);
@@ -139,7 +139,7 @@ final class EventDecoder<T> {
   }
 
   @SuppressWarnings("ReferenceEquality") // The events of a batch share one instance.
-  private Delivery<T> decodeOrdered(OrderedEvent event) {
+  private Delivery<T> decodeOrdered(NumberedEvent event) {
     if (event.origin() != origin) {
       origin = event.origin();
       publisher = publisherOf(origin.stream().author(), origin.receivedAtMs());
@@ -151,7 +151,7 @@ final class EventDecoder<T> {
   }
 
   /** Returns the device whose event a relay has carried, and otherwise the author of the batch. */
-  private Publisher authorOf(OrderedEvent event) {
+  private Publisher authorOf(NumberedEvent event) {
     PeerId device =
         DeviceEvents.mayBeCarried(event.attributes())
             ? DeviceEvents.authorOf(topic, attributesOf(event), event.payload())

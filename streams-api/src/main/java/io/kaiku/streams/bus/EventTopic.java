@@ -19,7 +19,7 @@ import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
-import io.kaiku.streams.topic.OrderedPublisher;
+import io.kaiku.streams.topic.NumberedPublisher;
 import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicPeers;
@@ -74,7 +74,7 @@ public final class EventTopic<T> {
   private final Codec<T> codec;
   private final Peer peer;
   private final Counters counters;
-  private final OrderedPublisher<Published> publisher;
+  private final NumberedPublisher<Published> publisher;
 
   /** The encoded header with the codec's content type; empty if the codec has none of its own. */
   private final Bytes contentType;
@@ -93,7 +93,7 @@ public final class EventTopic<T> {
     this.warnIfKept = PeerAccess.runtimeOf(peer).durable().warningIfKept(topic.name());
     this.publishing =
         PeerAccess.runtimeOf(peer).observations().point(Kind.PUBLISH, topic.name(), "");
-    this.publisher = new OrderedPublisher<>(topic, this::toPublished);
+    this.publisher = new NumberedPublisher<>(topic, this::toPublished);
     String type = Objects.requireNonNullElse(codec.contentType(), "");
     this.contentType =
         type.isEmpty() || type.equals(ContentTypes.BYTES)

@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.jdbc.OutboxLoop;
 import io.kaiku.streams.internal.jdbc.OutboxTable;
-import io.kaiku.streams.internal.jdbc.RelayLoop;
-import io.kaiku.streams.internal.jdbc.TopicRelay;
+import io.kaiku.streams.internal.jdbc.OutboxTopic;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -18,13 +18,13 @@ import org.apache.pekko.Done;
  */
 public final class OutboxRelay implements AutoCloseable {
   private final DurableTopic<Bytes> topic;
-  private final TopicRelay relay;
+  private final OutboxTopic relay;
 
   OutboxRelay(OutboxTable table, DurableTopic<Bytes> topic) {
     this.topic = topic;
-    this.relay = new TopicRelay(table, this::publish, topic.runtime.tools().counters());
+    this.relay = new OutboxTopic(table, this::publish, topic.runtime.tools().counters());
     var unused = topic.peer.stopped().whenComplete((done, failure) -> relay.stop());
-    RelayLoop.start(topic.peer, relay);
+    OutboxLoop.start(topic.peer, relay);
   }
 
   /**

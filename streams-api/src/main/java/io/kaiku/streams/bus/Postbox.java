@@ -18,7 +18,7 @@ import io.kaiku.services.PeerNames;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.internal.spi.HandlerRole;
@@ -222,7 +222,7 @@ public final class Postbox<T> {
   }
 
   private Message<T> open(ReceivedMessage<Bytes> sealed) {
-    OrderedEvent position = Objects.requireNonNull(sealed.position());
+    NumberedEvent position = Objects.requireNonNull(sealed.position());
     Batch.Entry message;
     try {
       message = cipher.open(position.origin().stream().author(), sealed.value());
@@ -230,7 +230,7 @@ public final class Postbox<T> {
       throw new PermanentException("it cannot be decrypted: " + e.getMessage());
     }
     var opened =
-        new OrderedEvent(
+        new NumberedEvent(
             position.origin(), position.index(), message.attributes(), message.payload());
     EventDecoder<T> decoder = plain.newDecoder();
     decoder.onMissed(sealed.missed());

@@ -6,7 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.Element;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import java.time.Instant;
 import java.util.Map;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 record ReceivedMessage<T>(
     Event<T> event,
     EventAttributes attributes,
-    @Nullable OrderedEvent position,
+    @Nullable NumberedEvent position,
     Bytes plainId,
     long offset,
     String service,
@@ -38,7 +38,7 @@ record ReceivedMessage<T>(
   ReceivedMessage(
       Event<T> event,
       EventAttributes attributes,
-      @Nullable OrderedEvent position,
+      @Nullable NumberedEvent position,
       Bytes plainId,
       long offset,
       String service,
@@ -63,7 +63,7 @@ record ReceivedMessage<T>(
       String service = decoder.serviceOf(plain.author(), event.from(), attributes);
       return new ReceivedMessage<>(event, attributes, null, plain.id(), 0, service, turn);
     }
-    var position = (OrderedEvent) source;
+    var position = (NumberedEvent) source;
     String service =
         decoder.serviceOf(position.origin().stream().author(), event.from(), attributes);
     return new ReceivedMessage<>(event, attributes, position, Bytes.EMPTY, 0, service, turn);

@@ -8,7 +8,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +18,7 @@ final class StoredEventDecoder<T> {
   private final EventDecoder<T> decoder;
   private final TopicLists lists;
   private StoredEvent.@Nullable Origin batch;
-  private OrderedEvent.@Nullable Origin origin;
+  private NumberedEvent.@Nullable Origin origin;
   private long firstOffset;
   private boolean isAdmitted;
 
@@ -49,7 +49,7 @@ final class StoredEventDecoder<T> {
           from.stream().author().equals(KafkaPartition.AUTHOR)
               || lists.admitsAuthor(from.stream().topic(), from.stream().author());
       origin =
-          new OrderedEvent.Origin(
+          new NumberedEvent.Origin(
               from.stream(),
               from.first(),
               from.firstSeqno(),
@@ -58,7 +58,7 @@ final class StoredEventDecoder<T> {
               System.currentTimeMillis());
     }
     var position =
-        new OrderedEvent(
+        new NumberedEvent(
             origin, event.index(), event.entry().attributes(), event.entry().payload());
     Delivery<T> delivery;
     if (!isAdmitted) {

@@ -5,7 +5,7 @@ import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
 
 /** What a live subscription delivers: an ordered event, a plain message or a gap. */
-public sealed interface Element permits OrderedEvent, Element.Plain, Element.Gap {
+public sealed interface Element permits NumberedEvent, Element.Plain, Element.Gap {
 
   /** Returns the encoded key, subject and headers, which only an ordered event has. */
   default Bytes attributes() {

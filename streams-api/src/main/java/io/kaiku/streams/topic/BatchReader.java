@@ -3,7 +3,7 @@ package io.kaiku.streams.topic;
 import io.kaiku.gossipsub.core.ordering.CachedBatch;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import java.util.BitSet;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -16,11 +16,11 @@ final class BatchReader {
 
   private final CachedBatch cached;
   private final @Nullable BitSet included;
-  private final OrderedEvent.Origin origin;
+  private final NumberedEvent.Origin origin;
   private @Nullable Batch batch;
   private int next;
 
-  BatchReader(OrderingEvent.Deliver events, OrderedEvent.Origin origin) {
+  BatchReader(OrderingEvent.Deliver events, NumberedEvent.Origin origin) {
     this.cached = events.cached();
     this.included = events.included();
     this.origin = origin;
@@ -57,9 +57,9 @@ final class BatchReader {
   }
 
   /** Returns the next event. The caller must know that there is one. */
-  OrderedEvent next() {
+  NumberedEvent next() {
     int index = next;
     next = included == null ? index + 1 : included.nextSetBit(index + 1);
-    return OrderedEvent.of(origin, Objects.requireNonNull(batch), index);
+    return NumberedEvent.of(origin, Objects.requireNonNull(batch), index);
   }
 }

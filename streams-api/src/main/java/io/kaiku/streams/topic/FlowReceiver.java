@@ -1,7 +1,7 @@
 package io.kaiku.streams.topic;
 
 import io.kaiku.streams.internal.Element;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import java.util.function.BiConsumer;
@@ -43,7 +43,7 @@ public final class FlowReceiver<E> implements ElementReceiver {
         subscriber,
         element ->
             switch (element) {
-              case OrderedEvent event -> TopicMessage.of(event);
+              case NumberedEvent event -> TopicMessage.of(event);
               case Element.Plain message -> TopicMessage.of(message);
               case Element.Gap(long count) -> new Received.Missed(count);
             },

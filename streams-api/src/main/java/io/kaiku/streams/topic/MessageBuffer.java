@@ -4,7 +4,7 @@ import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.streams.internal.Element;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Objects;
@@ -88,13 +88,13 @@ final class MessageBuffer {
   @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
   int offer(OrderingEvent.Deliver events, long nowMs) {
     Batch batch = events.batch();
-    var origin = OrderedEvent.Origin.of(batch, events.from(), nowMs);
+    var origin = NumberedEvent.Origin.of(batch, events.from(), nowMs);
     if (options.overflow() == Overflow.BACKPRESSURE) {
       return offerWhole(events, origin);
     }
     int count = 0;
     for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
-      if (!offer(OrderedEvent.of(origin, batch, i))) {
+      if (!offer(NumberedEvent.of(origin, batch, i))) {
         break;
       }
       count++;
@@ -102,7 +102,7 @@ final class MessageBuffer {
     return count;
   }
 
-  private int offerWhole(OrderingEvent.Deliver events, OrderedEvent.Origin origin) {
+  private int offerWhole(OrderingEvent.Deliver events, NumberedEvent.Origin origin) {
     var reader = new BatchReader(events, origin);
     int count = events.count();
     var entry =

@@ -6,7 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.internal.Element;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.NumberedEvent;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -42,8 +42,8 @@ public record TopicMessage(
   }
 
   /** Converts an event of an ordered stream. */
-  static TopicMessage of(OrderedEvent event) {
-    OrderedEvent.Origin origin = event.origin();
+  static TopicMessage of(NumberedEvent event) {
+    NumberedEvent.Origin origin = event.origin();
     PeerId device =
         DeviceEvents.authorOf(origin.stream().topic(), event.attributes(), event.payload());
     return new TopicMessage(

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.simkit.GroupHistoryChecker;
+import io.kaiku.simkit.QueueGroupHistoryChecker;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
@@ -94,7 +94,7 @@ class DurableConsumerTest {
 
   @Test
   void consumersShareASubscriptionAndHandOverWithoutRepeats() {
-    var checker = new GroupHistoryChecker();
+    var checker = new QueueGroupHistoryChecker();
     Map<String, Long> tokens = new ConcurrentHashMap<>();
     Set<Integer> working = ConcurrentHashMap.newKeySet();
     IntFunction<DurableConsumer> start =
@@ -132,7 +132,7 @@ class DurableConsumerTest {
     publishUntil.accept(first.stop().toCompletableFuture()::isDone);
 
     Poll.until("all events are handled", () -> checker.verdict().unhandled() == 0);
-    assertThat(checker.verdict()).matches(GroupHistoryChecker.Verdict::isExactlyOnce);
+    assertThat(checker.verdict()).matches(QueueGroupHistoryChecker.Verdict::isExactlyOnce);
   }
 
   @Test

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.simkit.GroupHistoryChecker;
+import io.kaiku.simkit.QueueGroupHistoryChecker;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.CapturedLog;
@@ -40,7 +40,7 @@ class QueueGroupTest {
   }
 
   private final EventBus shop = BUSES.start("eu", "");
-  private final GroupHistoryChecker checker = new GroupHistoryChecker();
+  private final QueueGroupHistoryChecker checker = new QueueGroupHistoryChecker();
   private final Map<String, Integer> handledBy = new ConcurrentHashMap<>();
   private int published;
 
@@ -87,7 +87,7 @@ class QueueGroupTest {
   private void assertEachHandledOnce() {
     Poll.until("all events are handled", () -> checker.verdict().unhandled() == 0);
     BUSES.stopAll();
-    assertThat(checker.verdict()).matches(GroupHistoryChecker.Verdict::isExactlyOnce);
+    assertThat(checker.verdict()).matches(QueueGroupHistoryChecker.Verdict::isExactlyOnce);
   }
 
   @Test

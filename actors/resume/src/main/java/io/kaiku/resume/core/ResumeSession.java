@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ResumeSession<C> {
   /** The memory that a session needs from the start: the initial size of both buffers. */
-  public static final int BASE_BYTES = 2 * ReceiveWindow.INITIAL_BYTES;
+  public static final int BASE_BYTES = 2 * ResumeWindow.INITIAL_BYTES;
 
   /** The response to a RESUME for which there is no session. */
   public static final ErrorCode UNKNOWN = ErrorCode.GARBAGE_COLLECTED;
@@ -68,7 +68,7 @@ public final class ResumeSession<C> {
   private final boolean isReadAtOnce;
   private final Host<C> host;
   private final SendBuffer outbound;
-  private final ReceiveWindow inbound;
+  private final ResumeWindow inbound;
 
   /** What is next written to the carrier. It ends at a frame boundary. */
   private final Deque<Bytes> output = new ArrayDeque<>();
@@ -102,7 +102,7 @@ public final class ResumeSession<C> {
     this.host = host;
     this.isReadAtOnce = isReadAtOnce;
     this.outbound = new SendBuffer(host::reserve);
-    this.inbound = new ReceiveWindow(host::reserve, isReadAtOnce);
+    this.inbound = new ResumeWindow(host::reserve, isReadAtOnce);
   }
 
   /** Sends OPEN on the first carrier. */

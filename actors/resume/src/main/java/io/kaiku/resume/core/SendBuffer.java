@@ -29,8 +29,8 @@ final class SendBuffer {
   private final Deque<Bytes> next = new ArrayDeque<>();
   private final ReceiveBuffer unsent = new ReceiveBuffer();
 
-  private int capacity = ReceiveWindow.INITIAL_BYTES;
-  private long limit = ReceiveWindow.INITIAL_BYTES;
+  private int capacity = ResumeWindow.INITIAL_BYTES;
+  private long limit = ResumeWindow.INITIAL_BYTES;
   private long acknowledged;
   private long sent;
   private long written;
@@ -128,7 +128,7 @@ final class SendBuffer {
   private int room(int frameBytes) {
     long retained = retainedBytes();
     if (retained >= capacity
-        && capacity < Math.min(limit - acknowledged, ReceiveWindow.MAX_BYTES)
+        && capacity < Math.min(limit - acknowledged, ResumeWindow.MAX_BYTES)
         && reserve.test(capacity)) {
       capacity *= 2;
     }
@@ -138,7 +138,7 @@ final class SendBuffer {
 
   /** Halves the buffer while less than a quarter of it is used. */
   void shrink(IntConsumer release) {
-    while (capacity > ReceiveWindow.INITIAL_BYTES && retainedBytes() < capacity / 4) {
+    while (capacity > ResumeWindow.INITIAL_BYTES && retainedBytes() < capacity / 4) {
       capacity /= 2;
       release.accept(capacity);
     }

@@ -161,7 +161,7 @@ class ResumeSessionSimTest {
       opener.read(Long.MAX_VALUE);
     }
 
-    assertThat(acceptor.received).isEqualTo(ReceiveWindow.INITIAL_BYTES);
+    assertThat(acceptor.received).isEqualTo(ResumeWindow.INITIAL_BYTES);
     assertThat(opener.received).isEqualTo(1 << 20);
   }
 
@@ -178,8 +178,8 @@ class ResumeSessionSimTest {
       }
     }
 
-    assertThat(ReceiveWindow.INITIAL_BYTES + acceptor.reserved)
-        .isEqualTo(32L * ReceiveWindow.INITIAL_BYTES);
+    assertThat(ResumeWindow.INITIAL_BYTES + acceptor.reserved)
+        .isEqualTo(32L * ResumeWindow.INITIAL_BYTES);
   }
 
   @Test
@@ -191,7 +191,7 @@ class ResumeSessionSimTest {
       opener.flush();
     }
 
-    assertThat(opener.session.queuedBytes()).isEqualTo((1 << 20) - ReceiveWindow.INITIAL_BYTES);
+    assertThat(opener.session.queuedBytes()).isEqualTo((1 << 20) - ResumeWindow.INITIAL_BYTES);
   }
 
   @Test
@@ -247,7 +247,7 @@ class ResumeSessionSimTest {
 
   static Stream<List<ResumeFrame>> violations() {
     return Stream.of(
-        List.of(new ResumeFrame.Data(Bytes.wrap(new byte[ReceiveWindow.INITIAL_BYTES + 1]))),
+        List.of(new ResumeFrame.Data(Bytes.wrap(new byte[ResumeWindow.INITIAL_BYTES + 1]))),
         List.of(new ResumeFrame.Ack(1, 1)),
         List.of(new ResumeFrame.Fin(), new ResumeFrame.Fin()),
         List.of(new ResumeFrame.Fin(), new ResumeFrame.Data(Bytes.utf8("a"))),

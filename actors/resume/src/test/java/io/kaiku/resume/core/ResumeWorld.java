@@ -220,7 +220,7 @@ final class ResumeWorld {
       if (isReadAtOnce) {
         read(Long.MAX_VALUE);
       }
-      assertThat(unread).isLessThanOrEqualTo(ReceiveWindow.INITIAL_BYTES + reserved);
+      assertThat(unread).isLessThanOrEqualTo(ResumeWindow.INITIAL_BYTES + reserved);
     }
 
     @Override

@@ -17,10 +17,10 @@ import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.services.core.DirectoryMessage;
-import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.ServiceDirectory;
 import io.kaiku.services.core.ServiceDirectory.Command;
 import io.kaiku.services.core.ServiceDirectory.Event;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.services.core.TopicFilter;
 import java.util.List;
 import java.util.Map;
@@ -183,7 +183,7 @@ public final class DirectoryModule
 
   private synchronized Command localState(LocalPeer self) {
     Map<String, Integer> offered = new TreeMap<>(services);
-    int free = services.isEmpty() ? 0 : Math.max(0, Offer.MAX_SERVICES - services.size());
+    int free = services.isEmpty() ? 0 : Math.max(0, ServiceOffer.MAX_SERVICES - services.size());
     hints.stream().limit(free).forEach(hint -> offered.putIfAbsent(hint, 0));
     List<Multiaddr> current =
         services.isEmpty() && topics.isEmpty() ? List.of() : self.advertisedAddresses();
@@ -232,7 +232,7 @@ public final class DirectoryModule
   @Override
   protected void happened(Event event, Life<Command, DirectoryMessage> incarnation) {
     switch (event) {
-      case ServiceDirectory.Updated(Offer offer) -> index.set(offer.peer(), offer);
+      case ServiceDirectory.Updated(ServiceOffer offer) -> index.set(offer.peer(), offer);
       case ServiceDirectory.Removed(PeerId peer) -> index.set(peer, null);
       case ServiceDirectory.Announced(long upTo) ->
           announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(true));

@@ -4,7 +4,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -26,14 +26,14 @@ import org.jspecify.annotations.Nullable;
  * arrive, because they name topics only by a hash, and a right can be granted later.
  */
 public final class OfferIndex {
-  private final Map<PeerId, Offer> byPeer = new HashMap<>();
-  private final Map<String, List<Offer>> byProtocol = new ConcurrentHashMap<>();
+  private final Map<PeerId, ServiceOffer> byPeer = new HashMap<>();
+  private final Map<String, List<ServiceOffer>> byProtocol = new ConcurrentHashMap<>();
 
   /** The last verified service name of each provider, whose offer can outlive its credential. */
   private final Map<PeerId, String> names = new ConcurrentHashMap<>();
 
   private final Supplier<Authorizer> authorizer;
-  private final List<BiConsumer<Offer, @Nullable String>> observers = new ArrayList<>();
+  private final List<BiConsumer<ServiceOffer, @Nullable String>> observers = new ArrayList<>();
   private Runnable onChange = () -> {};
 
   OfferIndex(Supplier<Authorizer> authorizer) {
@@ -41,7 +41,7 @@ public final class OfferIndex {
   }
 
   /** Returns the offers of the peers that make a claim and have its permission. */
-  public List<Offer> providersOf(Claim claim) {
+  public List<ServiceOffer> providersOf(Claim claim) {
     Authorizer current = authorizer.get();
     return select(claim, current, peer -> current.allows(peer, claim.permission()));
   }
@@ -51,7 +51,7 @@ public final class OfferIndex {
    * providers once their credential or the first policy arrives. It is for decisions in which
    * overlooking a provider would lose events. These peers must not be given any data.
    */
-  public List<Offer> possibleProvidersOf(Claim claim) {
+  public List<ServiceOffer> possibleProvidersOf(Claim claim) {
     Authorizer current = authorizer.get();
     return select(
         claim, current, peer -> current.ruleOut(peer, names.get(peer), claim.permission()) == null);
@@ -61,21 +61,21 @@ public final class OfferIndex {
   public List<Denial> denialsOf(Claim claim) {
     Authorizer current = authorizer.get();
     return unchecked(claim.protocol()).stream()
-        .map(Offer::peer)
+        .map(ServiceOffer::peer)
         .flatMap(
             peer -> Stream.ofNullable(current.ruleOut(peer, names.get(peer), claim.permission())))
         .distinct()
         .toList();
   }
 
-  private List<Offer> select(Claim claim, Authorizer current, Predicate<PeerId> counts) {
-    List<Offer> offers = unchecked(claim.protocol());
+  private List<ServiceOffer> select(Claim claim, Authorizer current, Predicate<PeerId> counts) {
+    List<ServiceOffer> offers = unchecked(claim.protocol());
     return offers.isEmpty() || !current.needsPolicy()
         ? offers
         : offers.stream().filter(offer -> counts.test(offer.peer())).toList();
   }
 
-  private List<Offer> unchecked(String protocol) {
+  private List<ServiceOffer> unchecked(String protocol) {
     return byProtocol.getOrDefault(protocol, List.of());
   }
 
@@ -84,7 +84,7 @@ public final class OfferIndex {
    * becomes known later. The observer must not block, and must apply {@link Authorizer#ruleOut}
    * whenever it uses what it has recorded.
    */
-  public synchronized void observeUnchecked(BiConsumer<Offer, @Nullable String> observer) {
+  public synchronized void observeUnchecked(BiConsumer<ServiceOffer, @Nullable String> observer) {
     observers.add(observer);
   }
 
@@ -92,7 +92,7 @@ public final class OfferIndex {
    * Returns the offers that have topics. They only show which peers are worth a dial, because the
    * router checks the rights of each connected subscriber.
    */
-  public synchronized List<Offer> subscribers() {
+  public synchronized List<ServiceOffer> subscribers() {
     return byPeer.values().stream().filter(offer -> !offer.topics().isEmpty()).toList();
   }
 
@@ -103,7 +103,7 @@ public final class OfferIndex {
 
   synchronized void onAuthorizerChanged() {
     onChange.run();
-    for (Offer offer : byPeer.values()) {
+    for (ServiceOffer offer : byPeer.values()) {
       if (identify(offer.peer())) {
         notifyObservers(offer);
       }
@@ -116,23 +116,23 @@ public final class OfferIndex {
     return name != null && !name.equals(names.put(peer, name));
   }
 
-  private void notifyObservers(Offer offer) {
+  private void notifyObservers(ServiceOffer offer) {
     observers.forEach(observer -> observer.accept(offer, names.get(offer.peer())));
   }
 
   /** Replaces the offer of a peer; null removes it. */
-  synchronized void set(PeerId peer, @Nullable Offer offer) {
+  synchronized void set(PeerId peer, @Nullable ServiceOffer offer) {
     if (offer != null) {
       identify(peer);
       notifyObservers(offer);
     }
-    Offer previous = offer == null ? byPeer.remove(peer) : byPeer.put(peer, offer);
+    ServiceOffer previous = offer == null ? byPeer.remove(peer) : byPeer.put(peer, offer);
     Set<String> protocols = new HashSet<>();
     Stream.of(previous, offer)
         .filter(Objects::nonNull)
         .forEach(each -> protocols.addAll(each.services().keySet()));
     for (String protocol : protocols) {
-      List<Offer> providers = new ArrayList<>(unchecked(protocol));
+      List<ServiceOffer> providers = new ArrayList<>(unchecked(protocol));
       providers.removeIf(each -> each.peer().equals(peer));
       if (offer != null && offer.services().containsKey(protocol)) {
         providers.add(offer);

@@ -20,7 +20,7 @@ public record CallEnvironment(
     PeerResumption resumption,
     DirectoryModule directory,
     ReplicaDialer dialer,
-    Map<String, Endpoint> endpoints,
+    Map<String, ServiceEndpoint> endpoints,
     ByteBudget budget,
     Counters counters,
     Supplier<CompletableFuture<?>> bootstrapped) {}

@@ -22,7 +22,7 @@ final class ServerMultiplexer {
       Status.of(Status.INTERNAL, "the method returns a stream, but the caller expects one message");
 
   private final CallChannel shared;
-  private final Endpoint.Caller caller;
+  private final ServiceEndpoint.Caller caller;
 
   /** The calls that wait, or whose handlers have not returned. */
   private final Map<Long, Call> open = new ConcurrentHashMap<>();
@@ -33,7 +33,8 @@ final class ServerMultiplexer {
   private volatile boolean draining;
   private volatile boolean reading = true;
 
-  ServerMultiplexer(CallChannel shared, Endpoint.Caller caller, Map<String, String> context) {
+  ServerMultiplexer(
+      CallChannel shared, ServiceEndpoint.Caller caller, Map<String, String> context) {
     this.shared = shared;
     this.caller = caller;
     this.currentContext = context;
@@ -60,13 +61,13 @@ final class ServerMultiplexer {
   /** Refuses the waiting calls and all further ones, and lets the running ones finish. */
   void drain() {
     draining = true;
-    open.values().forEach(call -> call.refuseIfWaiting(Endpoint.CLOSED));
+    open.values().forEach(call -> call.refuseIfWaiting(ServiceEndpoint.CLOSED));
     signalIfDrained();
   }
 
   private @Nullable CallFrame next() throws CallFailure {
     while (!draining || !open.isEmpty()) {
-      Deadline idle = Deadline.inMs(Endpoint.IDLE_MS);
+      Deadline idle = Deadline.inMs(ServiceEndpoint.IDLE_MS);
       try {
         return shared.read(idle);
       } catch (CallFailure failure) {
@@ -109,7 +110,7 @@ final class ServerMultiplexer {
     open.put(frame.id(), call);
     caller.schedule(call);
     if (draining) {
-      call.refuseIfWaiting(Endpoint.CLOSED);
+      call.refuseIfWaiting(ServiceEndpoint.CLOSED);
       awaitSharedRoom();
     }
   }
@@ -117,7 +118,7 @@ final class ServerMultiplexer {
   /** Bounds the responses that are queued for a caller that does not read them. */
   private void awaitSharedRoom() throws CallFailure {
     try {
-      shared.awaitRoom(Deadline.inMs(Endpoint.IDLE_MS));
+      shared.awaitRoom(Deadline.inMs(ServiceEndpoint.IDLE_MS));
     } catch (CallFailure failure) {
       shared.abort(failure.status(), ErrorCode.NO_ERROR);
       throw failure;
@@ -185,7 +186,7 @@ final class ServerMultiplexer {
     void cancel() {
       onFailure(NetworkChannel.CALLER_GONE);
       // The caller still wants the response only if the server has ended the substream.
-      refuseIfWaiting(Endpoint.CLOSED);
+      refuseIfWaiting(ServiceEndpoint.CLOSED);
     }
 
     void refuseIfWaiting(Status refusal) {

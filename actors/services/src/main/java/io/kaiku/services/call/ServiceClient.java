@@ -14,12 +14,12 @@ import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.Swarm;
-import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.ReplicaSelector;
 import io.kaiku.services.core.ReplicaSelector.Candidate;
 import io.kaiku.services.core.ReplicaSelector.Choice;
 import io.kaiku.services.core.ReplicaSelector.Link;
 import io.kaiku.services.core.ServiceDirectory;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.services.core.Status;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -229,7 +229,7 @@ public final class ServiceClient {
     }
     replica.onNewChannel();
     if (replica.peer.equals(self)) {
-      Endpoint local = environment.endpoints().get(protocol);
+      ServiceEndpoint local = environment.endpoints().get(protocol);
       if (local == null) {
         throw new CallFailure(Status.refusal(Status.UNAVAILABLE, "this peer does not serve it"));
       }
@@ -295,7 +295,7 @@ public final class ServiceClient {
         return "no replica can be reached: " + failure;
       }
     }
-    List<Offer> offers = environment.directory().index().possibleProvidersOf(claim);
+    List<ServiceOffer> offers = environment.directory().index().possibleProvidersOf(claim);
     List<Denial> denials = environment.directory().index().denialsOf(claim);
     if (offers.isEmpty() && !denials.isEmpty()) {
       return "no peer that offers it has the right serve; " + denials.getFirst().text();
@@ -352,11 +352,11 @@ public final class ServiceClient {
    */
   private List<Provider> providers(CallRequest request, boolean all) {
     List<Provider> found = new ArrayList<>();
-    Endpoint local = environment.endpoints().get(protocol);
+    ServiceEndpoint local = environment.endpoints().get(protocol);
     if (local != null && local.version() >= request.minVersion()) {
       found.add(new Provider(self, environment.directory().dataCentre(), List.of()));
     }
-    for (Offer offer : environment.directory().index().providersOf(claim)) {
+    for (ServiceOffer offer : environment.directory().index().providersOf(claim)) {
       if (offer.services().getOrDefault(protocol, 0) >= request.minVersion()) {
         found.add(new Provider(offer.peer(), offer.dataCentre(), offer.addresses()));
       }

@@ -9,13 +9,17 @@ import java.util.stream.Stream;
  */
 final class Departure<E> {
   private final LocalMember self;
-  private final GroupRoster roster;
+  private final QueueGroupRoster roster;
   private final OwnerTable table;
-  private final GroupDispatcher<E> dispatcher;
-  private final Backlog<E> backlog;
-  private final GroupStreams streams;
+  private final QueueGroupDispatcher<E> dispatcher;
+  private final MemberBacklog<E> backlog;
+  private final QueueGroupStreams streams;
 
-  Departure(LocalMember self, GroupRoster roster, OwnerTable table, GroupDispatcher<E> dispatcher) {
+  Departure(
+      LocalMember self,
+      QueueGroupRoster roster,
+      OwnerTable table,
+      QueueGroupDispatcher<E> dispatcher) {
     this.self = self;
     this.roster = roster;
     this.table = table;
@@ -54,12 +58,12 @@ final class Departure<E> {
    * Returns whether a failed event gets no retry, because its next attempt is due after the grace
    * period. A member that is alone decides this without waiting for the period to end.
    */
-  private boolean isTooLate(GroupJob<E> failed) {
+  private boolean isTooLate(QueueGroupJob<E> failed) {
     return failed.dueMs() >= self.graceEndMs
         && (self.isGraceOver() || (roster.all().isEmpty() && hasHandedOver()));
   }
 
-  private boolean lacksSuccessor(GroupJob<E> job) {
+  private boolean lacksSuccessor(QueueGroupJob<E> job) {
     if (backlog.isRetained(job)) {
       return true;
     }
@@ -119,7 +123,7 @@ final class Departure<E> {
   }
 
   /** Returns the events in the buckets of others that would be lost if this member stopped now. */
-  private Stream<GroupJob<E>> owed() {
+  private Stream<QueueGroupJob<E>> owed() {
     List<RemoteMember> staying = roster.staying();
     return roster.all().stream()
         .filter(owner -> !owner.isOldRelease())

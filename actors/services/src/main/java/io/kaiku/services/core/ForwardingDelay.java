@@ -32,7 +32,7 @@ final class ForwardingDelay {
    * the time that the replaced offer has left, so that one does not expire however many hops
    * follow.
    */
-  long maxMs(Offer offer, int neighbours, long nowMs) {
+  long maxMs(ServiceOffer offer, int neighbours, long nowMs) {
     Entry replaced = offers.get(offer.peer());
     if (!offers.isRenewal(offer)
         && (prompt.take(Math.min(neighbours - 1, PROMPT_REQUESTS), nowMs)
@@ -43,7 +43,7 @@ final class ForwardingDelay {
     return replaced == null ? delayMs : Math.min(delayMs, (replaced.expiresMs - nowMs) / 8);
   }
 
-  private boolean isAmongTheFirst(Offer offer) {
+  private boolean isAmongTheFirst(ServiceOffer offer) {
     return offer.services().keySet().stream()
         .anyMatch(protocol -> offers.providersOf(protocol) < FIRST_PROVIDERS);
   }

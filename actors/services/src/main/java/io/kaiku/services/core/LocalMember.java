@@ -1,8 +1,8 @@
 package io.kaiku.services.core;
 
 /**
- * The state of the local member of a queue group that the parts of {@link GroupMember} share. Not
- * thread-safe.
+ * The state of the local member of a queue group that the parts of {@link QueueGroupMember} share.
+ * Not thread-safe.
  */
 final class LocalMember {
   /**
@@ -66,7 +66,7 @@ final class LocalMember {
    * Returns whether this member's filter accepts an event, and it came before the member began to
    * leave.
    */
-  boolean wants(GroupJob<?> job) {
+  boolean wants(QueueGroupJob<?> job) {
     return !job.isPlaceholder() && (!leaving || job.sequence <= job.source.cutoff);
   }
 }

@@ -24,10 +24,10 @@ final class OfferTable {
   private long topicsChecksum;
 
   static final class Entry {
-    final Offer offer;
+    final ServiceOffer offer;
     long expiresMs;
 
-    Entry(Offer offer, long expiresMs) {
+    Entry(ServiceOffer offer, long expiresMs) {
       this.offer = offer;
       this.expiresMs = expiresMs;
     }
@@ -38,7 +38,7 @@ final class OfferTable {
   }
 
   /** Returns whether an offer would replace one with the same content. */
-  boolean isRenewal(Offer offer) {
+  boolean isRenewal(ServiceOffer offer) {
     Entry replaced = get(offer.peer());
     return replaced != null && offer.isRenewalOf(replaced.offer);
   }
@@ -72,7 +72,7 @@ final class OfferTable {
   }
 
   /** Returns whether the table stays within its limits if an offer is put into it. */
-  boolean hasRoomFor(Offer offer) {
+  boolean hasRoomFor(ServiceOffer offer) {
     Entry replaced = byPeer.get(offer.peer());
     int growth =
         offer.envelope().size() - (replaced == null ? 0 : replaced.offer.envelope().size());
@@ -108,19 +108,19 @@ final class OfferTable {
     }
   }
 
-  private void count(Offer offer, int change) {
+  private void count(ServiceOffer offer, int change) {
     for (String protocol : offer.services().keySet()) {
       providers.merge(protocol, change, (sum, added) -> sum + added == 0 ? null : sum + added);
     }
   }
 
-  private static long hashTopics(Offer offer) {
+  private static long hashTopics(ServiceOffer offer) {
     return offer.topics().isEmpty()
         ? 0
         : Sha256.of(offer.peer().bytes().concat(offer.topics().bits())).beLong(0);
   }
 
-  private static long hash(Offer offer) {
+  private static long hash(ServiceOffer offer) {
     return offer.services().keySet().stream()
         .mapToLong(
             protocol -> Sha256.of(offer.peer().bytes().concat(Bytes.utf8(protocol))).beLong(0))

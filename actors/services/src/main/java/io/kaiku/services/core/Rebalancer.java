@@ -39,11 +39,11 @@ final class Rebalancer<E> {
   private static final int MAX_ASSIGNMENTS = 16;
 
   private final LocalMember self;
-  private final GroupRoster roster;
+  private final QueueGroupRoster roster;
   private final OwnerTable table;
-  private final GroupDispatcher<E> dispatcher;
-  private final Backlog<E> backlog;
-  private final GroupStreams streams;
+  private final QueueGroupDispatcher<E> dispatcher;
+  private final MemberBacklog<E> backlog;
+  private final QueueGroupStreams streams;
 
   /** A cache of the results of {@link Buckets#assign}. */
   private final Map<List<Long>, long[]> assignments = new HashMap<>();
@@ -55,7 +55,10 @@ final class Rebalancer<E> {
   private long catchingUp;
 
   Rebalancer(
-      LocalMember self, GroupRoster roster, OwnerTable table, GroupDispatcher<E> dispatcher) {
+      LocalMember self,
+      QueueGroupRoster roster,
+      OwnerTable table,
+      QueueGroupDispatcher<E> dispatcher) {
     this.self = self;
     this.roster = roster;
     this.table = table;
@@ -152,7 +155,7 @@ final class Rebalancer<E> {
    */
   private void unblock(int bucket) {
     while (table.owns(bucket)) {
-      GroupJob<E> next = backlog.blocker(bucket);
+      QueueGroupJob<E> next = backlog.blocker(bucket);
       if (next == null || dispatcher.isRunning(bucket)) {
         return;
       }
@@ -187,7 +190,7 @@ final class Rebalancer<E> {
    * that this one wants.
    */
   private boolean canContinue(int bucket, RemoteMember other) {
-    for (GroupJob<E> job : backlog.pending(bucket)) {
+    for (QueueGroupJob<E> job : backlog.pending(bucket)) {
       boolean rejects = roster.anyRejects(job.subject) && !other.subjects.test(job.subject);
       if (!other.beganBy(job) || (self.wants(job) && (rejects || other.isStalledBefore(job)))) {
         return false;
@@ -214,7 +217,7 @@ final class Rebalancer<E> {
         !isExact
             && !(self.isGraceOver()
                 && backlog.overtaken(bucket).anyMatch(job -> job.attempts() > 0));
-    List<GroupJob<E>> outstanding =
+    List<QueueGroupJob<E>> outstanding =
         Stream.concat(
                 backlog.retained(bucket).stream(),
                 catchesUp ? backlog.overtaken(bucket) : Stream.empty())
@@ -252,15 +255,15 @@ final class Rebalancer<E> {
   /** Takes the buckets that have no owner, or whose owner is silent. */
   private void takeOver() {
     boolean settled = roster.isSettled(self.clockMs);
-    Map<GroupStream, Long> gaps = new HashMap<>();
+    Map<QueueGroupStream, Long> gaps = new HashMap<>();
     for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
       Ownership entry = table.get(bucket);
       if (entry.term == 0
           ? settled
           : !roster.isAlive(self, entry.owner)
-              && self.clockMs - entry.sinceMs >= GroupRoster.SILENCE_MS) {
+              && self.clockMs - entry.sinceMs >= QueueGroupRoster.SILENCE_MS) {
         if (entry.term > 0) {
-          for (GroupStream source : streams.all()) {
+          for (QueueGroupStream source : streams.all()) {
             gaps.merge(source, giveUpGap(source, bucket), Math::max);
           }
         }
@@ -274,7 +277,7 @@ final class Rebalancer<E> {
    * Returns an upper bound on the events of a stream that a failed owner has left unfinished in a
    * bucket and that this member has not received.
    */
-  private long giveUpGap(GroupStream source, int bucket) {
+  private long giveUpGap(QueueGroupStream source, int bucket) {
     long handled = source.position(bucket) > 0 ? source.position(bucket) : source.firstReported - 1;
     long last = source.began == 0 ? source.lastReported : source.began - 1;
     if (last > handled && roster.all().stream().allMatch(other -> other.began(source) == 0)) {

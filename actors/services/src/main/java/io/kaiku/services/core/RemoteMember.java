@@ -2,8 +2,8 @@ package io.kaiku.services.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.GroupStatus.EventId;
-import io.kaiku.services.core.GroupStatus.StreamInfo;
+import io.kaiku.services.core.QueueGroupStatus.EventId;
+import io.kaiku.services.core.QueueGroupStatus.StreamInfo;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -49,12 +49,12 @@ final class RemoteMember {
   long confirmed;
 
   /** Null for a member of release 1.0, which reports neither its filter nor its last events. */
-  @Nullable GroupFilter filter;
+  @Nullable QueueGroupFilter filter;
 
   Predicate<String> subjects = subject -> false;
 
   /** For each stream that has stopped reaching it, the first event that it was found to lack. */
-  private final Map<GroupStream, Long> stalls = new HashMap<>();
+  private final Map<QueueGroupStream, Long> stalls = new HashMap<>();
 
   private Map<Bytes, Reception> streams = new HashMap<>();
   private Set<EventId> lastDelegations = new HashSet<>();
@@ -62,14 +62,14 @@ final class RemoteMember {
   /** The events of one stream that it has received, and when their number last grew. */
   private record Reception(long began, long received, long cutoff, long progressMs) {}
 
-  RemoteMember(PeerId peer, GroupStatus first, long nowMs) {
+  RemoteMember(PeerId peer, QueueGroupStatus first, long nowMs) {
     this.peer = peer;
     this.id = first.member();
     this.startedMs = first.startedMs();
     this.knownSinceMs = nowMs;
   }
 
-  void update(GroupStatus status, long nowMs) {
+  void update(QueueGroupStatus status, long nowMs) {
     counter = status.counter();
     leaving = status.leaving();
     stuck = status.stuck();
@@ -100,7 +100,7 @@ final class RemoteMember {
   /**
    * Returns the events that a status delegates to the local member and the previous one did not.
    */
-  List<EventId> newDelegations(GroupStatus status) {
+  List<EventId> newDelegations(QueueGroupStatus status) {
     Set<EventId> before = lastDelegations;
     lastDelegations = new HashSet<>(status.delegated());
     return status.delegated().stream().filter(event -> !before.contains(event)).toList();
@@ -121,22 +121,22 @@ final class RemoteMember {
   }
 
   /** Returns the first event of a stream that it has received, or 0. */
-  long began(GroupStream source) {
+  long began(QueueGroupStream source) {
     return reception(source).began;
   }
 
   /** Returns the last event of a stream that it has reported as received, or 0. */
-  long received(GroupStream source) {
+  long received(QueueGroupStream source) {
     return reception(source).received;
   }
 
   /** Returns whether it began to receive the stream of an event no later than at that event. */
-  boolean beganBy(GroupJob<?> job) {
+  boolean beganBy(QueueGroupJob<?> job) {
     return began(job.source) != 0 && began(job.source) <= job.sequence;
   }
 
   /** Returns whether it would handle an event, which it has received or may still receive. */
-  boolean wants(GroupJob<?> job) {
+  boolean wants(QueueGroupJob<?> job) {
     Reception stream = reception(job.source);
     return stream.began <= job.sequence
         && (!leaving || job.sequence <= stream.cutoff)
@@ -144,7 +144,7 @@ final class RemoteMember {
   }
 
   /** Returns whether it has received an event and would handle it. */
-  boolean canHandle(GroupJob<?> job) {
+  boolean canHandle(QueueGroupJob<?> job) {
     return !stuck && received(job.source) >= job.sequence && wants(job);
   }
 
@@ -152,7 +152,7 @@ final class RemoteMember {
    * Marks the stream of an event as stalled if the member lacks the event, the event has waited for
    * {@code timeoutMs}, and the member has received nothing of that stream for as long.
    */
-  void checkStall(GroupJob<?> job, long timeoutMs, long nowMs) {
+  void checkStall(QueueGroupJob<?> job, long timeoutMs, long nowMs) {
     if (nowMs - job.receivedMs >= timeoutMs
         && received(job.source) < job.sequence
         && nowMs - reception(job.source).progressMs >= timeoutMs) {
@@ -165,12 +165,12 @@ final class RemoteMember {
   }
 
   /** Returns whether it lacks an event of a stream that has stopped reaching it. */
-  boolean isStalledBefore(GroupJob<?> job) {
+  boolean isStalledBefore(QueueGroupJob<?> job) {
     return stalls.containsKey(job.source) && received(job.source) < job.sequence;
   }
 
   /** Returns the buckets of the given events for which {@link #isStalledBefore} holds. */
-  long stalledBuckets(Stream<? extends GroupJob<?>> jobs) {
+  long stalledBuckets(Stream<? extends QueueGroupJob<?>> jobs) {
     return isStalled()
         ? jobs.filter(this::isStalledBefore)
             .mapToLong(job -> 1L << job.bucket())
@@ -178,7 +178,7 @@ final class RemoteMember {
         : 0;
   }
 
-  private Reception reception(GroupStream source) {
+  private Reception reception(QueueGroupStream source) {
     return streams.getOrDefault(source.id, NOTHING);
   }
 }

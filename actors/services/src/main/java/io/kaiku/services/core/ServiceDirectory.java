@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The state machine that distributes the service offers of all peers to every peer.
  *
- * <p>Each change of an {@link Offer} is flooded, and a new neighbour is sent all offers. An offer
- * expires unless its peer renews it. No clocks are compared, because an offer travels with its
- * remaining lifetime. A network without services and subscribers exchanges no messages.
+ * <p>Each change of an {@link ServiceOffer} is flooded, and a new neighbour is sent all offers. An
+ * offer expires unless its peer renews it. No clocks are compared, because an offer travels with
+ * its remaining lifetime. A network without services and subscribers exchanges no messages.
  *
  * <p>In a large network, offers have long {@link Leases}, so expiry no longer reveals a crash in
  * time. A peer that has reason to doubt an offer therefore shortens its lease and floods it again.
@@ -103,7 +103,7 @@ public final class ServiceDirectory
   public sealed interface Event {}
 
   /** Reports the current offer of a remote peer. */
-  public record Updated(Offer offer) implements Event {}
+  public record Updated(ServiceOffer offer) implements Event {}
 
   /** Reports that the offer of a remote peer has expired or was evicted. */
   public record Removed(PeerId peer) implements Event {}
@@ -267,8 +267,8 @@ public final class ServiceDirectory
     signedMs = nowMs;
     long lifetimeMs =
         local.isEmpty() ? Leases.SHORT_MS : Leases.lifetimeMs(offers.peers().size(), random);
-    Offer offer =
-        Offer.sign(identity, seq, dataCentre, local.addresses, local.services, local.topics);
+    ServiceOffer offer =
+        ServiceOffer.sign(identity, seq, dataCentre, local.addresses, local.services, local.topics);
     offers.put(new Entry(offer, nowMs + lifetimeMs));
     flood(self, self::equals, 0);
   }
@@ -427,7 +427,7 @@ public final class ServiceDirectory
     int bytes = 0;
     while (!peers.isEmpty()
         && taken.size() < DirectoryMessage.MAX_OFFERS
-        && bytes < DirectoryMessage.MAX_BYTES - 2 * Offer.MAX_BYTES) {
+        && bytes < DirectoryMessage.MAX_BYTES - 2 * ServiceOffer.MAX_BYTES) {
       Entry entry = Objects.requireNonNull(offers.get(peers.removeFirst()));
       taken.add(new LeasedOffer(entry.offer.envelope(), Math.max(0, entry.expiresMs - nowMs)));
       bytes += entry.offer.envelope().size();
@@ -453,8 +453,8 @@ public final class ServiceDirectory
         return;
       }
       try {
-        if (isNewer(Offer.claimedVersion(leased.envelope()))) {
-          var entry = new Entry(Offer.open(leased.envelope()), nowMs + leased.remainingMs());
+        if (isNewer(ServiceOffer.claimedVersion(leased.envelope()))) {
+          var entry = new Entry(ServiceOffer.open(leased.envelope()), nowMs + leased.remainingMs());
           accept(entry, from, message.recipients());
         }
       } catch (MalformedException e) {
@@ -474,14 +474,14 @@ public final class ServiceDirectory
     }
   }
 
-  private boolean isNewer(Offer.Version version) {
+  private boolean isNewer(ServiceOffer.Version version) {
     Entry known = offers.get(version.peer());
     return known == null || version.seq() > known.offer.seq();
   }
 
   /** Handles an offer that is newer than the known one. */
   private void accept(Entry entry, PeerId from, List<Long> recipients) {
-    Offer offer = entry.offer;
+    ServiceOffer offer = entry.offer;
     if (offer.peer().equals(self)) {
       // An earlier process with this key has signed it, or it has outlived its withdrawal.
       // Replacing it also withdraws its services.
@@ -509,7 +509,7 @@ public final class ServiceDirectory
    * Returns whether an offer fits. One with services displaces those that have only topics, and
    * that of a neighbour displaces those of distant peers.
    */
-  private boolean makeRoom(Offer offer) {
+  private boolean makeRoom(ServiceOffer offer) {
     while (!offers.hasRoomFor(offer)) {
       if (offer.services().isEmpty() && !offer.isEmpty()) {
         return false;
@@ -529,11 +529,11 @@ public final class ServiceDirectory
     return true;
   }
 
-  private Optional<PeerId> findOffer(Predicate<Offer> condition) {
+  private Optional<PeerId> findOffer(Predicate<ServiceOffer> condition) {
     return offers.entries().stream()
         .map(entry -> entry.offer)
         .filter(offer -> !offer.peer().equals(self) && condition.test(offer))
-        .map(Offer::peer)
+        .map(ServiceOffer::peer)
         .findFirst();
   }
 

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShareBuffer<E> {
   private final long maxBacklogBytes;
-  private final SequencedSet<GroupJob<E>> waiting = new LinkedHashSet<>();
+  private final SequencedSet<QueueGroupJob<E>> waiting = new LinkedHashSet<>();
   private ShareLimit limit = ShareLimit.NONE;
   private long maxBytes = Long.MAX_VALUE;
   private long bytes;
@@ -37,11 +37,11 @@ final class ShareBuffer<E> {
     return limit.whenFull() == WhenFull.FAIL;
   }
 
-  boolean hasRoomFor(GroupJob<E> job) {
+  boolean hasRoomFor(QueueGroupJob<E> job) {
     return waiting.size() < limit.events() && bytes + job.bytes() <= maxBytes;
   }
 
-  void add(GroupJob<E> job) {
+  void add(QueueGroupJob<E> job) {
     if (limit.whenFull() != WhenFull.SPILL) {
       job.buffered = true;
       waiting.add(job);
@@ -50,11 +50,11 @@ final class ShareBuffer<E> {
   }
 
   /** Returns the next event to drop, or null if all fit. */
-  @Nullable GroupJob<E> excess() {
+  @Nullable QueueGroupJob<E> excess() {
     if (waiting.isEmpty() || (waiting.size() <= limit.events() && bytes <= maxBytes)) {
       return null;
     }
-    GroupJob<E> newest = waiting.getLast();
+    QueueGroupJob<E> newest = waiting.getLast();
     if (limit.whenFull() != WhenFull.DROP_OLDEST || newest.bytes() > maxBytes) {
       return newest;
     }
@@ -62,13 +62,13 @@ final class ShareBuffer<E> {
     return waiting.size() > 1 ? waiting.getFirst() : null;
   }
 
-  void onStarted(GroupJob<E> job) {
+  void onStarted(QueueGroupJob<E> job) {
     if (job.buffered) {
       waiting.remove(job);
     }
   }
 
-  void remove(GroupJob<E> job) {
+  void remove(QueueGroupJob<E> job) {
     if (job.buffered) {
       job.buffered = false;
       waiting.remove(job);

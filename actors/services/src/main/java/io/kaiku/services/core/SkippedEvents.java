@@ -16,17 +16,17 @@ final class SkippedEvents<E> {
   static final long TTL_MS = 30_000;
 
   /** The events that the position of the bucket had not passed when it was last checked. */
-  private final Deque<GroupJob<E>> ahead = new ArrayDeque<>(0);
+  private final Deque<QueueGroupJob<E>> ahead = new ArrayDeque<>(0);
 
   /** The events that the local member has moved the position past, and so may delegate. */
-  private final Deque<GroupJob<E>> passed = new ArrayDeque<>(0);
+  private final Deque<QueueGroupJob<E>> passed = new ArrayDeque<>(0);
 
-  void addAhead(GroupJob<E> job) {
+  void addAhead(QueueGroupJob<E> job) {
     makeRoom();
     ahead.add(job);
   }
 
-  void addPassed(GroupJob<E> job) {
+  void addPassed(QueueGroupJob<E> job) {
     makeRoom();
     passed.add(job);
   }
@@ -34,22 +34,22 @@ final class SkippedEvents<E> {
   /** Records that the local member has moved the position. */
   void onPassedLocally() {
     if (!ahead.isEmpty()) {
-      passed.addAll(takeAhead(GroupJob::isPassed));
+      passed.addAll(takeAhead(QueueGroupJob::isPassed));
     }
   }
 
   /** Records that another member has moved the position. */
   void onPassedRemotely() {
-    ahead.removeIf(GroupJob::isPassed);
+    ahead.removeIf(QueueGroupJob::isPassed);
   }
 
   /** Removes and returns some of the events that the position has not passed. */
-  List<GroupJob<E>> takeAhead(Predicate<GroupJob<E>> selected) {
+  List<QueueGroupJob<E>> takeAhead(Predicate<QueueGroupJob<E>> selected) {
     return take(ahead, selected);
   }
 
   /** Removes and returns some of the events that the local member has passed. */
-  List<GroupJob<E>> takePassed(Predicate<GroupJob<E>> selected) {
+  List<QueueGroupJob<E>> takePassed(Predicate<QueueGroupJob<E>> selected) {
     return take(passed, selected);
   }
 
@@ -58,7 +58,7 @@ final class SkippedEvents<E> {
     expire(passed, nowMs);
   }
 
-  private void expire(Deque<GroupJob<E>> queue, long nowMs) {
+  private void expire(Deque<QueueGroupJob<E>> queue, long nowMs) {
     while (!queue.isEmpty() && nowMs - queue.element().receivedMs >= TTL_MS) {
       queue.remove();
     }
@@ -70,10 +70,11 @@ final class SkippedEvents<E> {
     }
   }
 
-  private List<GroupJob<E>> take(Deque<GroupJob<E>> queue, Predicate<GroupJob<E>> selected) {
-    List<GroupJob<E>> taken = new ArrayList<>(0);
+  private List<QueueGroupJob<E>> take(
+      Deque<QueueGroupJob<E>> queue, Predicate<QueueGroupJob<E>> selected) {
+    List<QueueGroupJob<E>> taken = new ArrayList<>(0);
     for (int remaining = queue.size(); remaining > 0; remaining--) {
-      GroupJob<E> job = queue.remove();
+      QueueGroupJob<E> job = queue.remove();
       (selected.test(job) ? taken : queue).add(job);
     }
     return taken;

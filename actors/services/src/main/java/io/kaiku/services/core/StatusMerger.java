@@ -1,10 +1,10 @@
 package io.kaiku.services.core;
 
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.GroupStatus.Ahead;
-import io.kaiku.services.core.GroupStatus.Claim;
-import io.kaiku.services.core.GroupStatus.StreamInfo;
 import io.kaiku.services.core.OwnerTable.Ownership;
+import io.kaiku.services.core.QueueGroupStatus.Ahead;
+import io.kaiku.services.core.QueueGroupStatus.Claim;
+import io.kaiku.services.core.QueueGroupStatus.StreamInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -29,15 +29,16 @@ final class StatusMerger<E> {
   private static final long SEIZE_MS = 10_000;
 
   /** The most open events of a bucket that successive statuses can add up to. */
-  private static final int MAX_MERGED_OPEN = 4 * GroupStatus.MAX_OPEN;
+  private static final int MAX_MERGED_OPEN = 4 * QueueGroupStatus.MAX_OPEN;
 
   private final LocalMember self;
-  private final GroupRoster roster;
+  private final QueueGroupRoster roster;
   private final OwnerTable table;
-  private final Backlog<E> backlog;
-  private final GroupStreams streams;
+  private final MemberBacklog<E> backlog;
+  private final QueueGroupStreams streams;
 
-  StatusMerger(LocalMember self, GroupRoster roster, OwnerTable table, Backlog<E> backlog) {
+  StatusMerger(
+      LocalMember self, QueueGroupRoster roster, OwnerTable table, MemberBacklog<E> backlog) {
     this.self = self;
     this.roster = roster;
     this.table = table;
@@ -47,7 +48,7 @@ final class StatusMerger<E> {
 
   void removeSilent() {
     for (RemoteMember member : List.copyOf(roster.all())) {
-      if (self.clockMs - member.lastStatusMs >= GroupRoster.SILENCE_MS) {
+      if (self.clockMs - member.lastStatusMs >= QueueGroupRoster.SILENCE_MS) {
         remove(member);
       }
     }
@@ -56,21 +57,21 @@ final class StatusMerger<E> {
   private void remove(RemoteMember member) {
     roster.remove(member);
     if (!member.leaving) {
-      roster.notice(GroupNotice.Kind.SILENT, member.peer);
+      roster.notice(QueueGroupNotice.Kind.SILENT, member.peer);
     }
     backlog.addMissed(member.delegated.size());
     for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
-      for (GroupJob<E> job : backlog.pending(bucket)) {
+      for (QueueGroupJob<E> job : backlog.pending(bucket)) {
         job.abandoned |= job.isPlaceholder() && member.wants(job);
       }
     }
   }
 
   /** Merges the status of another member. */
-  void onStatus(PeerId from, GroupStatus status, long nowMs) {
+  void onStatus(PeerId from, QueueGroupStatus status, long nowMs) {
     RemoteMember known = roster.get(from);
-    if (known == null && roster.all().size() >= GroupMember.MAX_MEMBERS - 1) {
-      roster.notice(GroupNotice.Kind.FULL, from);
+    if (known == null && roster.all().size() >= QueueGroupMember.MAX_MEMBERS - 1) {
+      roster.notice(QueueGroupNotice.Kind.FULL, from);
       return;
     }
     if (known != null && known.id != status.member()) {
@@ -80,11 +81,12 @@ final class StatusMerger<E> {
     }
     RemoteMember sender = roster.update(from, status, nowMs);
     sender.lastStatusMs = self.clockMs;
-    List<@Nullable GroupStream> sources = new ArrayList<>();
+    List<@Nullable QueueGroupStream> sources = new ArrayList<>();
     for (StreamInfo stream : status.streams()) {
       // Ignore a stream that is about to expire, or the members would renew it for each other.
-      boolean current = stream.idleMs() < GroupStreams.TTL_MS - SUCCESSION_MS;
-      GroupStream source = current ? streams.reported(stream.id(), nowMs - stream.idleMs()) : null;
+      boolean current = stream.idleMs() < QueueGroupStreams.TTL_MS - SUCCESSION_MS;
+      QueueGroupStream source =
+          current ? streams.reported(stream.id(), nowMs - stream.idleMs()) : null;
       if (source != null && stream.began() > 0) {
         source.firstReported = Math.min(source.firstReported, stream.began());
         source.lastReported =
@@ -114,7 +116,7 @@ final class StatusMerger<E> {
       int bucket,
       Claim claim,
       List<Ahead> ahead,
-      List<@Nullable GroupStream> sources,
+      List<@Nullable QueueGroupStream> sources,
       RemoteMember sender,
       long nowMs) {
     Ownership entry = table.get(bucket);
@@ -134,7 +136,7 @@ final class StatusMerger<E> {
     if (checksSuccessor && sender.id != entry.owner) {
       return;
     }
-    List<@Nullable GroupStream> accepted = new ArrayList<>(sources);
+    List<@Nullable QueueGroupStream> accepted = new ArrayList<>(sources);
     if (checksSuccessor) {
       accepted.replaceAll(
           source -> source != null && source.received >= sender.began(source) - 1 ? source : null);
@@ -151,18 +153,18 @@ final class StatusMerger<E> {
 
   /** Adds what a status reports as finished in a bucket, for the streams that are not null. */
   private void mergeProgress(
-      int bucket, Claim claim, List<Ahead> ahead, List<@Nullable GroupStream> sources) {
+      int bucket, Claim claim, List<Ahead> ahead, List<@Nullable QueueGroupStream> sources) {
     backlog.updateProgress(bucket);
     backlog.skipped(bucket).onPassedLocally();
     for (int i = 0; i < sources.size(); i++) {
-      GroupStream source = sources.get(i);
+      QueueGroupStream source = sources.get(i);
       if (source != null) {
         source.pass(bucket, claim.positions().get(i));
         source.lastReported = Math.max(source.lastReported, source.position(bucket));
       }
     }
     for (Ahead entry : ahead) {
-      GroupStream source = sources.get(entry.stream());
+      QueueGroupStream source = sources.get(entry.stream());
       if (source != null) {
         source.pass(bucket, entry.frontier(), entry.open());
       }
@@ -183,10 +185,10 @@ final class StatusMerger<E> {
       backlog.updateProgress(bucket);
       skipped.onPassedLocally();
       backlog.restore(bucket, roster::anyWants);
-      for (GroupJob<E> job :
+      for (QueueGroupJob<E> job :
           skipped.takePassed(each -> roster.anyWants(each) && !roster.handlersOf(each).isEmpty())) {
         RemoteMember handler = roster.handlersOf(job).getFirst();
-        if (handler.delegated.size() < GroupStatus.MAX_DELEGATED) {
+        if (handler.delegated.size() < QueueGroupStatus.MAX_DELEGATED) {
           self.announce();
           handler.delegated.put(job.id(), self.dueCounter);
         } else {
@@ -206,7 +208,7 @@ final class StatusMerger<E> {
     long timeoutMs = owner.isOldRelease() ? SEIZE_MS : STALL_MS;
     backlog.wantedAt(owner).forEach(job -> owner.checkStall(job, timeoutMs, nowMs));
     if (!before && owner.isStalled() && !owner.leaving) {
-      roster.notice(GroupNotice.Kind.STALLED, owner.peer);
+      roster.notice(QueueGroupNotice.Kind.STALLED, owner.peer);
     }
     if (owner.isOldRelease() && !self.stuck) {
       long seized =

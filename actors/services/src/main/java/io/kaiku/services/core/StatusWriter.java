@@ -1,10 +1,10 @@
 package io.kaiku.services.core;
 
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.GroupStatus.Ahead;
-import io.kaiku.services.core.GroupStatus.Claim;
-import io.kaiku.services.core.GroupStatus.StreamInfo;
 import io.kaiku.services.core.OwnerTable.Ownership;
+import io.kaiku.services.core.QueueGroupStatus.Ahead;
+import io.kaiku.services.core.QueueGroupStatus.Claim;
+import io.kaiku.services.core.QueueGroupStatus.StreamInfo;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,12 +13,13 @@ import java.util.Map;
 /** Describes the state of the local member of a queue group to another member. Not thread-safe. */
 final class StatusWriter<E> {
   private final LocalMember self;
-  private final GroupRoster roster;
+  private final QueueGroupRoster roster;
   private final OwnerTable table;
-  private final Backlog<E> backlog;
-  private final GroupStreams streams;
+  private final MemberBacklog<E> backlog;
+  private final QueueGroupStreams streams;
 
-  StatusWriter(LocalMember self, GroupRoster roster, OwnerTable table, Backlog<E> backlog) {
+  StatusWriter(
+      LocalMember self, QueueGroupRoster roster, OwnerTable table, MemberBacklog<E> backlog) {
     this.self = self;
     this.roster = roster;
     this.table = table;
@@ -27,7 +28,7 @@ final class StatusWriter<E> {
   }
 
   /** Returns the next status for a peer. */
-  GroupStatus statusFor(PeerId peer, long nowMs) {
+  QueueGroupStatus statusFor(PeerId peer, long nowMs) {
     RemoteMember recipient = roster.get(peer);
     // Release 1.0 accepts only a few unknown fields, and an unknown peer may run it.
     boolean readsAhead = recipient != null && !recipient.isOldRelease();
@@ -49,7 +50,7 @@ final class StatusWriter<E> {
     // Release 1.0 would return the buckets of a stuck member to it, so it is reported as
     // leaving.
     boolean leaving = self.leaving || (self.stuck && recipient != null && recipient.isOldRelease());
-    return new GroupStatus(
+    return new QueueGroupStatus(
         self.id,
         self.startedMs,
         ++self.counter,
@@ -81,7 +82,7 @@ final class StatusWriter<E> {
         streams.all().stream().map(source -> source.position(bucket)).toList());
   }
 
-  private static StreamInfo infoOf(GroupStream source, long nowMs) {
+  private static StreamInfo infoOf(QueueGroupStream source, long nowMs) {
     return new StreamInfo(
         source.id,
         Math.max(0, nowMs - source.activeMs),

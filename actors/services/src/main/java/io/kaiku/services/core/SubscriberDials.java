@@ -88,7 +88,7 @@ final class SubscriberDials {
   }
 
   /** Returns whether to dial a peer now, and if so records the dial. */
-  boolean begin(Offer offer, long nowMs) {
+  boolean begin(ServiceOffer offer, long nowMs) {
     PeerId peer = offer.peer();
     if (stateOf(peer, nowMs) != State.IDLE
         || (failuresOf(peer) > 0 && !budget.has(BURST / 2, nowMs))

@@ -26,11 +26,11 @@ import java.util.stream.Stream;
  * forwards a message only between subscribers, so a topic with few of them does not work on the
  * random connections of peer exchange.
  *
- * <p>Each peer announces its topics in its {@link Offer}. Within a data centre, each subscriber
- * connects to the next one in the order of PeerIds, which forms a ring. Publishers and subscribers
- * also keep a few connections to subscribers there, and one to a subscriber in each other data
- * centre. Existing connections count, so a topic with many subscribers adds only the ring. A
- * subscriber that cannot be dialed is asked, in the offer, to dial this peer.
+ * <p>Each peer announces its topics in its {@link ServiceOffer}. Within a data centre, each
+ * subscriber connects to the next one in the order of PeerIds, which forms a ring. Publishers and
+ * subscribers also keep a few connections to subscribers there, and one to a subscriber in each
+ * other data centre. Existing connections count, so a topic with many subscribers adds only the
+ * ring. A subscriber that cannot be dialed is asked, in the offer, to dial this peer.
  */
 public final class SubscriberFinder
     implements Machine<
@@ -84,7 +84,7 @@ public final class SubscriberFinder
     List<Topic> topics();
 
     /** Returns the offers of the remote peers that subscribe to any topic. */
-    Collection<Offer> offers();
+    Collection<ServiceOffer> offers();
 
     /** Returns false if the peer of an offer is known to lack the right to a topic. */
     boolean maySubscribe(PeerId peer, String topic);
@@ -108,7 +108,7 @@ public final class SubscriberFinder
   public record Announce(TopicFilter topics) implements Event {}
 
   /** Precedes a dial, which needs the addresses of this offer. */
-  public record Dialing(Offer offer) implements Event {}
+  public record Dialing(ServiceOffer offer) implements Event {}
 
   /** Reports the topics that have no connected subscriber yet, but are about to have one. */
   public record Expecting(Set<String> topics) implements Event {}
@@ -122,7 +122,7 @@ public final class SubscriberFinder
   private final Local self;
   private final TopicFilter.Key invitation;
   private final View view;
-  private final Comparator<Offer> preference;
+  private final Comparator<ServiceOffer> preference;
   private final SubscriberDials dials = new SubscriberDials();
   private final TokenBucket announcements = new TokenBucket(ANNOUNCE_BURST_MS, 1_000, 0);
   private final Set<PeerId> invited = new LinkedHashSet<>();
@@ -191,13 +191,15 @@ public final class SubscriberFinder
 
     void run() {
       List<Topic> topics = view.topics();
-      List<Offer> offers =
+      List<ServiceOffer> offers =
           view.offers().stream()
               .filter(offer -> !topics.isEmpty() && offer.topics().isOf(self.network))
               .sorted(preference)
               .toList();
       dials.retain(
-          offers.stream().map(Offer::peer).collect(Collectors.toCollection(LinkedHashSet::new)),
+          offers.stream()
+              .map(ServiceOffer::peer)
+              .collect(Collectors.toCollection(LinkedHashSet::new)),
           nowMs);
       topics.forEach(topic -> connect(topic, offers));
       if (topics.stream().anyMatch(Topic::joined)) {
@@ -246,7 +248,7 @@ public final class SubscriberFinder
       }
     }
 
-    private void acceptInvitation(Offer offer) {
+    private void acceptInvitation(ServiceOffer offer) {
       if (offer.topics().mayContain(invitation)
           && dials.stateOf(offer.peer(), nowMs).compareTo(State.GREETING) > 0
           && offer.topics().isSelective()) {
@@ -255,16 +257,16 @@ public final class SubscriberFinder
       }
     }
 
-    private void connect(Topic topic, List<Offer> offers) {
-      NavigableMap<String, List<Offer>> byDataCentre = new TreeMap<>();
-      for (Offer offer : offers) {
+    private void connect(Topic topic, List<ServiceOffer> offers) {
+      NavigableMap<String, List<ServiceOffer>> byDataCentre = new TreeMap<>();
+      for (ServiceOffer offer : offers) {
         if (offer.topics().mayContain(topic.key) && isCandidate(topic, offer.peer())) {
           byDataCentre.computeIfAbsent(offer.dataCentre(), first -> new ArrayList<>()).add(offer);
           candidates.add(offer.peer());
         }
       }
       String home = self.dataCentre;
-      List<Offer> local = byDataCentre.getOrDefault(home, List.of());
+      List<ServiceOffer> local = byDataCentre.getOrDefault(home, List.of());
       if (topic.joined) {
         closeRing(topic, local);
       }
@@ -284,11 +286,11 @@ public final class SubscriberFinder
     }
 
     /** Connects to the next subscriber, and to those after it while it cannot be dialed. */
-    private void closeRing(Topic topic, List<Offer> offers) {
-      Comparator<Offer> afterSelf =
-          Comparator.comparing((Offer offer) -> offer.peer().compareTo(self.id) < 0)
-              .thenComparing(Offer::peer);
-      for (Offer next : offers.stream().sorted(afterSelf).toList()) {
+    private void closeRing(Topic topic, List<ServiceOffer> offers) {
+      Comparator<ServiceOffer> afterSelf =
+          Comparator.comparing((ServiceOffer offer) -> offer.peer().compareTo(self.id) < 0)
+              .thenComparing(ServiceOffer::peer);
+      for (ServiceOffer next : offers.stream().sorted(afterSelf).toList()) {
         if (topic.subscribers.contains(next.peer())) {
           return;
         }
@@ -300,9 +302,9 @@ public final class SubscriberFinder
     }
 
     /** Connects to a number of candidates, beginning with those that are already under way. */
-    private void fill(Topic topic, List<Offer> offers, int wanted) {
+    private void fill(Topic topic, List<ServiceOffer> offers, int wanted) {
       List<PeerId> linked =
-          offers.stream().map(Offer::peer).filter(topic.subscribers::contains).toList();
+          offers.stream().map(ServiceOffer::peer).filter(topic.subscribers::contains).toList();
       if (linked.size() == 1) {
         onlyLinks.addAll(linked);
       }
@@ -310,14 +312,14 @@ public final class SubscriberFinder
         offers.stream()
             .filter(offer -> !linked.contains(offer.peer()))
             .sorted(
-                Comparator.comparingInt((Offer offer) -> dials.failuresOf(offer.peer()))
+                Comparator.comparingInt((ServiceOffer offer) -> dials.failuresOf(offer.peer()))
                     .thenComparing(offer -> dials.stateOf(offer.peer(), nowMs)))
             .limit(wanted - linked.size())
             .forEach(offer -> pursue(topic, offer));
       }
     }
 
-    private void pursue(Topic topic, Offer offer) {
+    private void pursue(Topic topic, ServiceOffer offer) {
       PeerId peer = offer.peer();
       isWaiting = true;
       long sinceMs = chosenSinceMs.getOrDefault(peer, nowMs);
@@ -342,7 +344,7 @@ public final class SubscriberFinder
       }
     }
 
-    private void dial(Offer offer) {
+    private void dial(ServiceOffer offer) {
       if (dials.begin(offer, nowMs)) {
         out.emit(new Dialing(offer));
         out.dial(offer.peer());

@@ -8,7 +8,7 @@ import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.services.core.TopicFilter;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
@@ -33,7 +33,8 @@ class OfferIndexTest {
     index.observeUnchecked((offer, name) -> observed.add(name));
     index.set(
         PEER,
-        new Offer(PEER, 1, "", List.of(), Map.of("/hash", 0), TopicFilter.EMPTY, Bytes.EMPTY));
+        new ServiceOffer(
+            PEER, 1, "", List.of(), Map.of("/hash", 0), TopicFilter.EMPTY, Bytes.EMPTY));
     assertCounts(0, 1);
 
     authorizer =

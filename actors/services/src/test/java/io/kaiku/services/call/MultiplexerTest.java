@@ -46,8 +46,8 @@ class MultiplexerTest {
   private final List<ServerCall> running = new CopyOnWriteArrayList<>();
   private final AtomicInteger mostRunning = new AtomicInteger();
   private volatile boolean permitted = true;
-  private final Endpoint endpoint =
-      new Endpoint(
+  private final ServiceEndpoint endpoint =
+      new ServiceEndpoint(
           0,
           peer ->
               permitted

@@ -44,7 +44,8 @@ class LongLeasesSimTest {
           .mapToObj(i -> Identity.ed25519(Sha256.of(Bytes.utf8("absent " + i))))
           .map(
               identity ->
-                  Offer.sign(identity, 1, "", List.of(), Map.of(), TopicFilter.EMPTY).envelope())
+                  ServiceOffer.sign(identity, 1, "", List.of(), Map.of(), TopicFilter.EMPTY)
+                      .envelope())
           .collect(
               Collectors.toMap(
                   envelope -> envelope, envelope -> new LeasedOffer(envelope, Leases.MAX_MS)));
@@ -96,7 +97,7 @@ class LongLeasesSimTest {
               case Out.Ask(var to, long id, var request) -> out.ask(to, id, request);
               case Out.Reply(long id, var response) -> out.reply(id, filter.apply(response));
               case Out.After(long delayMs, var timer) -> out.after(delayMs, timer);
-              case Out.Emit(ServiceDirectory.Updated(Offer offer)) -> {
+              case Out.Emit(ServiceDirectory.Updated(ServiceOffer offer)) -> {
                 updates++;
                 providers.remove(offer.peer());
                 if (!offer.isEmpty()) {

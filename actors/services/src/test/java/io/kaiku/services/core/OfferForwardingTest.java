@@ -69,7 +69,7 @@ class OfferForwardingTest {
   }
 
   private static Bytes offer(int provider, long seq) {
-    return Offer.sign(
+    return ServiceOffer.sign(
             PEERS.get(provider), seq, "", List.of(), Map.of("/prices", 1), TopicFilter.EMPTY)
         .envelope();
   }
@@ -199,7 +199,8 @@ class OfferForwardingTest {
     for (Identity provider : PEERS.subList(40, 43)) {
       receive(
           0,
-          Offer.sign(provider, 1, "", List.of(), Map.of("/rare", 1), TopicFilter.EMPTY).envelope(),
+          ServiceOffer.sign(provider, 1, "", List.of(), Map.of("/rare", 1), TopicFilter.EMPTY)
+              .envelope(),
           LEASE_MS);
     }
 

@@ -34,7 +34,7 @@ class ServiceDirectorySimTest {
   private static final String PRICES = "/kaiku/request/prices";
 
   private final Map<PeerId, Identity> identities = new HashMap<>();
-  private final Map<PeerId, Map<PeerId, Offer>> views = new HashMap<>();
+  private final Map<PeerId, Map<PeerId, ServiceOffer>> views = new HashMap<>();
   private final List<Event> events = new ArrayList<>();
   private final SimNetwork<Command, DirectoryMessage, Timer, Event> net =
       SimNetwork.seeded(
@@ -53,9 +53,9 @@ class ServiceDirectorySimTest {
     net.protocol(ServiceDirectory.PROTOCOL)
         .told(
             (peer, event) -> {
-              Map<PeerId, Offer> view = Objects.requireNonNull(views.get(peer.id()));
+              Map<PeerId, ServiceOffer> view = Objects.requireNonNull(views.get(peer.id()));
               switch (event) {
-                case ServiceDirectory.Updated(Offer offer) -> view.put(offer.peer(), offer);
+                case ServiceDirectory.Updated(ServiceOffer offer) -> view.put(offer.peer(), offer);
                 case ServiceDirectory.Removed(PeerId gone) -> view.remove(gone);
                 default -> events.add(event);
               }
@@ -242,11 +242,11 @@ class ServiceDirectorySimTest {
         0,
         out);
     Map<String, Integer> many =
-        IntStream.range(0, Offer.MAX_SERVICES)
+        IntStream.range(0, ServiceOffer.MAX_SERVICES)
             .boxed()
             .collect(Collectors.toMap(i -> i + "x".repeat(150), i -> i));
     byte[] forged =
-        Offer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY)
+        ServiceOffer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY)
             .envelope()
             .toArray();
     forged[forged.length - 1] ^= 1;
@@ -255,7 +255,9 @@ class ServiceDirectorySimTest {
                 IntStream.range(2, 220).mapToObj(ServiceDirectorySimTest::identity),
                 Stream.of(neighbour))
             .map(
-                signer -> Offer.sign(signer, 1, "", List.of(), many, TopicFilter.EMPTY).envelope());
+                signer ->
+                    ServiceOffer.sign(signer, 1, "", List.of(), many, TopicFilter.EMPTY)
+                        .envelope());
 
     Stream.concat(Stream.of(Bytes.wrap(forged)), flood)
         .forEach(
@@ -284,7 +286,7 @@ class ServiceDirectorySimTest {
     assertThat(events.getLast())
         .matches(
             event ->
-                event instanceof ServiceDirectory.Updated(Offer offer)
+                event instanceof ServiceDirectory.Updated(ServiceOffer offer)
                     && offer.peer().equals(neighbour.peerId()));
   }
 
@@ -301,11 +303,12 @@ class ServiceDirectorySimTest {
         0,
         out);
     var topics = new TopicFilter("", Bytes.wrap(new byte[TopicFilter.MAX_BYTES]));
-    Offer provider = Offer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), topics);
+    ServiceOffer provider =
+        ServiceOffer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), topics);
 
     Stream.concat(
             IntStream.range(3, 2_700)
-                .mapToObj(i -> Offer.sign(identity(i), 1, "", List.of(), Map.of(), topics)),
+                .mapToObj(i -> ServiceOffer.sign(identity(i), 1, "", List.of(), Map.of(), topics)),
             Stream.of(provider))
         .map(offer -> new DirectoryMessage.LeasedOffer(offer.envelope(), Leases.SHORT_MS))
         .map(offer -> new DirectoryMessage(List.of(offer), "", null, null))

@@ -37,7 +37,7 @@ class SubscriberFinderSimTest {
   private static final String TOPIC = "invoices";
 
   private final Map<PeerId, Service> services = new LinkedHashMap<>();
-  private final Map<PeerId, Offer> offers = new LinkedHashMap<>();
+  private final Map<PeerId, ServiceOffer> offers = new LinkedHashMap<>();
   private final Map<String, TopicFilter.Key> keys = new HashMap<>();
   private final SimNetwork<Changed, Void, Timer, Event> net =
       SimNetwork.seeded(
@@ -93,7 +93,7 @@ class SubscriberFinderSimTest {
     }
 
     @Override
-    public Collection<Offer> offers() {
+    public Collection<ServiceOffer> offers() {
       return offers.values().stream().filter(offer -> of(offer.peer()) != this).toList();
     }
 
@@ -265,7 +265,8 @@ class SubscriberFinderSimTest {
   private void announce(Service service, TopicFilter topics) {
     PeerId id = service.peer().id();
     offers.put(
-        id, new Offer(id, net.nowMs(), service.site, List.of(), Map.of(), topics, Bytes.EMPTY));
+        id,
+        new ServiceOffer(id, net.nowMs(), service.site, List.of(), Map.of(), topics, Bytes.EMPTY));
     if (!isSpreading) {
       isSpreading = true;
       net.after(

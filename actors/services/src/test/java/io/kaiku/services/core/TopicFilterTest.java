@@ -19,9 +19,10 @@ class TopicFilterTest {
   void aSignedFilterHasAllItsTopicsAndFewOthers(int topics, int maxFalseMatches)
       throws MalformedException {
     List<TopicFilter.Key> joined = keys("joined.", topics);
-    Offer signed = Offer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.of("", joined));
+    ServiceOffer signed =
+        ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.of("", joined));
 
-    TopicFilter filter = Offer.open(signed.envelope()).topics();
+    TopicFilter filter = ServiceOffer.open(signed.envelope()).topics();
 
     assertThat(joined).allMatch(filter::mayContain);
     assertThat(keys("other.", 20_000).stream().filter(filter::mayContain).count())
@@ -33,8 +34,9 @@ class TopicFilterTest {
   void theLargestFilterFitsIntoTheUnknownFieldsThatRelease11Allows() {
     var filter = TopicFilter.of("n".repeat(64), keys("joined.", 10_000));
 
-    Offer with = Offer.sign(identity(0), 1, "", List.of(), Map.of(), filter);
-    Offer without = Offer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.EMPTY);
+    ServiceOffer with = ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), filter);
+    ServiceOffer without =
+        ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.EMPTY);
 
     assertThat(with.envelope().size() - without.envelope().size()).isBetween(3_072, 4_096);
     assertThat(filter.isSelective()).isFalse();

@@ -95,8 +95,8 @@ class WireFuzzTest {
 
   @Test
   void directoryMessages() throws MalformedException {
-    Offer offer =
-        Offer.sign(
+    ServiceOffer offer =
+        ServiceOffer.sign(
             Identity.ed25519(Bytes.wrap(new byte[32])),
             7,
             "eu",
@@ -113,47 +113,47 @@ class WireFuzzTest {
             null,
             List.of(-1L, 7L));
 
-    assertThat(Offer.open(offer.envelope())).isEqualTo(offer);
-    assertThat(Offer.claimedVersion(offer.envelope()))
-        .isEqualTo(new Offer.Version(offer.peer(), offer.seq()));
-    fuzz(offer.envelope(), Offer::claimedVersion);
+    assertThat(ServiceOffer.open(offer.envelope())).isEqualTo(offer);
+    assertThat(ServiceOffer.claimedVersion(offer.envelope()))
+        .isEqualTo(new ServiceOffer.Version(offer.peer(), offer.seq()));
+    fuzz(offer.envelope(), ServiceOffer::claimedVersion);
     assertThat(DirectoryMessage.decode(message.encode())).isEqualTo(message);
     fuzz(message.encode(), DirectoryMessage::decode);
   }
 
   @Test
   void noGroupStatusBreaksAMember() throws MalformedException {
-    GroupSimulation group = new GroupSimulation(1);
-    GroupMember<GroupSimulation.Event> sender = group.join().member;
+    QueueGroupSimulation group = new QueueGroupSimulation(1);
+    QueueGroupMember<QueueGroupSimulation.Event> sender = group.join().member;
     group.join();
-    GroupStatus sent = group.run(2_000).nodes.getFirst().member.status(SimPeer.numbered(1), 0);
+    QueueGroupStatus sent = group.run(2_000).nodes.getFirst().member.status(SimPeer.numbered(1), 0);
     var full =
-        new GroupStatus(
+        new QueueGroupStatus(
             sent.member(),
             sent.startedMs(),
             sent.counter(),
             sent.leaving(),
             sent.streams(),
             sent.claims(),
-            GroupFilter.of(List.of("a", "b"), "Paid"),
+            QueueGroupFilter.of(List.of("a", "b"), "Paid"),
             -1,
-            List.of(new GroupStatus.EventId(Bytes.utf8("p0"), 1)),
-            List.of(new GroupStatus.Ahead(3, 0, 900, List.of(700L, 800L))),
+            List.of(new QueueGroupStatus.EventId(Bytes.utf8("p0"), 1)),
+            List.of(new QueueGroupStatus.Ahead(3, 0, 900, List.of(700L, 800L))),
             true);
     Bytes valid = full.encode();
-    assertThat(GroupStatus.decode(valid)).isEqualTo(full);
+    assertThat(QueueGroupStatus.decode(valid)).isEqualTo(full);
     assertThat(sender.buckets()).isEqualTo(32);
 
     fuzz(
         valid,
         encoded -> {
-          var member = new GroupMember<String>(1, group.options(), Set::of, 0);
+          var member = new QueueGroupMember<String>(1, group.options(), Set::of, 0);
           var unused = member.add(Bytes.utf8("p0"), 1, "k", "", "event", 1, 0);
           member.handle(
-              new In.Asked<>(SimPeer.numbered(1), 1, GroupStatus.decode(encoded)),
+              new In.Asked<>(SimPeer.numbered(1), 1, QueueGroupStatus.decode(encoded)),
               0,
               new Outbox<>());
-          member.handle(new In.Fired<>(new GroupMember.Tick()), 100, new Outbox<>());
+          member.handle(new In.Fired<>(new QueueGroupMember.Tick()), 100, new Outbox<>());
           assertThat(
                   member.status(SimPeer.numbered(1), 100).claims().stream()
                       .mapToInt(claim -> Long.bitCount(claim.buckets()))

@@ -1,10 +1,10 @@
 package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.LetterSelection;
 import io.kaiku.app.peer.LetterStates;
@@ -44,7 +44,7 @@ import picocli.CommandLine.Parameters;
       "Examples: kaiku dead-letters list orders --seed 127.0.0.1:4001",
       "          kaiku dead-letters retry orders billing --from 2h --seed 127.0.0.1:4001"
     })
-public final class DeadLettersCommand extends CommandGroup {
+public final class DeadLettersCommand extends ParentCommand {
 
   /** Returns a replay for a selection, which reports what it cannot read. */
   private static EventReplay<DeadLetter> replay(

@@ -3,10 +3,10 @@ package io.kaiku.app.durable;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.admin.ManagementRequest;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.nio.file.Path;
@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
       "Examples: kaiku group status --seed 127.0.0.1:4001",
       "          kaiku group found eu-1:4001 us-1:4001 ap-1:4001 --admin 9464"
     })
-public final class GroupCommand extends CommandGroup {
+public final class GroupCommand extends ParentCommand {
   private static final String KEEPER_HELP =
       "HOST:PORT, [DATA-CENTRE=]PEERID, a multiaddr, or the data centre of a single keeper. A new"
           + " keeper must run with --await-group, or with --keeper and the group's keepers in"

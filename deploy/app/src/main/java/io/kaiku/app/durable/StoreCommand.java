@@ -1,11 +1,11 @@
 package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
       "Examples: kaiku store verify kaiku-data",
       "          kaiku store backup kaiku-data /backups/monday"
     })
-public final class StoreCommand extends CommandGroup {
+public final class StoreCommand extends ParentCommand {
   static final String DIRECTORY_HELP =
       "The data directory of a keeper, or the directory of its store (default: "
           + KeeperOptions.DEFAULT_DIRECTORY

@@ -1,10 +1,10 @@
 package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
       "Examples: kaiku subscription show orders billing --seed 127.0.0.1:4001",
       "          kaiku subscription reset orders billing --from 2h --seed 127.0.0.1:4001"
     })
-public final class SubscriptionCommand extends CommandGroup {
+public final class SubscriptionCommand extends ParentCommand {
   /** Prints the subscriptions of a topic. */
   static void print(LogStatus status, Output output, NextCommand next) {
     printTable(status.topic(), subscriptionsOf(status), output);

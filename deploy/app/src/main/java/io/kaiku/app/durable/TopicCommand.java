@@ -1,9 +1,9 @@
 package io.kaiku.app.durable;
 
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
@@ -37,7 +37,7 @@ import picocli.CommandLine.Command;
       "          kaiku topics status orders --seed 127.0.0.1:4001",
       "          kaiku topics list kaiku-data"
     })
-public final class TopicCommand extends CommandGroup {
+public final class TopicCommand extends ParentCommand {
   @Command(
       name = "status",
       description =

@@ -1,11 +1,11 @@
 package io.kaiku.app.trust;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
       "Examples: kaiku ca new pki keeper orders billing",
       "          kaiku ca issue pki shipping"
     })
-public final class CaCommand extends CommandGroup {
+public final class CaCommand extends ParentCommand {
   private static final String DIRECTORY = "The directory of the CA.";
   private static final String ADMINISTRATOR = "admin";
   private static final Duration CA_LIFETIME = Duration.ofDays(3_653);

@@ -4,11 +4,11 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.ParentCommand;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TrustOptions;
 import io.kaiku.kernel.access.Policy;
@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
       "Example: kaiku policy apply shop.policy --service-certificates pki/admin --seed"
           + " 127.0.0.1:4001"
     })
-public final class PolicyCommand extends CommandGroup {
+public final class PolicyCommand extends ParentCommand {
   private static final String FILE = "The policy, with lines such as: billing may consume orders";
 
   @Command(

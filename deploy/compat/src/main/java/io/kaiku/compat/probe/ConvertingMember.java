@@ -86,7 +86,8 @@ public final class ConvertingMember {
       case "found" -> found(rest);
       case "settled" -> awaitUntil(() -> isSettled(orders) && isSettled(orders.deadLetters()));
       case "ordered" -> awaitUntil(() -> await(orders.status()).ordered());
-      case "convert" -> new GroupAdmin(bus).convert(TOPIC, Boolean.parseBoolean(rest.getFirst()));
+      case "convert" ->
+          new KeeperOperations(bus).convert(TOPIC, Boolean.parseBoolean(rest.getFirst()));
       case "replay" -> Probes.valuesAndOffsets(orders).forEach(event -> print("replayed", event));
       case "retry" -> await(orders.retryDeadLetters(Probes.replay(orders.deadLetters())));
       default -> throw new IllegalArgumentException("unknown command: " + words);

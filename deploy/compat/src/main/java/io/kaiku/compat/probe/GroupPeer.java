@@ -35,7 +35,7 @@ import java.util.concurrent.CompletionStage;
  *   <li>{@code consume SUBSCRIPTION} prints {@code handled EVENT} until there is no lag.
  *   <li>{@code replay} prints {@code replayed EVENT} for each event.
  *   <li>{@code found}, {@code prefer} and {@code checkpoint} take the data centre of the leader.
- *       They use {@link GroupAdmin}, so they are only for the current build.
+ *       They use {@link KeeperOperations}, so they are only for the current build.
  * </ul>
  */
 public final class GroupPeer {
@@ -90,11 +90,11 @@ public final class GroupPeer {
       case "repeat" -> print("duplicate", await(publish(argument)).duplicate());
       case "consume" -> consume(argument);
       case "replay" -> Probes.valuesAndOffsets(orders()).forEach(event -> print("replayed", event));
-      case "found" -> new GroupAdmin(bus).found(argument);
-      case "prefer" -> new GroupAdmin(bus).prefer(argument);
+      case "found" -> new KeeperOperations(bus).found(argument);
+      case "prefer" -> new KeeperOperations(bus).prefer(argument);
       case "checkpoint" -> {
-        new GroupAdmin(bus).approachCheckpoint(argument);
-        new GroupAdmin(bus).completeCheckpoint(argument);
+        new KeeperOperations(bus).approachCheckpoint(argument);
+        new KeeperOperations(bus).completeCheckpoint(argument);
       }
       default -> throw new IllegalArgumentException("unknown command: " + words);
     }

@@ -30,7 +30,7 @@ final class GroupSample implements Samples.Sample {
   @Override
   public void write() throws Exception {
     EventBus bus = startAll();
-    var admin = new GroupAdmin(bus);
+    var admin = new KeeperOperations(bus);
     admin.found("us");
     new CatalogueHistory(bus).writeFirstPart();
     admin.approachCheckpoint("us");

@@ -2,9 +2,9 @@ package io.kaiku.lab.sim;
 
 import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.Kademlia;
+import io.kaiku.kademlia.core.KademliaMessage;
 import io.kaiku.kademlia.core.Key;
 import io.kaiku.kademlia.core.Lookup;
-import io.kaiku.kademlia.core.Message;
 import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -131,7 +131,8 @@ final class DhtSimulation {
   private final int lookups;
   private final Faults faults;
   private final SplittableRandom random;
-  private final SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network;
+  private final SimNetwork<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event>
+      network;
 
   private final SteadyStateTables tables;
 
@@ -144,8 +145,8 @@ final class DhtSimulation {
   private final List<Contact> hostileContacts = new ArrayList<>();
 
   /** The live, well-behaved peers, from which the origins and targets of lookups are chosen. */
-  private final List<SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event>> honest =
-      new ArrayList<>();
+  private final List<SimPeer<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event>>
+      honest = new ArrayList<>();
 
   /**
    * The peers' Kademlia state machines, created on first use. In a network of a million peers, most
@@ -170,7 +171,7 @@ final class DhtSimulation {
     this.faults = faults;
     this.random = new SplittableRandom(seed);
     this.network =
-        SimNetwork.<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event>seeded(
+        SimNetwork.<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event>seeded(
                 seed, (peer, own) -> machine(peer))
             .latency(LATENCY)
             .roundTripsToConnect(3);
@@ -265,7 +266,8 @@ final class DhtSimulation {
     return Key.at(Bytes.copyOf(point));
   }
 
-  private Machine<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> machine(PeerId peer) {
+  private Machine<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> machine(
+      PeerId peer) {
     if (silent.contains(peer)) {
       return (in, nowMs, out) -> {};
     }
@@ -288,26 +290,28 @@ final class DhtSimulation {
 
   /** Responds as a hostile peer: it returns the hostile peers near the key, and stores nothing. */
   private void respondAsHostile(
-      In<Kademlia.Command, Message, Kademlia.Timer> in,
+      In<Kademlia.Command, KademliaMessage, Kademlia.Timer> in,
       long nowMs,
-      Outbox<Message, Kademlia.Timer, Kademlia.Event> out) {
+      Outbox<KademliaMessage, Kademlia.Timer, Kademlia.Event> out) {
     if (in
         instanceof
-        In.Asked<Kademlia.Command, Message, Kademlia.Timer>(
+        In.Asked<Kademlia.Command, KademliaMessage, Kademlia.Timer>(
             var from,
             long exchange,
-            Message request)) {
+            KademliaMessage request)) {
       var target = new Contact(from, Key.of(request.key()), List.of());
       int index =
           Collections.binarySearch(hostileContacts, target, Comparator.comparing(Contact::key));
       int first = Math.clamp(Math.abs(index) - K / 2, 0, Math.max(0, hostileContacts.size() - K));
       var closerPeers = hostileContacts.subList(first, Math.min(first + K, hostileContacts.size()));
-      out.reply(exchange, new Message(request.type(), request.key(), null, List.of(), closerPeers));
+      out.reply(
+          exchange,
+          new KademliaMessage(request.type(), request.key(), null, List.of(), closerPeers));
     }
   }
 
   private void onEvent(
-      SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> peer,
+      SimPeer<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> peer,
       Kademlia.Event event) {
     if (event
         instanceof
@@ -380,7 +384,7 @@ final class DhtSimulation {
 
   private void storeRecords() {
     for (var key : keys) {
-      var value = Lookup.Goal.store(Message.put(key, VALUE));
+      var value = Lookup.Goal.store(KademliaMessage.put(key, VALUE));
       network.command(pick(honest), new Kademlia.Command.Find(Kademlia.BACKGROUND, value));
       network.command(pick(honest), new Kademlia.Command.Provide(Kademlia.BACKGROUND, key));
     }
@@ -408,7 +412,7 @@ final class DhtSimulation {
 
   /** Replaces a departed peer with a new one, which joins through three seeds. */
   private void replace(
-      SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> departed) {
+      SimPeer<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> departed) {
     machines.remove(departed.id());
     newcomers.add(SimPeer.numbered(network.peers().size()));
     var newcomer = network.add();
@@ -439,7 +443,7 @@ final class DhtSimulation {
 
   /** Counts the hops to the target if each peer returns the closest peer that it knows. */
   private long greedyHops(MeasuredLookup lookup) {
-    var out = new Outbox<Message, Kademlia.Timer, Kademlia.Event>();
+    var out = new Outbox<KademliaMessage, Kademlia.Timer, Kademlia.Event>();
     var nearest = new ArrayList<>(List.of(lookup.origin.id()));
     while (!nearest.getLast().equals(lookup.target)) {
       var at = nearest.getLast();
@@ -448,7 +452,9 @@ final class DhtSimulation {
           effect -> {
             if (effect
                 instanceof
-                Out.Reply<Message, Kademlia.Timer, Kademlia.Event>(long exchange, var response)) {
+                Out.Reply<KademliaMessage, Kademlia.Timer, Kademlia.Event>(
+                    long exchange,
+                    var response)) {
               nearest.add(response.closerPeers().getFirst().peer());
             }
           });
@@ -458,7 +464,7 @@ final class DhtSimulation {
 
   /** One measured lookup. It tracks the depth at which each peer was discovered. */
   private final class MeasuredLookup {
-    private final SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> origin;
+    private final SimPeer<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> origin;
     private final Lookup.Goal goal;
     private final @Nullable PeerId target;
     private final Map<PeerId, Long> depths = new HashMap<>();
@@ -470,7 +476,7 @@ final class DhtSimulation {
     private long endMs;
 
     MeasuredLookup(
-        SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> origin,
+        SimPeer<Kademlia.Command, KademliaMessage, Kademlia.Timer, Kademlia.Event> origin,
         Lookup.Goal goal,
         @Nullable PeerId target) {
       this.origin = origin;

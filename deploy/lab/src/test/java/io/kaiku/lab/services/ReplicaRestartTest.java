@@ -3,8 +3,8 @@ package io.kaiku.lab.services;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Jvm;
-import io.kaiku.simkit.GroupHistoryChecker;
-import io.kaiku.simkit.GroupHistoryChecker.Verdict;
+import io.kaiku.simkit.QueueGroupHistoryChecker;
+import io.kaiku.simkit.QueueGroupHistoryChecker.Verdict;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
@@ -45,7 +45,7 @@ class ReplicaRestartTest {
   private final RequestTopic<String, String> prices =
       shop.requests("prices", Codec.utf8(), Codec.utf8());
   private final ScheduledExecutorService load = Executors.newSingleThreadScheduledExecutor();
-  private final GroupHistoryChecker checker = new GroupHistoryChecker();
+  private final QueueGroupHistoryChecker checker = new QueueGroupHistoryChecker();
   private final List<Process> replicas = new ArrayList<>();
   private final Set<String> working = new HashSet<>();
   private final Queue<CompletableFuture<String>> requests = new ConcurrentLinkedQueue<>();

@@ -80,11 +80,11 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(new SecureRandom().nextLong());
   final JoinQueue joins = new JoinQueue();
   final PublisherMetrics publisherMetrics;
-  final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
+  final Set<TopicClient<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();
 
   /** The running clients, by the ID in their messages. */
-  final Map<Long, Client<?, ?, ?>> routes = new ConcurrentHashMap<>();
+  final Map<Long, TopicClient<?, ?, ?>> routes = new ConcurrentHashMap<>();
 
   volatile @Nullable KeeperActor keeper;
   volatile @Nullable RoutingActor root;
@@ -487,7 +487,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /** Starts a client, or throws {@link DurableFailure}. */
-  synchronized <K extends Client<?, ?, ?>> K start(K client) {
+  synchronized <K extends TopicClient<?, ?, ?>> K start(K client) {
     requireRoom(client.topic, client instanceof TopicPublisher);
     exportLimits();
     clients.add(client);
@@ -543,7 +543,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       gaugeRemovers.forEach(Runnable::run);
       gaugeRemovers.clear();
     }
-    clients.forEach(Client::abort);
+    clients.forEach(TopicClient::abort);
     Optional.ofNullable(external).ifPresent(ExternalBackend::close);
     publisherMetrics.close();
     Optional.ofNullable(keeper).ifPresent(KeeperActor::close);

@@ -73,7 +73,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private final DurableModule module;
   private final ActorContext<?> actor;
   private final LinkCarrier<Envelope> carrier;
-  private final Set<Client<?, ?, ?>> spawned = Collections.newSetFromMap(new WeakHashMap<>());
+  private final Set<TopicClient<?, ?, ?>> spawned = Collections.newSetFromMap(new WeakHashMap<>());
   private final Set<PeerId> valued = new HashSet<>();
   private Runnable credit = RoutingActor::noCredit;
   private long lastChild;
@@ -111,11 +111,11 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   }
 
   /** Starts the actor of a new client. Thread-safe. */
-  void onOpened(Client<?, ?, ?> client) {
+  void onOpened(TopicClient<?, ?, ?> client) {
     execute(() -> spawn(client));
   }
 
-  private void spawn(Client<?, ?, ?> client) {
+  private void spawn(TopicClient<?, ?, ?> client) {
     if (client instanceof SubscriptionClient && !isRenewing) {
       isRenewing = true;
       renew();
@@ -200,7 +200,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   }
 
   private void deliver(PeerId from, Envelope envelope, Runnable release) {
-    Client<?, ?, ?> client = clientOf(envelope);
+    TopicClient<?, ?, ?> client = clientOf(envelope);
     KeeperActor keeper = module.keeper;
     if (client != null) {
       client.receive(from, envelope.message(), release);
@@ -221,8 +221,8 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
         && module.memberRights.denialOf(from) != null;
   }
 
-  private @Nullable Client<?, ?, ?> clientOf(Envelope envelope) {
-    Client<?, ?, ?> client =
+  private @Nullable TopicClient<?, ?, ?> clientOf(Envelope envelope) {
+    TopicClient<?, ?, ?> client =
         switch (envelope.message()) {
           case DurableMessage.Response response -> module.routes.get(response.client());
           case Ack ack ->

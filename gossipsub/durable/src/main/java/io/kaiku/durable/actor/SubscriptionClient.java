@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * The actor of one member of a subscription at the keepers. After a crash it joins again as a new
  * member.
  */
-final class SubscriptionClient extends Client<SubscriptionMember.Command, Tick, MemberEvent> {
+final class SubscriptionClient extends TopicClient<SubscriptionMember.Command, Tick, MemberEvent> {
   private static final long RELEASE_INTERVAL_MS = 100;
 
   final MemberHost host;

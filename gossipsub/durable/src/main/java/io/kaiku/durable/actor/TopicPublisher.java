@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * subscribers once they are stored. Thread-safe.
  */
 public final class TopicPublisher
-    extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event>
+    extends TopicClient<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event>
     implements TopicBackend.Publisher {
   private static final Logger LOG = LoggerFactory.getLogger(TopicPublisher.class);
 

@@ -9,7 +9,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.random.RandomGenerator;
 
 /** A replay from the keepers. */
-public final class TopicReplay extends Client<Replay.Demand, Tick, Replay.Event>
+public final class TopicReplay extends TopicClient<Replay.Demand, Tick, Replay.Event>
     implements TopicBackend.Reader {
   private static final long READ_AHEAD_BYTES = 2 << 20;
 

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
 /** A client whose machine takes one command and emits one result. */
-class TopicRequest<C, R> extends Client<C, Tick, RequestEvent<R>> {
+class TopicRequest<C, R> extends TopicClient<C, Tick, RequestEvent<R>> {
   final CompletableFuture<R> result = new CompletableFuture<>();
 
   private final Factory<C, R> factory;

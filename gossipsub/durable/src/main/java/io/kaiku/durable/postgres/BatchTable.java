@@ -36,10 +36,10 @@ final class BatchTable {
         WHERE cost <= ?)
       """;
 
-  private final Session session;
+  private final StoreSession session;
   private final String name;
   private final int topic;
-  private final StreamTable streams;
+  private final StreamSummaries streams;
   private final List<StoredBatch> unwritten = new ArrayList<>();
 
   /** It grows by what was appended since the last step, so that expiry keeps up with publishers. */
@@ -48,7 +48,7 @@ final class BatchTable {
   /** No batch is older than this. It is null until it is needed, and again after a deletion. */
   private @Nullable Long oldestMs;
 
-  BatchTable(Session session, String name, int topic, StreamTable streams) {
+  BatchTable(StoreSession session, String name, int topic, StreamSummaries streams) {
     this.session = session;
     this.name = name;
     this.topic = topic;
@@ -62,11 +62,11 @@ final class BatchTable {
     }
     stepCost = Math.min(MAX_STEP_COST, stepCost + ROW_COST + batch.size());
     streams.add(
-        new StreamTable.Summary(
+        new StreamSummaries.Summary(
             batch.stream(),
             Ranges.of(batch.first(), batch.last()),
             batch.timeMs(),
-            (long) batch.size() + StreamTable.ROW_BYTES));
+            (long) batch.size() + StreamSummaries.ROW_BYTES));
   }
 
   boolean hasWrites() {
@@ -135,7 +135,7 @@ final class BatchTable {
     Row before = rowAtOrBefore(stream, number);
     while (before != null && !(before.isIntact() && before.batch.last() < number)) {
       session.update("DELETE" + OF_STREAM + " AND first = ?", topic, key, before.batch.first());
-      bytes += before.batch.size() + StreamTable.ROW_BYTES;
+      bytes += before.batch.size() + StreamSummaries.ROW_BYTES;
       before = rowAtOrBefore(stream, number);
     }
     String next = "SELECT coalesce(min(first), ?)" + OF_STREAM + " AND first > ?";
@@ -145,7 +145,7 @@ final class BatchTable {
             .getFirst();
     Ranges lost =
         Ranges.of(before == null ? 1 : before.batch.last() + 1, Math.max(number, end - 1));
-    streams.remove(new StreamTable.Summary(stream, lost, -1, bytes));
+    streams.remove(new StreamSummaries.Summary(stream, lost, -1, bytes));
   }
 
   /** Returns a time before which there is no batch, mostly without a query. */
@@ -159,7 +159,7 @@ final class BatchTable {
     return oldestMs;
   }
 
-  private static long oldestRowMs(Session session, int topic) throws SQLException {
+  private static long oldestRowMs(StoreSession session, int topic) throws SQLException {
     String oldest = "SELECT time_ms FROM kaiku_batches WHERE topic = ? ORDER BY time_ms LIMIT 1";
     List<Long> times = session.query(oldest, row -> row.getLong(1), topic);
     return times.isEmpty() ? Long.MAX_VALUE : times.getFirst();
@@ -183,7 +183,7 @@ final class BatchTable {
           RETURNING stream, first, count, time_ms, octet_length(body) AS size)
         """;
     queryStep(
-            delete + StreamTable.SUMMARISE + " FROM deleted GROUP BY stream",
+            delete + StreamSummaries.SUMMARISE + " FROM deleted GROUP BY stream",
             streams::summary,
             horizonMs)
         .forEach(streams::remove);
@@ -195,7 +195,7 @@ final class BatchTable {
   }
 
   /** Deletes one step of any batches of a topic, and returns whether none is left. */
-  static boolean deleteStep(Session session, int topic) throws SQLException {
+  static boolean deleteStep(StoreSession session, int topic) throws SQLException {
     session.update(
         WITH_STEP + "DELETE FROM kaiku_batches WHERE ctid = ANY (ARRAY(SELECT address FROM step))",
         ROW_COST,
@@ -206,7 +206,7 @@ final class BatchTable {
     return oldestRowMs(session, topic) == Long.MAX_VALUE;
   }
 
-  private <T> List<T> queryStep(String sql, Session.Mapper<T> mapper, long horizonMs)
+  private <T> List<T> queryStep(String sql, StoreSession.Mapper<T> mapper, long horizonMs)
       throws SQLException {
     return session.query(
         WITH_STEP + sql, mapper, ROW_COST, topic, horizonMs, stepCost / ROW_COST, stepCost);
@@ -228,7 +228,7 @@ final class BatchTable {
         .query(
             horizon,
             row -> row.getLong(1),
-            StreamTable.ROW_BYTES,
+            StreamSummaries.ROW_BYTES,
             topic,
             MAX_STEP_COST / ROW_COST,
             bytes)

@@ -42,7 +42,7 @@ public final class PostgresStore implements EventStore {
         PRIMARY KEY (topic, digest))\
       """;
 
-  private final Session session;
+  private final StoreSession session;
   private final WriteBuffer buffer;
   private final Upkeep upkeep;
   private final Map<String, Integer> topicIds = new TreeMap<>();
@@ -56,7 +56,7 @@ public final class PostgresStore implements EventStore {
     Connection connect() throws SQLException;
   }
 
-  private PostgresStore(Session session) {
+  private PostgresStore(StoreSession session) {
     this.session = session;
     this.buffer = new WriteBuffer(session);
     this.upkeep = new Upkeep(session);
@@ -79,9 +79,9 @@ public final class PostgresStore implements EventStore {
   }
 
   private static PostgresStore connect(Connector connector, boolean creates) {
-    Session session;
+    StoreSession session;
     try {
-      session = new Session(connector.connect());
+      session = new StoreSession(connector.connect());
     } catch (SQLException e) {
       throw new StoreException.Failed("the store cannot connect to PostgreSQL (" + e + ")", e);
     }

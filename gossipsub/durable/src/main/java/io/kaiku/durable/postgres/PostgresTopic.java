@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
  * committed together. No transaction stays open between calls.
  */
 final class PostgresTopic implements TopicStore {
-  private final Session session;
+  private final StoreSession session;
   private final WriteBuffer buffer;
   private final Upkeep upkeep;
   private final String name;
-  private final StreamTable streams;
+  private final StreamSummaries streams;
   private final BatchTable batches;
   private final StateTable state;
   private final TreeSet<StreamId> damaged = new TreeSet<>();
@@ -34,13 +34,13 @@ final class PostgresTopic implements TopicStore {
   private long scrubUpTo;
 
   /** Loads the topic in the current transaction. */
-  PostgresTopic(Session session, WriteBuffer buffer, Upkeep upkeep, String name, int topic)
+  PostgresTopic(StoreSession session, WriteBuffer buffer, Upkeep upkeep, String name, int topic)
       throws SQLException {
     this.session = session;
     this.buffer = buffer;
     this.upkeep = upkeep;
     this.name = name;
-    this.streams = new StreamTable(session, name, topic);
+    this.streams = new StreamSummaries(session, name, topic);
     this.batches = new BatchTable(session, name, topic, streams);
     this.state = new StateTable(session, topic);
   }
@@ -86,7 +86,7 @@ final class PostgresTopic implements TopicStore {
   }
 
   /** Commits the buffered writes, and then a change that sees them. */
-  private void commit(Session.Action change) {
+  private void commit(StoreSession.Action change) {
     sync();
     session.transaction(
         () -> {
@@ -166,7 +166,7 @@ final class PostgresTopic implements TopicStore {
       } else {
         StoredBatch batch = read(stream, number);
         scrubUpTo = (batch == null ? number : batch.first()) - 1;
-        verified += StreamTable.ROW_BYTES + (batch == null ? 0 : batch.size());
+        verified += StreamSummaries.ROW_BYTES + (batch == null ? 0 : batch.size());
       }
     }
   }

@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
 final class StateTable {
   private static final String DELETE = "DELETE FROM kaiku_state WHERE topic = ? AND digest = ?";
 
-  private final Session session;
+  private final StoreSession session;
   private final int topic;
   private final StateMap values = new StateMap();
   private final TreeMap<Bytes, Optional<Bytes>> changed = new TreeMap<>();
   private final boolean wasDamaged;
 
   /** Loads the values that are intact, and deletes the others in the current transaction. */
-  StateTable(Session session, int topic) throws SQLException {
+  StateTable(StoreSession session, int topic) throws SQLException {
     this.session = session;
     this.topic = topic;
     record Row(Bytes key, Bytes value, int crc, Bytes digest) {}

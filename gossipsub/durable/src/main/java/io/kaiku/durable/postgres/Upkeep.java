@@ -13,11 +13,11 @@ import java.util.Queue;
 final class Upkeep {
   private static final Duration INTERVAL = Duration.ofMillis(500);
 
-  private final Session session;
+  private final StoreSession session;
   private final Queue<Integer> deletedTopics = new ArrayDeque<>();
   private long lastRunNanos = System.nanoTime() - INTERVAL.toNanos();
 
-  Upkeep(Session session) {
+  Upkeep(StoreSession session) {
     this.session = session;
   }
 

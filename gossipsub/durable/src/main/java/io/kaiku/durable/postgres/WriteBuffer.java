@@ -12,11 +12,11 @@ final class WriteBuffer {
   /** What each write counts at least, which limits the buffer to 1,024 of them. */
   private static final int MIN_WRITE_BYTES = MAX_BYTES / 1_024;
 
-  private final Session session;
+  private final StoreSession session;
   private final Map<PostgresTopic, Integer> bytesByTopic = new LinkedHashMap<>();
   private int bytes;
 
-  WriteBuffer(Session session) {
+  WriteBuffer(StoreSession session) {
     this.session = session;
   }
 

@@ -169,7 +169,7 @@ class PostgresStoreTest extends EventStoreContract {
       store.topic(TOPIC).dropBefore(1);
     }
 
-    var session = new Session(connection);
+    var session = new StoreSession(connection);
     String name =
         session
             .query(
@@ -342,7 +342,7 @@ class PostgresStoreTest extends EventStoreContract {
   }
 
   private static List<String> sessionSettings(Connection connection) throws SQLException {
-    return new Session(connection)
+    return new StoreSession(connection)
         .query(
             "SELECT name || '=' || setting FROM pg_settings WHERE source = 'session'",
             row -> row.getString(1));
@@ -356,7 +356,7 @@ class PostgresStoreTest extends EventStoreContract {
 
   private int count(String selection) throws SQLException {
     try (Connection connection = server.dataSource(schema).getConnection()) {
-      return new Session(connection).query("SELECT " + selection, row -> true).size();
+      return new StoreSession(connection).query("SELECT " + selection, row -> true).size();
     }
   }
 

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A batch in the cache. One that waits behind a gap has its own encoding. A delivered one is only a
- * reference into a {@link BatchLog}, which does not retain the batch beyond its eviction, so a slow
- * subscriber can hold any number of them. Its public methods are thread-safe.
+ * reference into a {@link CachedBatches}, which does not retain the batch beyond its eviction, so a
+ * slow subscriber can hold any number of them. Its public methods are thread-safe.
  */
 public abstract class CachedBatch {
   final long first;

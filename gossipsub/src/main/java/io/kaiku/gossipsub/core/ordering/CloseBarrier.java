@@ -39,7 +39,7 @@ final class CloseBarrier {
     this.context = context;
     this.startMs = context.nowMs();
     this.activeMs = startMs;
-    for (OrderedStream stream : context.streams.local()) {
+    for (NumberedStream stream : context.streams.local()) {
       if (startMs - stream.receivedMs <= context.config.retentionMs()) {
         await(stream);
       }
@@ -51,14 +51,14 @@ final class CloseBarrier {
    * Includes a batch that was on its way to the router when the close began. Later ones are not
    * waited for, or a busy publisher would never see them all confirmed.
    */
-  void onLocalBatch(OrderedStream stream) {
+  void onLocalBatch(NumberedStream stream) {
     if (context.nowMs() - startMs <= LATE_BATCH_MS) {
       await(stream);
       context.router.scheduleTick();
     }
   }
 
-  private void await(OrderedStream stream) {
+  private void await(NumberedStream stream) {
     targets.put(stream.id, stream.head());
     context
         .router
@@ -82,7 +82,7 @@ final class CloseBarrier {
     Map<String, List<PeerId>> subscribers = new HashMap<>();
     for (Awaited awaited : List.copyOf(unconfirmed)) {
       String topic = awaited.stream.topic();
-      OrderedStream stream = context.streams.get(awaited.stream);
+      NumberedStream stream = context.streams.get(awaited.stream);
       if (stream == null
           || !subscribers
               .computeIfAbsent(topic, router::subscribers)

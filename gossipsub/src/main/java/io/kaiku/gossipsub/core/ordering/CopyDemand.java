@@ -97,7 +97,7 @@ final class CopyDemand {
   }
 
   /** Requests the copies of a new local batch, if they are needed. */
-  void onLocalBatch(OrderedStream stream, Batch batch) {
+  void onLocalBatch(NumberedStream stream, Batch batch) {
     Demand demand = topics.get(stream.id.topic());
     if (demand != null) {
       copy(stream, demand, batch);
@@ -138,7 +138,7 @@ final class CopyDemand {
   }
 
   /** Copies the latest batches. The limits drop the oldest, which the subscriber is least due. */
-  private void copyRecent(OrderedStream stream, Demand demand) {
+  private void copyRecent(NumberedStream stream, Demand demand) {
     List<CachedBatch> recent = new ArrayList<>();
     long bytes = 0;
     for (int i = stream.delivered.size() - 1; i >= 0; i--) {
@@ -155,7 +155,7 @@ final class CopyDemand {
     recent.reversed().forEach(batch -> copy(stream, demand, batch.batch()));
   }
 
-  private void copy(OrderedStream stream, Demand demand, Batch batch) {
+  private void copy(NumberedStream stream, Demand demand, Batch batch) {
     if (batch.last() > stream.copied) {
       String topic = stream.id.topic();
       if (!demand.reported) {

@@ -112,7 +112,7 @@ final class CopyFilter {
   }
 
   /** Drops the waiting copies that a new batch of a stream has made unnecessary. */
-  void onBatch(OrderedStream stream) {
+  void onBatch(NumberedStream stream) {
     stream.source.copiesOnly = false;
     Deque<Held> waiting = state.held.isEmpty() ? null : state.held.get(Author.of(stream.id));
     if (waiting != null) {
@@ -208,7 +208,7 @@ final class CopyFilter {
 
   /** Returns whether a number lies within a stream's known events, or at most a distance beyond. */
   private static boolean reaches(StreamTable.Source source, long seqno, long distance) {
-    for (OrderedStream stream : source.streams.reversed()) {
+    for (NumberedStream stream : source.streams.reversed()) {
       if (seqno > stream.id.seqnoFloor() && seqno - stream.highestSeqno <= distance) {
         return true;
       }

@@ -49,7 +49,7 @@ final class HeadAnnouncer {
   private final OrderingContext context;
   private final RouterView router;
   private final Map<String, Set<PeerId>> newSubscribers = new LinkedHashMap<>();
-  private final Set<OrderedStream> repaired = new LinkedHashSet<>();
+  private final Set<NumberedStream> repaired = new LinkedHashSet<>();
 
   /**
    * The mismatches since the last heartbeat. Each costs a scan of a topic, so repeats are dropped.
@@ -80,7 +80,7 @@ final class HeadAnnouncer {
   }
 
   /** Announces a position within the data centre at the next tick: the gap is often shared. */
-  void onRepaired(OrderedStream stream) {
+  void onRepaired(NumberedStream stream) {
     repaired.add(stream);
     router.scheduleTick();
   }
@@ -150,8 +150,8 @@ final class HeadAnnouncer {
     long nowMs = context.nowMs();
     answered.clear();
     for (String topic : context.streams.topics()) {
-      List<OrderedStream> due = new ArrayList<>();
-      for (OrderedStream stream : context.streams.streamsOf(topic)) {
+      List<NumberedStream> due = new ArrayList<>();
+      for (NumberedStream stream : context.streams.streamsOf(topic)) {
         if (Integer.bitCount(stream.quietHeartbeats++) <= 1) {
           due.add(stream);
         }
@@ -169,7 +169,7 @@ final class HeadAnnouncer {
     context.slots.expire(nowMs);
   }
 
-  private void announce(String topic, List<OrderedStream> due, @Nullable Summary summary) {
+  private void announce(String topic, List<NumberedStream> due, @Nullable Summary summary) {
     List<Head> all = null;
     List<Head> own = heads(due.stream().filter(this::isOwn));
     List<PeerId> subscribers = router.subscribers(topic);
@@ -195,13 +195,13 @@ final class HeadAnnouncer {
    *
    * @param settled the slots that have not been announced in their current state
    */
-  private @Nullable Summary summarise(String topic, List<OrderedStream> due, List<Slot> settled) {
+  private @Nullable Summary summarise(String topic, List<NumberedStream> due, List<Slot> settled) {
     if (due.size() <= MAX_LISTED || settled.size() > Digests.MAX_SLOTS) {
       return null;
     }
-    List<OrderedStream> listed = new ArrayList<>();
+    List<NumberedStream> listed = new ArrayList<>();
     Set<Slot> repeated = new LinkedHashSet<>();
-    for (OrderedStream stream : due) {
+    for (NumberedStream stream : due) {
       Slot slot = stream.slot;
       if (isOwn(stream) || slot == null || stream.slotHead != headOf(stream).last()) {
         listed.add(stream);
@@ -227,7 +227,7 @@ final class HeadAnnouncer {
    * Returns the positions of this peer's own streams, and those that it can prove with a batch.
    * Events that the validator has not accepted are announced only when an accepted one follows.
    */
-  private List<Head> heads(Stream<OrderedStream> streams) {
+  private List<Head> heads(Stream<NumberedStream> streams) {
     long nowMs = context.nowMs();
     return streams
         .filter(stream -> isOwn(stream) || stream.retainsUpTo(headOf(stream).last()))
@@ -237,13 +237,13 @@ final class HeadAnnouncer {
         .toList();
   }
 
-  private Head headOf(OrderedStream stream) {
+  private Head headOf(NumberedStream stream) {
     return !isOwn(stream) && router.isValidated(stream.id.topic())
         ? stream.toAcceptedHead(context.nowMs())
         : stream.toHead(context.nowMs());
   }
 
-  private boolean isOwn(OrderedStream stream) {
+  private boolean isOwn(NumberedStream stream) {
     return stream.id.author().equals(context.self);
   }
 

@@ -7,7 +7,7 @@ import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** An output of {@link OrderedDelivery} for the local peer. */
+/** An output of {@link StreamDelivery} for the local peer. */
 public sealed interface OrderingEvent {
 
   /**
@@ -39,7 +39,7 @@ public sealed interface OrderingEvent {
 
   /**
    * Requests the check of repaired batches with {@link Batch#areAuthentic}. The result goes to
-   * {@link OrderedDelivery#onVerified}.
+   * {@link StreamDelivery#onVerified}.
    */
   record Verify(long ticket, List<Batch> batches) implements OrderingEvent {}
 

@@ -4,7 +4,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * Reusable arrays for the {@link BatchLog}s of busy streams. Not thread-safe.
+ * Reusable arrays for the {@link CachedBatches}s of busy streams. Not thread-safe.
  *
  * <p>A cached batch lives just long enough to be promoted to the old generation. At hundreds of
  * megabytes a second, copying batches there and collecting them again takes a fifth of the

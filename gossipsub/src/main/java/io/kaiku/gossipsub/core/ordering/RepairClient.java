@@ -53,21 +53,21 @@ final class RepairClient {
   private static final long START_TIMEOUT_MS = 3_000;
 
   /** A longer time between two ticks means that the process was frozen. */
-  private static final long MAX_TICK_MS = 10 * OrderedDelivery.TICK_MS;
+  private static final long MAX_TICK_MS = 10 * StreamDelivery.TICK_MS;
 
   private static final int MAX_OLDER_HEADS = 16_384;
 
   private final OrderingContext context;
   private final RouterView router;
-  private final Sequencer sequencer;
-  private final Consumer<OrderedStream> onRepaired;
+  private final StreamAssembler sequencer;
+  private final Consumer<NumberedStream> onRepaired;
 
   private final TokenBucket dials = new TokenBucket(4 * DIALS_PER_SECOND, DIALS_PER_SECOND, 0);
   private final SequencedMap<StreamId, Recovery> recoveries = new LinkedHashMap<>();
   private final Map<PeerId, RepairPeer> peers = new HashMap<>();
   private final Map<Long, Response> verifying = new HashMap<>();
 
-  /** The positions of unknown streams from before the join; see {@link Sequencer#skipGap}. */
+  /** The positions of unknown streams from before the join; see {@link StreamAssembler#skipGap}. */
   private final LinkedHashMap<StreamId, Long> olderHeads = new LinkedHashMap<>();
 
   /** A clock that runs only while there are recoveries and the process is not frozen. */
@@ -89,7 +89,8 @@ final class RepairClient {
    *
    * @param onRepaired receives each stream whose position a repair has moved
    */
-  RepairClient(OrderingContext context, Sequencer sequencer, Consumer<OrderedStream> onRepaired) {
+  RepairClient(
+      OrderingContext context, StreamAssembler sequencer, Consumer<NumberedStream> onRepaired) {
     this.context = context;
     this.router = context.router;
     this.sequencer = sequencer;
@@ -98,9 +99,9 @@ final class RepairClient {
 
   /** Handles a batch that gossip has brought. */
   void onBatch(Batch batch, PeerId from) {
-    OrderedStream known = context.streams.get(batch.stream());
+    NumberedStream known = context.streams.get(batch.stream());
     long before = known == null ? 0 : known.next;
-    OrderedStream stream = sequencer.add(batch, from, context.nowMs());
+    NumberedStream stream = sequencer.add(batch, from, context.nowMs());
     if (stream.hasGap() || recoveries.containsKey(stream.id)) {
       Recovery recovery = recoveryOf(stream.id);
       recovery.supplier = from;
@@ -112,14 +113,14 @@ final class RepairClient {
   }
 
   /** Resumes the repair of a stream that had a gap when the previous router crashed. */
-  void resume(OrderedStream stream) {
+  void resume(NumberedStream stream) {
     update(recoveryOf(stream.id), stream, false);
   }
 
   /** Handles a neighbour's position. Returns false if the events up to it are not wanted. */
   boolean onHead(PeerId from, Head head) {
     StreamId id = head.stream();
-    OrderedStream stream = context.streams.get(id);
+    NumberedStream stream = context.streams.get(id);
     if ((stream == null || !stream.isStarted()) && head.ageMs() > context.windowMs(id)) {
       olderHeads.merge(id, head.last(), Math::max);
       if (olderHeads.size() > MAX_OLDER_HEADS) {
@@ -216,7 +217,7 @@ final class RepairClient {
     Recovery recovery = Objects.requireNonNull(recoveries.get(response.stream));
     PeerId from = response.peer.id;
     recovery.awaited.remove(from);
-    OrderedStream stream = context.streams.get(response.stream);
+    NumberedStream stream = context.streams.get(response.stream);
     long before = stream == null ? 0 : stream.next;
     long highestBefore = stream == null ? 0 : stream.highest;
     long bytes = 0;
@@ -268,7 +269,7 @@ final class RepairClient {
 
   private void onLacking(Recovery recovery, Response response) {
     PeerId from = response.peer.id;
-    OrderedStream stream = context.streams.get(recovery.id);
+    NumberedStream stream = context.streams.get(recovery.id);
     if (removeHint(recovery, from) && response.batches.isEmpty() && !recovery.proved) {
       response.peer.penalise(RepairPeer.BUSY); // It has announced a position that it cannot prove.
     }
@@ -288,7 +289,7 @@ final class RepairClient {
   }
 
   /** Brings a recovery in line with its stream, after batches were added or a gap was skipped. */
-  private void update(Recovery recovery, OrderedStream stream, boolean progressed) {
+  private void update(Recovery recovery, NumberedStream stream, boolean progressed) {
     if (progressed) {
       recovery.onProgress(clockMs);
       for (PeerId peer : List.copyOf(recovery.hints.keySet())) {
@@ -347,7 +348,7 @@ final class RepairClient {
     if (recoveries.get(recovery.id) != recovery) {
       return;
     }
-    OrderedStream stream = context.streams.get(recovery.id);
+    NumberedStream stream = context.streams.get(recovery.id);
     if (!recovery.proved && recovery.hints.isEmpty()) {
       recoveries.remove(recovery.id);
       return;
@@ -391,7 +392,7 @@ final class RepairClient {
     return candidates;
   }
 
-  private boolean isHopeless(Recovery recovery, OrderedStream stream, List<PeerId> candidates) {
+  private boolean isHopeless(Recovery recovery, NumberedStream stream, List<PeerId> candidates) {
     long stalledMs = clockMs - recovery.progressMs;
     if (stalledMs >= context.config.retentionMs()) {
       return true;
@@ -411,7 +412,7 @@ final class RepairClient {
   }
 
   /** Returns whether the gap has probably left all caches, judging only by the author's word. */
-  private boolean isEvicted(Recovery recovery, OrderedStream stream) {
+  private boolean isEvicted(Recovery recovery, NumberedStream stream) {
     CachedBatch pending = stream.firstPending();
     if (recovery.evictedByAuthor || pending == null) {
       return recovery.evictedByAuthor;
@@ -423,7 +424,7 @@ final class RepairClient {
         || bytesSince >= context.config.cacheBytes() / 2.0;
   }
 
-  private void ask(Recovery recovery, @Nullable OrderedStream stream, List<PeerId> candidates) {
+  private void ask(Recovery recovery, @Nullable NumberedStream stream, List<PeerId> candidates) {
     PeerId delegate = delegateFor(recovery, stream);
     while (recovery.awaited.size() < recovery.parallelism()) {
       RepairPeer best = null;
@@ -454,7 +455,7 @@ final class RepairClient {
    * itself or has waited long enough. All peers of a data centre choose the same one by rendezvous
    * hashing, so a gap that they share crosses between data centres once.
    */
-  private @Nullable PeerId delegateFor(Recovery recovery, @Nullable OrderedStream stream) {
+  private @Nullable PeerId delegateFor(Recovery recovery, @Nullable NumberedStream stream) {
     if (clockMs >= recovery.localUntilMs || (stream != null && isEvicted(recovery, stream))) {
       return null;
     }
@@ -469,7 +470,7 @@ final class RepairClient {
     return first.equals(context.self) ? null : first;
   }
 
-  private void send(Recovery recovery, @Nullable OrderedStream stream, RepairPeer peer) {
+  private void send(Recovery recovery, @Nullable NumberedStream stream, RepairPeer peer) {
     long hint = recovery.hints.getOrDefault(peer.id, 0L);
     // For an unknown stream, one batch is needed to translate the join into the publisher's time.
     long from = stream == null ? hint : stream.head() + 1;
@@ -495,7 +496,7 @@ final class RepairClient {
   }
 
   /** Reports the first gap of a stream as missed. */
-  void skipGap(OrderedStream stream) {
+  void skipGap(NumberedStream stream) {
     sequencer.skipGap(stream, Objects.requireNonNullElse(olderHeads.remove(stream.id), 0L));
   }
 

@@ -117,7 +117,7 @@ final class RepairServer {
         || context.router.queuedRepairBytes(client.id) >= MAX_QUEUED_BYTES;
   }
 
-  private @Nullable OrderedStream streamFor(Client client, Fetch request) {
+  private @Nullable NumberedStream streamFor(Client client, Fetch request) {
     return context.router.maySubscribe(request.topic(), client.id)
         ? context.streams.get(request.stream())
         : null;
@@ -128,7 +128,7 @@ final class RepairServer {
       countThrottled(request);
       return false;
     }
-    OrderedStream stream = streamFor(client, request);
+    NumberedStream stream = streamFor(client, request);
     if (stream == null) {
       context.router.send(
           client.id, new Repair(request.stream(), request.from(), 0, false, List.of()));
@@ -156,7 +156,7 @@ final class RepairServer {
   }
 
   /** Lets the rest of a request wait for its turn. Returns {@code next} if it does, or else 0. */
-  private long continueAt(long next, Client client, OrderedStream stream, Fetch request) {
+  private long continueAt(long next, Client client, NumberedStream stream, Fetch request) {
     if (request.responses() <= 1
         || next > Math.min(request.to(), stream.head())
         || client.waiting.size() >= RepairPeer.MAX_REQUESTS) {
@@ -183,7 +183,7 @@ final class RepairServer {
     clients.remove(peer);
   }
 
-  private static List<CachedBatch> select(OrderedStream stream, Fetch request, int maxBytes) {
+  private static List<CachedBatch> select(NumberedStream stream, Fetch request, int maxBytes) {
     List<CachedBatch> found = new ArrayList<>();
     long room = Math.min(request.maxBytes(), maxBytes);
     int examined = 0;
@@ -205,7 +205,7 @@ final class RepairServer {
   }
 
   /** Returns the first event that a request covers, using a binary search on the timestamps. */
-  private static long firstNumber(OrderedStream stream, Fetch request) {
+  private static long firstNumber(NumberedStream stream, Fetch request) {
     long low = request.from();
     long high = request.sinceMs() == 0 ? low : stream.highest + 1;
     while (low < high) {

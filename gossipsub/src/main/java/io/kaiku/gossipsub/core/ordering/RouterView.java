@@ -72,9 +72,9 @@ public interface RouterView {
   /** Delivers a plain message to the local subscribers. */
   void deliverPlain(Bytes id, GossipMessage message, PeerId from);
 
-  /** Requests a call of {@link OrderedDelivery#tick} after {@link OrderedDelivery#TICK_MS}. */
+  /** Requests a call of {@link StreamDelivery#tick} after {@link StreamDelivery#TICK_MS}. */
   void scheduleTick();
 
-  /** Requests a call of {@link OrderedDelivery#sendRepairs} within a few milliseconds. */
+  /** Requests a call of {@link StreamDelivery#sendRepairs} within a few milliseconds. */
   void scheduleRepairs();
 }

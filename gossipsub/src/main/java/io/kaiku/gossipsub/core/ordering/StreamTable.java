@@ -38,13 +38,13 @@ final class StreamTable {
   private final ForgetListener onForgotten;
   private final PagePool pages = new PagePool();
 
-  private final Map<StreamId, OrderedStream> streams = new HashMap<>();
+  private final Map<StreamId, NumberedStream> streams = new HashMap<>();
   private final Map<String, Map<Bytes, Source>> topics = new LinkedHashMap<>();
 
   /** The streams of remote peers, and the local ones, with the longest silent first. */
-  private final SequencedSet<OrderedStream> remote = new LinkedHashSet<>();
+  private final SequencedSet<NumberedStream> remote = new LinkedHashSet<>();
 
-  private final SequencedSet<OrderedStream> local = new LinkedHashSet<>();
+  private final SequencedSet<NumberedStream> local = new LinkedHashSet<>();
 
   private final TreeSet<Source> bySize =
       new TreeSet<>(
@@ -58,7 +58,7 @@ final class StreamTable {
   static final class Source {
 
     /** The streams, with the longest silent first. There is usually one. */
-    final List<OrderedStream> streams = new ArrayList<>(1);
+    final List<NumberedStream> streams = new ArrayList<>(1);
 
     /** The local time before which a forgotten stream of this source may have been delivered. */
     long forgottenMs = Long.MIN_VALUE;
@@ -86,7 +86,7 @@ final class StreamTable {
      *
      * @param withSource whether its source is removed too
      */
-    void onForget(OrderedStream stream, boolean withSource);
+    void onForget(NumberedStream stream, boolean withSource);
   }
 
   StreamTable(OrderingConfig config, PeerId self, ForgetListener onForgotten) {
@@ -95,7 +95,7 @@ final class StreamTable {
     this.onForgotten = onForgotten;
   }
 
-  @Nullable OrderedStream get(StreamId id) {
+  @Nullable NumberedStream get(StreamId id) {
     return streams.get(id);
   }
 
@@ -109,8 +109,8 @@ final class StreamTable {
   }
 
   /** Returns a copy of the streams of a topic. */
-  List<OrderedStream> streamsOf(String topic) {
-    List<OrderedStream> found = new ArrayList<>();
+  List<NumberedStream> streamsOf(String topic) {
+    List<NumberedStream> found = new ArrayList<>();
     topics
         .getOrDefault(topic, Collections.emptyMap())
         .values()
@@ -119,20 +119,20 @@ final class StreamTable {
   }
 
   /** Returns the streams that this peer writes. */
-  Collection<OrderedStream> local() {
+  Collection<NumberedStream> local() {
     return local;
   }
 
   /** Returns a stream, creating it if necessary, and marks it as the most recently active. */
-  OrderedStream touch(StreamId id) {
-    SequencedSet<OrderedStream> all = id.author().equals(self) ? local : remote;
-    OrderedStream stream = streams.get(id);
+  NumberedStream touch(StreamId id) {
+    SequencedSet<NumberedStream> all = id.author().equals(self) ? local : remote;
+    NumberedStream stream = streams.get(id);
     if (stream == null) {
       Source source =
           topics
               .computeIfAbsent(id.topic(), unused -> new LinkedHashMap<>(2))
               .computeIfAbsent(id.author().bytes(), unused -> new Source(++sourcesCreated));
-      stream = new OrderedStream(id, source);
+      stream = new NumberedStream(id, source);
       streams.put(id, stream);
     }
     all.addLast(stream);
@@ -146,7 +146,7 @@ final class StreamTable {
     return stream;
   }
 
-  private void forget(OrderedStream stream) {
+  private void forget(NumberedStream stream) {
     onForgotten.onForget(stream, stream.source.streams.size() == 1);
     evictOldest(stream, stream.delivered.size());
     release(stream);
@@ -156,7 +156,7 @@ final class StreamTable {
    * Removes a stream whose topic has been left. Its batches stay readable, because the subscribers
    * of a closing peer may still have to read them.
    */
-  void release(OrderedStream stream) {
+  void release(NumberedStream stream) {
     account(stream, -stream.bytes);
     stream.pending.clear();
     streams.remove(stream.id);
@@ -173,7 +173,7 @@ final class StreamTable {
   }
 
   /** Caches a batch that waits behind a gap. Call {@link #trim} afterwards. */
-  void addPending(OrderedStream stream, Batch added, PeerId from) {
+  void addPending(NumberedStream stream, Batch added, PeerId from) {
     var batch = new CachedBatch.Pending(added, from);
     stream.pending.put(batch.first, batch);
     stream.pendingBytes += batch.cost();
@@ -181,21 +181,21 @@ final class StreamTable {
   }
 
   /** Removes a batch that has waited. Unless it is delivered now, it can be fetched again. */
-  void removePending(OrderedStream stream, CachedBatch.Pending batch) {
+  void removePending(NumberedStream stream, CachedBatch.Pending batch) {
     stream.pending.remove(batch.first);
     stream.pendingBytes -= batch.cost();
     account(stream, -batch.cost());
   }
 
   /** Caches the batch at the position. Call {@link #trim} after delivering it. */
-  CachedBatch addDelivered(OrderedStream stream, Batch batch, long nowMs) {
+  CachedBatch addDelivered(NumberedStream stream, Batch batch, long nowMs) {
     long before = stream.delivered.cost();
     CachedBatch cached = stream.delivered.append(batch, nowMs, pages);
     account(stream, stream.delivered.cost() - before);
     return cached;
   }
 
-  private void evictOldest(OrderedStream stream, int count) {
+  private void evictOldest(NumberedStream stream, int count) {
     if (count > 0) {
       long before = stream.delivered.cost();
       stream.delivered.evictOldest(count, pages);
@@ -206,7 +206,7 @@ final class StreamTable {
   /** Evicts batches until the cache is within its size. */
   void trim() {
     while (bytes > config.cacheBytes()) {
-      OrderedStream stream =
+      NumberedStream stream =
           bySize.last().streams.stream().filter(each -> each.bytes > 0).findFirst().orElseThrow();
       if (2 * stream.pendingBytes > stream.bytes) {
         removePending(stream, stream.pending.lastEntry().getValue());
@@ -223,8 +223,8 @@ final class StreamTable {
    *     only when they are announced, because the neighbours need them with the next accepted one.
    */
   void expire(long nowMs, Predicate<String> validated) {
-    for (SequencedSet<OrderedStream> all : List.of(local, remote)) {
-      for (OrderedStream stream : all) {
+    for (SequencedSet<NumberedStream> all : List.of(local, remote)) {
+      for (NumberedStream stream : all) {
         long announced =
             !stream.id.author().equals(self) && validated.test(stream.id.topic())
                 ? stream.accepted
@@ -234,7 +234,7 @@ final class StreamTable {
     }
   }
 
-  private int countExpired(BatchLog log, long announced, long nowMs) {
+  private int countExpired(CachedBatches log, long announced, long nowMs) {
     for (int i = 0; i < log.size(); i++) {
       long retentionMs =
           log.last(i) == announced ? config.lastBatchRetentionMs() : config.retentionMs();
@@ -254,7 +254,7 @@ final class StreamTable {
     return bytes;
   }
 
-  private void account(OrderedStream stream, long change) {
+  private void account(NumberedStream stream, long change) {
     Source source = stream.source;
     stream.bytes += change;
     source.bytes += change;

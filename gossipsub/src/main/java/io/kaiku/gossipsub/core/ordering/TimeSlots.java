@@ -82,7 +82,7 @@ final class TimeSlots {
   }
 
   /** Adds the batch that has just become the head of its stream, unless there is no room. */
-  void add(OrderedStream stream, Batch batch, long nowMs) {
+  void add(NumberedStream stream, Batch batch, long nowMs) {
     Map<Long, Slot> slots =
         topics.computeIfAbsent(stream.id.topic(), unused -> new LinkedHashMap<>());
     long number = batch.header().timeMs() / SLOT_MS;

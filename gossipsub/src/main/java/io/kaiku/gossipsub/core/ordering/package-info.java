@@ -1,6 +1,6 @@
 /**
  * Ordered streams: per-publisher numbering, in-order delivery, gap repair, and plain copies for
- * peers without streams. {@link io.kaiku.gossipsub.core.ordering.OrderedDelivery} is the entry
+ * peers without streams. {@link io.kaiku.gossipsub.core.ordering.StreamDelivery} is the entry
  * point. Pure code; it reaches the router only through {@link
  * io.kaiku.gossipsub.core.ordering.RouterView}.
  *

@@ -53,7 +53,7 @@ public final class TestBatches {
     Identity identity = Identity.ed25519(Bytes.wrap(new byte[32]));
     var writer =
         new StreamWriter("orders", MessageAuthor.of(identity, 1L << 60), new SplittableRandom(1));
-    var log = new BatchLog();
+    var log = new CachedBatches();
     var pool = new PagePool();
     for (long nowMs = 1_800_000_000_000L; log.size() < 500; nowMs += 200) {
       writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.wrap(new byte[bytes])));

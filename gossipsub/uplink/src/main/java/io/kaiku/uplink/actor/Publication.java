@@ -17,9 +17,9 @@ import io.kaiku.shaping.Lease;
 import io.kaiku.uplink.actor.Destinations.Route;
 import io.kaiku.uplink.actor.Destinations.Way;
 import io.kaiku.uplink.core.UplinkFrame;
-import io.kaiku.uplink.core.UplinkRelay;
-import io.kaiku.uplink.core.UplinkRelay.Command;
 import io.kaiku.uplink.core.UplinkResponse.Status;
+import io.kaiku.uplink.core.UplinkServer;
+import io.kaiku.uplink.core.UplinkServer.Command;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
@@ -66,7 +66,8 @@ final class Publication implements Rebroadcaster.CopyObserver {
   }
 
   /**
-   * Blocks until the message is queued, and returns the stage of its {@link UplinkRelay.Completed}.
+   * Blocks until the message is queued, and returns the stage of its {@link
+   * UplinkServer.Completed}.
    */
   CompletionStage<Command> start() {
     context.keys.onStarted(number);
@@ -132,7 +133,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
                   isPlain -> {
                     if (isPlain) {
                       context.relay.accept(
-                          new UplinkRelay.Copied(context.uplink, number, acknowledged));
+                          new UplinkServer.Copied(context.uplink, number, acknowledged));
                     }
                   });
     }
@@ -205,6 +206,6 @@ final class Publication implements Rebroadcaster.CopyObserver {
 
   private Command completed(@Nullable Status status, String reason) {
     context.keys.onEnded(number, status == Status.CONFIRMED || status == Status.REJECTED);
-    return new UplinkRelay.Completed(context.uplink, number, status, reason);
+    return new UplinkServer.Completed(context.uplink, number, status, reason);
   }
 }

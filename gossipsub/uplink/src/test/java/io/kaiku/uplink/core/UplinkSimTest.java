@@ -93,7 +93,7 @@ class UplinkSimTest {
     final int[] confirmedBy = new int[RELAYS];
     long signedBytes;
     long sentBytes;
-    private final List<Consumer<UplinkRelay.Command>> relays = new ArrayList<>();
+    private final List<Consumer<UplinkServer.Command>> relays = new ArrayList<>();
     private final Consumer<UplinkClient.Command> client;
     private final PeerId device;
     private final int subscribers;
@@ -132,7 +132,7 @@ class UplinkSimTest {
         relays.add(
             net.child(
                 net.peer(index),
-                silent(new UplinkRelay(64 << 10)),
+                silent(new UplinkServer(64 << 10)),
                 event -> onRelayEvent(index, event)));
       }
       var devicePeer = net.add();
@@ -183,8 +183,8 @@ class UplinkSimTest {
     private boolean onClientEvent(UplinkClient.Event event) {
       switch (event) {
         case UplinkClient.Open(int relay) -> {
-          relays.get(relay).accept(new UplinkRelay.Opened(1));
-          relays.get(relay).accept(new UplinkRelay.Decided(1, null));
+          relays.get(relay).accept(new UplinkServer.Opened(1));
+          relays.get(relay).accept(new UplinkServer.Decided(1, null));
         }
         case UplinkClient.Send(int relay, long token, UplinkFrame frame) -> {
           Bytes message = frame.encode();
@@ -192,7 +192,7 @@ class UplinkSimTest {
           linkFreeMs = Math.max(linkFreeMs, net.nowMs()) + 1_000L * message.size() / bytesPerSecond;
           net.after(
               linkFreeMs - net.nowMs() + LATENCY_MS,
-              () -> relays.get(relay).accept(new UplinkRelay.Received(1, message)));
+              () -> relays.get(relay).accept(new UplinkServer.Received(1, message)));
         }
         case UplinkClient.Finished finished -> {
           assertThat(finished.status()).as(finished.reason()).isEqualTo(Status.CONFIRMED);
@@ -203,16 +203,16 @@ class UplinkSimTest {
       return true;
     }
 
-    private boolean onRelayEvent(int relay, UplinkRelay.Event event) {
+    private boolean onRelayEvent(int relay, UplinkServer.Event event) {
       switch (event) {
-        case UplinkRelay.Pace pace -> relays.get(relay).accept(new UplinkRelay.Paced(1));
-        case UplinkRelay.Publish(long uplink, long number, Bytes encoded) -> {
+        case UplinkServer.Pace pace -> relays.get(relay).accept(new UplinkServer.Paced(1));
+        case UplinkServer.Publish(long uplink, long number, Bytes encoded) -> {
           GossipMessage message = decode(encoded);
           numbers.get(relay).put(message.id(MessageIdFunction.ORIGIN), number);
           net.command(net.peer(relay), new GossipsubCommand.Publish(number, message));
-          relays.get(relay).accept(new UplinkRelay.Queued(1));
+          relays.get(relay).accept(new UplinkServer.Queued(1));
         }
-        case UplinkRelay.Respond respond ->
+        case UplinkServer.Respond respond ->
             net.after(
                 LATENCY_MS,
                 () -> {
@@ -220,7 +220,7 @@ class UplinkSimTest {
                     client.accept(new UplinkClient.Responded(relay, respond.response()));
                   }
                 });
-        case UplinkRelay.Released released -> throw new AssertionError(released);
+        case UplinkServer.Released released -> throw new AssertionError(released);
       }
       return true;
     }
@@ -234,7 +234,7 @@ class UplinkSimTest {
                     request.ticket(), GossipsubCommand.ValidationResult.ACCEPT));
         case GossipsubEvent.Delivered message -> delivered.get(peer).add(message.id());
         case GossipsubEvent.Published(long token, var result) ->
-            relays.get(peer).accept(new UplinkRelay.Completed(1, token, null, ""));
+            relays.get(peer).accept(new UplinkServer.Completed(1, token, null, ""));
         case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
         default -> {}
       }
@@ -249,7 +249,7 @@ class UplinkSimTest {
             relays
                 .get(relay)
                 .accept(
-                    new UplinkRelay.Copied(
+                    new UplinkServer.Copied(
                         1, Objects.requireNonNull(numbers.get(relay).get(id)), true));
             net.command(
                 net.peer(relay),

@@ -194,7 +194,7 @@ public final class Session {
   }
 
   /** Sends a message, and returns false if the subscription takes no more. */
-  public boolean deliver(Interest interest, Delivery message) {
+  public boolean deliver(Interest interest, ClientMessage message) {
     if (state != State.OPEN || interest.delivered >= interest.limit) {
       return false;
     }

@@ -5,8 +5,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
-import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.ProtocolParser;
 import io.kaiku.nats.core.Session;
@@ -298,7 +298,7 @@ final class Client implements Session.Host, Link.Listener {
   }
 
   /** Sends a message, and returns false if the subscription or the connection takes no more. */
-  boolean send(Session.Interest interest, Delivery message) {
+  boolean send(Session.Interest interest, ClientMessage message) {
     if (!isSlow && (outputBytes > MAX_OUTPUT_BYTES || gateway.clients.isOutputExhausted())) {
       isSlow = true;
       gateway.execute(this::dropAsSlow); // The caller may be iterating over its subscriptions.
@@ -325,14 +325,14 @@ final class Client implements Session.Host, Link.Listener {
   }
 
   /** Sends a message of the gateway to this client's subscriptions of its subject. */
-  void reply(Delivery message) {
+  void reply(ClientMessage message) {
     gateway.subscribers.of(this, message.subject()).forEach(subscriber -> subscriber.send(message));
   }
 
   /** Reports that a request has reached no responder, if the client has asked for that. */
   void replyNoResponders(String inbox) {
     if (session.options().wantsNoResponders() && !inbox.isEmpty()) {
-      reply(Delivery.of(inbox, HeaderBlock.ofStatus("503")));
+      reply(ClientMessage.of(inbox, HeaderBlock.ofStatus("503")));
     }
   }
 

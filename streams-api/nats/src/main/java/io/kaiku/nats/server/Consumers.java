@@ -8,8 +8,8 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
-import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.KaikuException;
@@ -354,7 +354,7 @@ final class Consumers {
   }
 
   private static void sendStatus(Client client, Command.Publish request, String status) {
-    client.reply(Delivery.of(request.reply(), HeaderBlock.ofStatus(status)));
+    client.reply(ClientMessage.of(request.reply(), HeaderBlock.ofStatus(status)));
   }
 
   /** Parses the body of a pull, which older clients leave empty or make a number. */
@@ -427,7 +427,7 @@ final class Consumers {
           Client.weightOf(message),
           (done, failure) -> {
             if (failure == null) {
-              client.reply(Delivery.of(message.reply(), Bytes.EMPTY));
+              client.reply(ClientMessage.of(message.reply(), Bytes.EMPTY));
             } else {
               client.replyNoResponders(message.reply());
             }

@@ -1,21 +1,21 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
 import io.kaiku.streams.bus.Message;
 
 /** A live event in the form in which clients get it. */
-record ConvertedEvent(Delivery message, HeaderBlock headers) {
+record ConvertedEvent(ClientMessage message, HeaderBlock headers) {
 
   static ConvertedEvent of(Message<Bytes> event) {
     return of(subjectOf(event), HeaderMapping.of(event).toBlock(event.service()), event.value());
   }
 
   static ConvertedEvent of(String subject, HeaderBlock headers, Bytes payload) {
-    return new ConvertedEvent(new Delivery(subject, "", headers.encode(), payload), headers);
+    return new ConvertedEvent(new ClientMessage(subject, "", headers.encode(), payload), headers);
   }
 
   /**
@@ -31,7 +31,7 @@ record ConvertedEvent(Delivery message, HeaderBlock headers) {
 
   ConvertedEvent with(Bytes payload) {
     return new ConvertedEvent(
-        new Delivery(message.subject(), "", message.headers(), payload), headers);
+        new ClientMessage(message.subject(), "", message.headers(), payload), headers);
   }
 
   /** Sends it, and returns false if the subscriber takes no more. */

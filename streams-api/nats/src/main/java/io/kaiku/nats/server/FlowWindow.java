@@ -1,7 +1,7 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.HeaderBlock;
 import java.util.function.Consumer;
 
@@ -23,13 +23,13 @@ final class FlowWindow {
     this.prefix = PREFIX + stream + "." + consumer + ".";
   }
 
-  void onSent(String inbox, int size, Consumer<Delivery> sender) {
+  void onSent(String inbox, int size, Consumer<ClientMessage> sender) {
     unconfirmedBytes += size;
     if (unconfirmedBytes >= WINDOW_BYTES && awaited.isEmpty()) {
       unconfirmedBytes = 0;
       awaited = prefix + ++requests;
       Bytes status = HeaderBlock.ofStatus("100 FlowControl Request").encode();
-      sender.accept(new Delivery(inbox, awaited, status, Bytes.EMPTY));
+      sender.accept(new ClientMessage(inbox, awaited, status, Bytes.EMPTY));
     }
   }
 

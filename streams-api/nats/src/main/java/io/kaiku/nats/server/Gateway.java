@@ -56,7 +56,7 @@ public final class Gateway {
   final Topics topics;
   final Subscribers subscribers;
   final Links links;
-  final Requests requests;
+  final RequestRouter requests;
   final Publications publications;
   final JetStream jetStream;
 
@@ -74,7 +74,7 @@ public final class Gateway {
     this.topics = new Topics(this);
     this.subscribers = new Subscribers(this);
     this.links = new Links(this);
-    this.requests = new Requests(this, config.services());
+    this.requests = new RequestRouter(this, config.services());
     this.publications = new Publications(this);
     this.jetStream = new JetStream(this);
     this.policyListener = access.onPolicyChanged(() -> execute(this::onPolicyChanged));

@@ -3,8 +3,8 @@ package io.kaiku.nats.server;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
-import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.Subjects;
 import java.util.List;
 import java.util.Locale;
@@ -61,7 +61,7 @@ final class JetStream {
           REQUEST_WEIGHT,
           (response, failure) ->
               client.reply(
-                  Delivery.of(
+                  ClientMessage.of(
                       message.reply(),
                       Json.encode(failure == null ? response : ApiError.of(failure).toJson()))));
     }

@@ -3,7 +3,7 @@ package io.kaiku.nats.server;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
-import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.bus.Message;
@@ -186,7 +186,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
             ? PullQueue.TOO_MANY
             : config.refusalOf(limits, pulls.size());
     if (refusal != null) {
-      client.reply(Delivery.of(inbox, HeaderBlock.ofStatus(refusal)));
+      client.reply(ClientMessage.of(inbox, HeaderBlock.ofStatus(refusal)));
     } else if (!subscribers.isEmpty()) {
       client.pulls++;
       pulls.add(new Receiver(subscribers.getFirst(), inbox), limits, usedMs);
@@ -214,7 +214,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     copies = subscribers.stream().filter(one -> !one.isQueued() && !bound.contains(one)).toList();
   }
 
-  private void send(Receiver receiver, Delivery message) {
+  private void send(Receiver receiver, ClientMessage message) {
     receiver.subscriber.send(message);
     for (Subscriber other : copies) {
       if (!isGone(other)) {
@@ -279,7 +279,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
             timeNanosOf(event) + (event.offset() == 0 ? salt : 0),
             pendingAfter(event));
     var message =
-        new Delivery(
+        new ClientMessage(
             ConvertedEvent.subjectOf(event),
             subject.text(),
             headersOf(event).encode(),
@@ -365,7 +365,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   public final void sendStatus(Receiver receiver, HeaderBlock status) {
     // Push clients would take it for a message. A subscription starts again by itself.
     if (!(config.isPush() && config.isStored())) {
-      send(receiver, Delivery.of(receiver.inbox, status));
+      send(receiver, ClientMessage.of(receiver.inbox, status));
     }
   }
 
@@ -375,7 +375,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
         HeaderBlock.ofStatus("100 Idle Heartbeat")
             .with("Nats-Last-Consumer", delivered)
             .with("Nats-Last-Stream", streamSequence);
-    send(receiver, Delivery.of(receiver.inbox, flow.addTo(heartbeat)));
+    send(receiver, ClientMessage.of(receiver.inbox, flow.addTo(heartbeat)));
   }
 
   @Override

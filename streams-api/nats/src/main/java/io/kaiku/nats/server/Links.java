@@ -10,7 +10,7 @@ import io.kaiku.services.Services;
 import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.ClientCall;
 import io.kaiku.services.call.ServerCall;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Collection;
 import java.util.HashMap;
@@ -93,9 +93,9 @@ final class Links {
   }
 
   private void link(boolean retries) {
-    List<Offer> offers = isClosed || services.isStopping() ? List.of() : calls.offers();
-    tried.keySet().retainAll(offers.stream().map(Offer::peer).collect(Collectors.toSet()));
-    for (Offer offer : offers) {
+    List<ServiceOffer> offers = isClosed || services.isStopping() ? List.of() : calls.offers();
+    tried.keySet().retainAll(offers.stream().map(ServiceOffer::peer).collect(Collectors.toSet()));
+    for (ServiceOffer offer : offers) {
       if (!called.containsKey(offer.peer())
           && (retries || !tried.containsKey(offer.peer()))
           && all.size() < MAX_LINKS) {
@@ -104,7 +104,7 @@ final class Links {
     }
   }
 
-  private GatewayLink call(Offer offer) {
+  private GatewayLink call(ServiceOffer offer) {
     var link = new GatewayLink(gateway, offer.peer(), this::onFrame);
     ClientCall call = calls.newCall(offer.peer());
     called.put(offer.peer(), link);

@@ -8,8 +8,8 @@ import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
-import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
@@ -97,7 +97,7 @@ final class Publications {
       gateway.jetStream.onMessage(client, message);
     } else if (known == null && !Subjects.isLiteral(subject)) {
       client.refuse(subject, "the subject is invalid, or has a wildcard");
-    } else if (Requests.isInbox(subject) || Requests.isReplyToken(subject)) {
+    } else if (RequestRouter.isInbox(subject) || RequestRouter.isReplyToken(subject)) {
       guard(client, message, headers -> gateway.requests.onReply(client, message, headers));
     } else if (gateway.topics.isListedFor(client)) {
       guard(client, message, headers -> route(client, message, headers, routeOf(subject)));
@@ -397,6 +397,6 @@ final class Publications {
   }
 
   private static void reply(Client client, Command.Publish request, JsonNode response) {
-    client.reply(Delivery.of(request.reply(), Json.encode(response)));
+    client.reply(ClientMessage.of(request.reply(), Json.encode(response)));
   }
 }

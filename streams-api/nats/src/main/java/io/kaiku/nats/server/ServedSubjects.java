@@ -72,7 +72,8 @@ final class ServedSubjects {
         Stream.concat(services.stream(), Stream.of(pattern).filter(this::isService))
             .filter(
                 subject ->
-                    Requests.NAME.matcher(subject).matches() && Subjects.matches(pattern, subject))
+                    RequestRouter.NAME.matcher(subject).matches()
+                        && Subjects.matches(pattern, subject))
             .filter(
                 subject ->
                     gateway.names.addressOf(subject).topic().equals(subscriber.address.topic()))
@@ -125,7 +126,8 @@ final class ServedSubjects {
     call.onCancelled(() -> reply.cancel(false));
     gateway.execute(() -> forward(subject, call.value(), headers, reply));
     try {
-      return reply.get(call.remaining().orElse(Requests.TIMEOUT).toMillis(), TimeUnit.MILLISECONDS);
+      return reply.get(
+          call.remaining().orElse(RequestRouter.TIMEOUT).toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw (CallException) Objects.requireNonNull(e.getCause());
     } catch (TimeoutException | CancellationException e) {

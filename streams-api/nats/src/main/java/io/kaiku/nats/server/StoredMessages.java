@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
-import io.kaiku.nats.core.Delivery;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
@@ -27,7 +27,7 @@ final class StoredMessages {
 
   ObjectNode get(Client client, String stream, ObjectNode request) {
     Message<Bytes> event = read(client, stream, request);
-    Delivery message = ConvertedEvent.of(event).message();
+    ClientMessage message = ConvertedEvent.of(event).message();
     ObjectNode response = Json.object();
     ObjectNode found =
         response
@@ -45,14 +45,14 @@ final class StoredMessages {
   }
 
   /** Its errors are statuses, because a client would mistake a JSON body for a stored message. */
-  Delivery getDirectly(Client client, String[] subject, Command.Publish request) {
+  ClientMessage getDirectly(Client client, String[] subject, Command.Publish request) {
     try {
       if (subject.length != 5) {
         throw ApiError.unsupported("the request option last_by_subj");
       }
       StreamApi.refuseStores(subject[4]);
       if (!streams.known(subject[4]).isSet("allow_direct")) {
-        return Delivery.of(request.reply(), HeaderBlock.ofStatus("503"));
+        return ClientMessage.of(request.reply(), HeaderBlock.ofStatus("503"));
       }
       Message<Bytes> event = read(client, subject[4], Json.parse(request.payload()));
       ConvertedEvent converted = ConvertedEvent.of(event);
@@ -63,11 +63,11 @@ final class StoredMessages {
               .with("Nats-Subject", converted.message().subject())
               .with("Nats-Sequence", event.offset())
               .with("Nats-Time-Stamp", timeOf(event));
-      return new Delivery(request.reply(), "", headers.encode(), event.value());
+      return new ClientMessage(request.reply(), "", headers.encode(), event.value());
     } catch (RuntimeException e) {
       ApiError error = ApiError.of(e);
       String status = error.isNotFound() ? "404 Message Not Found" : "501 " + error.getMessage();
-      return Delivery.of(request.reply(), HeaderBlock.ofStatus(status));
+      return ClientMessage.of(request.reply(), HeaderBlock.ofStatus(status));
     }
   }
 

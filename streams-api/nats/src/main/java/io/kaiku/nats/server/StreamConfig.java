@@ -74,7 +74,9 @@ final class StreamConfig {
   static List<String> topicsIn(ObjectNode request, TopicNames names) {
     List<String> subjects = request.path("subjects").valueStream().map(JsonNode::asText).toList();
     for (String subject : subjects) {
-      if (!Subjects.isPattern(subject) || Requests.isInbox(subject) || JetStream.owns(subject)) {
+      if (!Subjects.isPattern(subject)
+          || RequestRouter.isInbox(subject)
+          || JetStream.owns(subject)) {
         throw new ApiError(400, 10_052, "a stream cannot have the subject " + subject);
       } else if (Subjects.hasWildcard(names.addressOf(subject).topic())) {
         throw ApiError.unsupported("a wildcard as the first token of a stream's subject");

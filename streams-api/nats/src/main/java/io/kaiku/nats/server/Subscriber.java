@@ -2,7 +2,7 @@ package io.kaiku.nats.server;
 
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
-import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Session;
 import io.kaiku.nats.core.TopicNames;
@@ -52,7 +52,7 @@ final class Subscriber {
   }
 
   /** Sends a message, and returns false if it takes no more. */
-  boolean send(Delivery message) {
+  boolean send(ClientMessage message) {
     return client.send(interest, message);
   }
 
@@ -61,13 +61,13 @@ final class Subscriber {
    *
    * @param headers those of the message
    */
-  boolean sendEvent(Delivery message, HeaderBlock headers) {
+  boolean sendEvent(ClientMessage message, HeaderBlock headers) {
     long gap = missed;
     missed = 0;
     return send(
         gap == 0
             ? message
-            : new Delivery(
+            : new ClientMessage(
                 message.subject(),
                 "",
                 HeaderMapping.withMissed(headers, gap).encode(),

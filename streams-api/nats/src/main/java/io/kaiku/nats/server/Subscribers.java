@@ -27,7 +27,7 @@ final class Subscribers {
   private final SubjectIndex<Subscriber> index = new SubjectIndex<>();
   private final Map<Session.Interest, Subscriber> all = new LinkedHashMap<>();
   private final Map<String, TopicFeed> topics = new HashMap<>();
-  private final Map<List<String>, GroupFeed> groups = new HashMap<>();
+  private final Map<List<String>, QueueGroupFeed> groups = new HashMap<>();
 
   /** Rises with each change of the subscriptions to topics. */
   private long revision;
@@ -48,7 +48,8 @@ final class Subscribers {
     if (Subjects.hasWildcard(topic)) {
       refuse(subscriber, "the first token names a topic, and cannot be a wildcard");
       return;
-    } else if (Requests.isReplyToken(interest.pattern()) || JetStream.owns(interest.pattern())) {
+    } else if (RequestRouter.isReplyToken(interest.pattern())
+        || JetStream.owns(interest.pattern())) {
       refuse(subscriber, "the Kaiku gateway does not support subscriptions to its own subjects");
       return;
     }
@@ -67,7 +68,7 @@ final class Subscribers {
     patternTokens += tokens;
     all.put(interest, subscriber);
     index.add(interest.pattern(), subscriber);
-    if (!Requests.isInbox(topic)) {
+    if (!RequestRouter.isInbox(topic)) {
       try {
         connect(subscriber);
       } catch (KaikuException e) {
@@ -106,7 +107,7 @@ final class Subscribers {
       groups
           .computeIfAbsent(
               List.of(topic, queue),
-              key -> new GroupFeed(gateway, live, queue, () -> groups.remove(key)))
+              key -> new QueueGroupFeed(gateway, live, queue, () -> groups.remove(key)))
           .add(subscriber);
     } else {
       topics.computeIfAbsent(topic, name -> new TopicFeed(gateway, name)).add(subscriber);
@@ -147,13 +148,13 @@ final class Subscribers {
     subscriber.client.patternTokens -= tokens;
     patternTokens -= tokens;
     String topic = subscriber.address.topic();
-    revision += Requests.isInbox(topic) ? 0 : 1;
+    revision += RequestRouter.isInbox(topic) ? 0 : 1;
     CompletableFuture<?> left = gateway.requests.served.stopServingFor(subscriber);
     if (subscriber.isAnnounced) {
       left = CompletableFuture.allOf(left, gateway.links.count(subscriber, false));
     }
     if (subscriber.getsEvents && subscriber.isQueued()) {
-      GroupFeed group = Objects.requireNonNull(groups.get(List.of(topic, interest.queue())));
+      QueueGroupFeed group = Objects.requireNonNull(groups.get(List.of(topic, interest.queue())));
       left = CompletableFuture.allOf(left, group.remove(subscriber));
     } else if (subscriber.getsEvents) {
       topics.computeIfPresent(topic, (same, feed) -> feed.remove(subscriber) ? feed : null);
@@ -212,6 +213,6 @@ final class Subscribers {
   /** Returns a future that completes when all changes of queue groups have taken effect. */
   CompletableFuture<Void> groupsSettled() {
     return CompletableFuture.allOf(
-        groups.values().stream().map(GroupFeed::settled).toArray(CompletableFuture<?>[]::new));
+        groups.values().stream().map(QueueGroupFeed::settled).toArray(CompletableFuture<?>[]::new));
   }
 }

@@ -98,7 +98,7 @@ class SessionTest {
   void aSubscriptionEndsAtItsLimitAndOmitsHeadersForAClientWithout() {
     send("SUB a 7\r\nUNSUB 7 2\r\n");
     Session.Interest interest = server.interests.getFirst();
-    var message = new Delivery("a", "b", Bytes.utf8("NATS/1.0\r\n\r\n"), Bytes.utf8("hi"));
+    var message = new ClientMessage("a", "b", Bytes.utf8("NATS/1.0\r\n\r\n"), Bytes.utf8("hi"));
 
     assertThat(Stream.generate(() -> session.deliver(interest, message)).limit(3))
         .containsExactly(true, true, false);

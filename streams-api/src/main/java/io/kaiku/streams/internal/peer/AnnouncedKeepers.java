@@ -7,7 +7,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.services.actor.OfferIndex;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -110,7 +110,7 @@ final class AnnouncedKeepers {
     offers.observeUnchecked(this::onOffer);
   }
 
-  private void onOffer(Offer offer, @Nullable String service) {
+  private void onOffer(ServiceOffer offer, @Nullable String service) {
     for (String protocol : offer.services().keySet()) {
       if (protocol.startsWith(KEEPER_PREFIX) && !protocol.endsWith(ALL_SUFFIX)) {
         onAnnounced(protocol, offer.peer(), service);

@@ -6,7 +6,7 @@ import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.actor.DirectoryModule;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,11 +40,11 @@ final class DirectoryAnnouncements implements DurableModule.Announcements {
   public List<PeerId> providersIn(String dataCentre, Claim claim) {
     return directory.index().providersOf(claim).stream()
         .filter(offer -> offer.dataCentre().equals(dataCentre))
-        .map(Offer::peer)
+        .map(ServiceOffer::peer)
         .toList();
   }
 
-  private static Map<PeerId, List<Multiaddr>> addressesOf(List<Offer> offers) {
+  private static Map<PeerId, List<Multiaddr>> addressesOf(List<ServiceOffer> offers) {
     Map<PeerId, List<Multiaddr>> providers = new LinkedHashMap<>();
     offers.forEach(offer -> providers.put(offer.peer(), offer.addresses()));
     return providers;
@@ -58,7 +58,7 @@ final class DirectoryAnnouncements implements DurableModule.Announcements {
   @Override
   public @Nullable PeerId lastKeeperOf(String topic) {
     Claim claim = DurableModule.keeperOf(topic);
-    List<Offer> offers = directory.index().possibleProvidersOf(claim);
+    List<ServiceOffer> offers = directory.index().possibleProvidersOf(claim);
     return offers.isEmpty()
         ? keepers.onMissing(claim, directory.authorizer(), System.currentTimeMillis())
         : offers.getFirst().peer();

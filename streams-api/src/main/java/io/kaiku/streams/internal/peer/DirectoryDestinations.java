@@ -19,7 +19,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.services.actor.DirectoryModule;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.uplink.actor.Destinations;
 import io.kaiku.uplink.actor.Destinations.Way;
 import io.kaiku.uplink.actor.UplinkSettings;
@@ -122,7 +122,7 @@ public final class DirectoryDestinations implements Destinations {
   /** Returns null if the topic is not durable. */
   private @Nullable Route durableRouteOf(Running local, String topic) {
     Claim claim = DurableModule.keeperOf(topic);
-    List<Offer> offers = directory.index().possibleProvidersOf(claim);
+    List<ServiceOffer> offers = directory.index().possibleProvidersOf(claim);
     if (!offers.isEmpty()) {
       PeerId keeper = offers.getFirst().peer();
       keepers.onAnnounced(claim.protocol(), keeper, directory.authorizer().serviceOf(keeper));
@@ -179,7 +179,7 @@ public final class DirectoryDestinations implements Destinations {
 
   private List<PeerId> peersWith(String kind, String topic) {
     return directory.index().possibleProvidersOf(hintOf(kind, topic)).stream()
-        .map(Offer::peer)
+        .map(ServiceOffer::peer)
         .toList();
   }
 

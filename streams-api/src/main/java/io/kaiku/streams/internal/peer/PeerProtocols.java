@@ -9,8 +9,8 @@ import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
 import io.kaiku.discovery.rendezvous.actor.RendezvousSettings;
 import io.kaiku.discovery.standby.actor.SelfHealingModule;
 import io.kaiku.discovery.standby.actor.StandbySettings;
-import io.kaiku.discovery.standby.core.Role;
 import io.kaiku.discovery.standby.core.StandbyConfig;
+import io.kaiku.discovery.standby.core.StandbyRole;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
@@ -30,7 +30,7 @@ import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.actor.DirectoryModule;
-import io.kaiku.services.actor.GroupModule;
+import io.kaiku.services.actor.QueueGroupModule;
 import io.kaiku.shaping.TrafficControl;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.AddressParser;
@@ -38,7 +38,7 @@ import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.trust.TrustFiles;
 import io.kaiku.trust.TrustModule;
 import io.kaiku.uplink.actor.UplinkClientModule;
-import io.kaiku.uplink.actor.UplinkRelayModule;
+import io.kaiku.uplink.actor.UplinkServerModule;
 import io.kaiku.uplink.actor.UplinkSettings;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -75,7 +75,7 @@ public record PeerProtocols(
     SelfHealingModule selfHealing,
     DirectoryModule directory,
     Optional<SubscriberFinderModule> subscriberFinder,
-    GroupModule groups,
+    QueueGroupModule groups,
     DurableModule durable,
     Optional<ReportRouterModule> overlay,
     UplinkSettings uplink,
@@ -123,7 +123,7 @@ public record PeerProtocols(
                         name,
                         dht,
                         new ValidatorRegistry(namespaces, dht.openNamespaces()),
-                        name.isEmpty() && standby.roles().contains(Role.DHT))));
+                        name.isEmpty() && standby.roles().contains(StandbyRole.DHT))));
     MdnsSettings mdns = MdnsSettings.parse(kaiku.getConfig("mdns"));
     RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
     GossipsubSettings gossipsub =
@@ -150,7 +150,7 @@ public record PeerProtocols(
                 node.swarm().access().isOpen()),
             traffic,
             Optional.of(Duration.ofMillis(standby.drainMs()))
-                .filter(time -> standby.roles().contains(Role.RELAY)),
+                .filter(time -> standby.roles().contains(StandbyRole.RELAY)),
             identify::requestObservedAddress);
     var selfHealing =
         new SelfHealingModule(standby, StandbyServices.of(kaiku, nat.relayService(), dhts.get("")));
@@ -189,7 +189,7 @@ public record PeerProtocols(
                 ? Optional.of(
                     new SubscriberFinderModule(directory, peerExchange.exchange().targetDegree()))
                 : Optional.empty(),
-            new GroupModule(),
+            new QueueGroupModule(),
             durable,
             streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
             uplink,
@@ -231,7 +231,7 @@ public record PeerProtocols(
                   .toList(),
               gossipsub));
     } else if (uplink.serviceEnabled()) {
-      all.add(new UplinkRelayModule(uplink, gossipsub, traffic, destinations));
+      all.add(new UplinkServerModule(uplink, gossipsub, traffic, destinations));
     }
     if (!peerExchange.isEnabled()) {
       all.remove(peerExchange);

@@ -2,8 +2,8 @@ package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
 import io.kaiku.discovery.standby.actor.RoleService;
-import io.kaiku.discovery.standby.core.Role;
 import io.kaiku.discovery.standby.core.RoleState;
+import io.kaiku.discovery.standby.core.StandbyRole;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
@@ -22,12 +22,13 @@ final class StandbyServices {
   private StandbyServices() {}
 
   /** Returns the services of a peer, whose default DHT is null if it is disabled. */
-  static Map<Role, RoleService> of(
+  static Map<StandbyRole, RoleService> of(
       Config kaiku, RelayServiceModule relay, @Nullable KademliaModule dht) {
-    Map<Role, RoleService> services = new EnumMap<>(Role.class);
-    services.put(Role.RELAY, new Relay(relay, RelaySettings.parse(kaiku.getConfig("relay"))));
+    Map<StandbyRole, RoleService> services = new EnumMap<>(StandbyRole.class);
+    services.put(
+        StandbyRole.RELAY, new Relay(relay, RelaySettings.parse(kaiku.getConfig("relay"))));
     if (dht != null) {
-      services.put(Role.DHT, new DhtServer(dht));
+      services.put(StandbyRole.DHT, new DhtServer(dht));
     }
     return services;
   }

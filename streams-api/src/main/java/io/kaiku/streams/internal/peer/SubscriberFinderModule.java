@@ -12,7 +12,7 @@ import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.services.actor.DirectoryModule;
-import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.services.core.SubscriberFinder;
 import io.kaiku.services.core.SubscriberFinder.Changed;
 import io.kaiku.services.core.SubscriberFinder.Event;
@@ -105,7 +105,7 @@ public final class SubscriberFinderModule
     switch (event) {
       case SubscriberFinder.Announce(TopicFilter topics) ->
           directory.announceTopics(current.peer, topics);
-      case SubscriberFinder.Dialing(Offer offer) -> {
+      case SubscriberFinder.Dialing(ServiceOffer offer) -> {
         context.tools().counters().count("subscriber.dialed");
         // The dialer's back-off would outlast the publisher's cache.
         context.swarm().clearBackoff(offer.peer());
@@ -166,7 +166,7 @@ public final class SubscriberFinderModule
     }
 
     @Override
-    public Collection<Offer> offers() {
+    public Collection<ServiceOffer> offers() {
       return directory.index().subscribers();
     }
 

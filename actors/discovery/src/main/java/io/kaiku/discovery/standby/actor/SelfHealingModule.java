@@ -2,9 +2,7 @@ package io.kaiku.discovery.standby.actor;
 
 import io.kaiku.discovery.standby.core.Advert;
 import io.kaiku.discovery.standby.core.Reachability;
-import io.kaiku.discovery.standby.core.Role;
 import io.kaiku.discovery.standby.core.RoleState;
-import io.kaiku.discovery.standby.core.Roster;
 import io.kaiku.discovery.standby.core.SelfHealing;
 import io.kaiku.discovery.standby.core.SelfHealing.Command;
 import io.kaiku.discovery.standby.core.SelfHealing.Event;
@@ -12,6 +10,8 @@ import io.kaiku.discovery.standby.core.SelfHealing.Snapshot;
 import io.kaiku.discovery.standby.core.SelfHealing.Tick;
 import io.kaiku.discovery.standby.core.StandbyConfig;
 import io.kaiku.discovery.standby.core.StandbyMessage;
+import io.kaiku.discovery.standby.core.StandbyRole;
+import io.kaiku.discovery.standby.core.StandbyRoster;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.SiteAddress;
@@ -67,7 +67,7 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
   private record Seeds(boolean isConfigured, Set<PeerId> identified) {}
 
   private final StandbyConfig config;
-  private final Map<Role, RoleService> services;
+  private final Map<StandbyRole, RoleService> services;
   private volatile Snapshot snapshot = Snapshot.EMPTY;
   private volatile Seeds seeds = new Seeds(false, Set.of());
   private volatile @Nullable ActorAdapter adapter;
@@ -81,13 +81,13 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
    *
    * @param services the modules of the roles other than seed; a role without one is not offered
    */
-  public SelfHealingModule(StandbyConfig config, Map<Role, RoleService> services) {
-    this.config = config.withRoles(role -> role == Role.SEED || services.containsKey(role));
+  public SelfHealingModule(StandbyConfig config, Map<StandbyRole, RoleService> services) {
+    this.config = config.withRoles(role -> role == StandbyRole.SEED || services.containsKey(role));
     this.services = Map.copyOf(services);
   }
 
   /** Returns the roles that the local peer offers. */
-  public List<Role> roles() {
+  public List<StandbyRole> roles() {
     return config.roles();
   }
 
@@ -237,17 +237,18 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
 
     private void peerChanged(PeerState state) {
       PeerId peer = state.peer();
-      Set<Role> roles = EnumSet.noneOf(Role.class);
+      Set<StandbyRole> roles = EnumSet.noneOf(StandbyRole.class);
       if (state.connected()) {
         services.forEach(
             (role, service) -> {
-              boolean isUsable = role != Role.RELAY || !state.connections().getFirst().relayed();
+              boolean isUsable =
+                  role != StandbyRole.RELAY || !state.connections().getFirst().relayed();
               if (isUsable && context.swarm().announces(peer, service.protocol())) {
                 roles.add(role);
               }
             });
         if (seeds.identified.contains(peer)) {
-          roles.add(Role.SEED);
+          roles.add(StandbyRole.SEED);
         }
       }
       if (!roles.isEmpty()) {
@@ -270,9 +271,9 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
     }
 
     private SelfHealing.SetLocal describeSelf() {
-      Set<Role> reachable = EnumSet.noneOf(Role.class);
-      Set<Role> used = EnumSet.noneOf(Role.class);
-      Set<Role> dedicated = EnumSet.noneOf(Role.class);
+      Set<StandbyRole> reachable = EnumSet.noneOf(StandbyRole.class);
+      Set<StandbyRole> used = EnumSet.noneOf(StandbyRole.class);
+      Set<StandbyRole> dedicated = EnumSet.noneOf(StandbyRole.class);
       services.forEach(
           (role, service) -> {
             if (service.isUsed(self)) {
@@ -283,7 +284,7 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
             }
           });
       if (seeds.isConfigured) {
-        used.add(Role.SEED);
+        used.add(StandbyRole.SEED);
       }
       if (roles().isEmpty()) {
         return new SelfHealing.SetLocal(List.of(), reachable, used, dedicated);
@@ -304,11 +305,11 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
     private Snapshot load() {
       Notes datastore = context.tools().notes();
       long nowMs = context.tools().clock().nowMs();
-      List<Roster.Entry> stored = new ArrayList<>();
+      List<StandbyRoster.Entry> stored = new ArrayList<>();
       datastore.forEach(
           (key, envelope) -> {
             try {
-              stored.add(new Roster.Entry(Advert.open(envelope), envelope, nowMs));
+              stored.add(new StandbyRoster.Entry(Advert.open(envelope), envelope, nowMs));
             } catch (MalformedException e) {
               datastore.remove(key);
             }
@@ -349,7 +350,7 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
           apply(changed.role(), changed.to().state());
           report(changed);
         }
-        case Event.NewServer(Role role, PeerId server) ->
+        case Event.NewServer(StandbyRole role, PeerId server) ->
             service(role).ifPresent(service -> service.handOver(server));
         case Event.Dialing(PeerId peer, var addresses) -> {
           context
@@ -377,11 +378,11 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
       }
     }
 
-    private void apply(Role role, RoleState state) {
+    private void apply(StandbyRole role, RoleState state) {
       service(role).ifPresent(service -> service.apply(self, state));
     }
 
-    private Optional<RoleService> service(Role role) {
+    private Optional<RoleService> service(StandbyRole role) {
       return Optional.ofNullable(services.get(role));
     }
 
@@ -398,7 +399,7 @@ public final class SelfHealingModule implements ProtocolModule<Command> {
     }
 
     private void report(Event.StateChanged changed) {
-      Role role = changed.role();
+      StandbyRole role = changed.role();
       RoleState state = changed.to().state();
       if (state == RoleState.SERVING) {
         context.tools().counters().count("standby.takeover." + role.key());

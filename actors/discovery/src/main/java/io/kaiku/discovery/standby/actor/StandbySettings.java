@@ -2,8 +2,8 @@ package io.kaiku.discovery.standby.actor;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValueType;
-import io.kaiku.discovery.standby.core.Role;
 import io.kaiku.discovery.standby.core.StandbyConfig;
+import io.kaiku.discovery.standby.core.StandbyRole;
 import java.util.Arrays;
 import java.util.List;
 
@@ -22,7 +22,7 @@ public final class StandbySettings {
         standby.getValue("roles").valueType() == ConfigValueType.STRING
             ? List.of(standby.getString("roles").split(","))
             : standby.getStringList("roles");
-    List<Role> roles = names.stream().map(StandbySettings::role).distinct().toList();
+    List<StandbyRole> roles = names.stream().map(StandbySettings::role).distinct().toList();
     boolean isEnabled = standby.getBoolean("enabled");
     if (isEnabled && roles.isEmpty()) {
       throw new IllegalArgumentException(
@@ -38,8 +38,8 @@ public final class StandbySettings {
         standby.getDuration("drain-time").toMillis());
   }
 
-  private static Role role(String name) {
-    return Arrays.stream(Role.values())
+  private static StandbyRole role(String name) {
+    return Arrays.stream(StandbyRole.values())
         .filter(role -> role.key().equalsIgnoreCase(name.strip()))
         .findFirst()
         .orElseThrow(

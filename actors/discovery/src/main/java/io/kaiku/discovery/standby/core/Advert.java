@@ -25,7 +25,7 @@ import java.util.function.ToIntFunction;
 public record Advert(
     PeerId peer,
     String network,
-    Role role,
+    StandbyRole role,
     RoleState state,
     long seq,
     List<Multiaddr> addresses,
@@ -89,7 +89,7 @@ public record Advert(
     return new Advert(
         opened.signer(),
         payload.getNetwork(),
-        byCode("role", Role.values(), role -> role.code, payload.getRole()),
+        byCode("role", StandbyRole.values(), role -> role.code, payload.getRole()),
         byCode("state", RoleState.values(), state -> state.code, payload.getState()),
         payload.getSeq(),
         decode(payload.getAddressesList()),

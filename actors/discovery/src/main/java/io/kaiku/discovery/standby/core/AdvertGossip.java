@@ -25,8 +25,8 @@ final class AdvertGossip {
   private static final class Neighbour {
     final PeerId peer;
     final TokenBucket verifications;
-    final LinkedHashMap<Roster.Key, Roster.Entry> queue = new LinkedHashMap<>();
-    List<Roster.Entry> inFlight = List.of();
+    final LinkedHashMap<StandbyRoster.Key, StandbyRoster.Entry> queue = new LinkedHashMap<>();
+    List<StandbyRoster.Entry> inFlight = List.of();
 
     Neighbour(PeerId peer, long nowMs) {
       this.peer = peer;
@@ -34,12 +34,12 @@ final class AdvertGossip {
     }
   }
 
-  private final Roster roster;
+  private final StandbyRoster roster;
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private final Map<Long, Neighbour> requests = new LinkedHashMap<>();
   private long lastRequestId;
 
-  AdvertGossip(Roster roster) {
+  AdvertGossip(StandbyRoster roster) {
     this.roster = roster;
   }
 
@@ -70,7 +70,7 @@ final class AdvertGossip {
   }
 
   /** Queues an advert for all neighbours except its source. */
-  void forward(Roster.Entry entry, PeerId source) {
+  void forward(StandbyRoster.Entry entry, PeerId source) {
     for (Neighbour neighbour : neighbours.values()) {
       if (!neighbour.peer.equals(source)) {
         neighbour.queue.put(entry.key(), entry);
@@ -91,13 +91,13 @@ final class AdvertGossip {
     if (neighbour == null) {
       return;
     }
-    List<Roster.Entry> sent = neighbour.inFlight;
+    List<StandbyRoster.Entry> sent = neighbour.inFlight;
     neighbour.inFlight = List.of();
     if (isAccepted) {
       send(neighbour, nowMs, out);
     } else {
       sent.stream()
-          .filter(entry -> nowMs - entry.issuedMs() < Roster.TTL_MS)
+          .filter(entry -> nowMs - entry.issuedMs() < StandbyRoster.TTL_MS)
           .forEach(entry -> neighbour.queue.putIfAbsent(entry.key(), entry));
     }
   }
@@ -111,7 +111,7 @@ final class AdvertGossip {
     if (neighbour.queue.isEmpty() || !neighbour.inFlight.isEmpty()) {
       return;
     }
-    List<Roster.Entry> batch = new ArrayList<>();
+    List<StandbyRoster.Entry> batch = new ArrayList<>();
     while (batch.size() < StandbyMessage.MAX_ITEMS && !neighbour.queue.isEmpty()) {
       batch.add(neighbour.queue.pollFirstEntry().getValue());
     }

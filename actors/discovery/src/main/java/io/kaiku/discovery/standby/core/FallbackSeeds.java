@@ -17,15 +17,15 @@ final class FallbackSeeds {
   static final long TTL_MS = 24 * 3_600_000;
 
   /** The latest adverts, the oldest first. */
-  private final LinkedHashMap<PeerId, Roster.Entry> seeds = new LinkedHashMap<>();
+  private final LinkedHashMap<PeerId, StandbyRoster.Entry> seeds = new LinkedHashMap<>();
 
   /** Adds the advert of an earlier run. */
-  void restore(Roster.Entry entry) {
+  void restore(StandbyRoster.Entry entry) {
     seeds.putLast(entry.peer(), entry);
   }
 
   /** Applies a new advert for the seed role. */
-  void update(Roster.Entry entry, Outbox<?, ?, Event> out) {
+  void update(StandbyRoster.Entry entry, Outbox<?, ?, Event> out) {
     if (entry.advert().state() == RoleState.UNAVAILABLE) {
       remove(entry.peer(), out);
       return;
@@ -43,7 +43,7 @@ final class FallbackSeeds {
         .forEach(entry -> remove(entry.peer(), out));
   }
 
-  List<Roster.Entry> newestFirst() {
+  List<StandbyRoster.Entry> newestFirst() {
     return List.copyOf(seeds.reversed().values());
   }
 

@@ -27,7 +27,7 @@ final class OwnAdvert {
 
   /** Returns whether an advert must be issued for the current state. */
   boolean isDue(RoleState current, long nowMs) {
-    boolean isOutdated = hasNewAddresses || nowMs - issuedMs >= Roster.REFRESH_MS;
+    boolean isOutdated = hasNewAddresses || nowMs - issuedMs >= StandbyRoster.REFRESH_MS;
     return isRefuting || current != state || (isOutdated && current != RoleState.UNAVAILABLE);
   }
 

@@ -39,7 +39,7 @@ public enum Reachability {
   }
 
   /** Returns whether this is enough to take over a role. */
-  public boolean allows(Role role) {
-    return this == CONFIRMED || (this == ASSUMED && role != Role.RELAY);
+  public boolean allows(StandbyRole role) {
+    return this == CONFIRMED || (this == ASSUMED && role != StandbyRole.RELAY);
   }
 }

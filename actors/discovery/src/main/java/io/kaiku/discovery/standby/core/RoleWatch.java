@@ -23,9 +23,9 @@ final class RoleWatch {
   /** A reason to hand data over to a server, which applies once. */
   private record Occasion(PeerId standby, RoleState state, boolean hasDedicated) {}
 
-  final Role role;
+  final StandbyRole role;
   private final PeerId self;
-  private final Roster roster;
+  private final StandbyRoster roster;
   private final Set<PeerId> neighbours;
 
   /** The connected peers that announce the role's protocol, or that are configured as seeds. */
@@ -35,7 +35,7 @@ final class RoleWatch {
   private final TokenBucket handOvers = new TokenBucket(HAND_OVER_BURST, HAND_OVERS_PER_SECOND, 0);
   private Set<Occasion> occasions = new LinkedHashSet<>();
 
-  RoleWatch(Role role, PeerId self, Roster roster, Set<PeerId> neighbours) {
+  RoleWatch(StandbyRole role, PeerId self, StandbyRoster roster, Set<PeerId> neighbours) {
     this.role = role;
     this.self = self;
     this.roster = roster;
@@ -57,7 +57,7 @@ final class RoleWatch {
   /** Returns some of the dedicated servers. A configured seed is one, even if it is a standby. */
   List<PeerId> dedicated() {
     return servers.stream()
-        .filter(peer -> role == Role.SEED || !roster.contains(peer, role))
+        .filter(peer -> role == StandbyRole.SEED || !roster.contains(peer, role))
         .limit(MAX_REMEMBERED)
         .toList();
   }
@@ -72,7 +72,7 @@ final class RoleWatch {
   }
 
   /** Returns the adverts of other standbys in a state, the preferred one first. */
-  List<Roster.Entry> others(RoleState state) {
+  List<StandbyRoster.Entry> others(RoleState state) {
     return roster.inState(role, state).stream()
         .filter(entry -> !entry.peer().equals(self))
         .toList();
@@ -84,9 +84,10 @@ final class RoleWatch {
    * @param recentMs a standby that has taken over since then is expected to connect shortly
    */
   Election.View view(boolean isReachable, boolean mayTakeOver, long recentMs) {
-    List<Roster.Entry> claimed = others(RoleState.SERVING);
-    List<Roster.Entry> serving = claimed.stream().filter(entry -> serves(entry.peer())).toList();
-    List<Roster.Entry> candidates = others(RoleState.CANDIDATE);
+    List<StandbyRoster.Entry> claimed = others(RoleState.SERVING);
+    List<StandbyRoster.Entry> serving =
+        claimed.stream().filter(entry -> serves(entry.peer())).toList();
+    List<StandbyRoster.Entry> candidates = others(RoleState.CANDIDATE);
     int expected =
         (int)
             claimed.stream()
@@ -111,7 +112,7 @@ final class RoleWatch {
     List<PeerId> dedicated = dedicated();
     Set<Occasion> current = new LinkedHashSet<>();
     Set<PeerId> found = new LinkedHashSet<>();
-    for (Roster.Entry entry :
+    for (StandbyRoster.Entry entry :
         Stream.of(RoleState.SERVING, RoleState.DRAINING)
             .flatMap(state -> roster.inState(role, state).stream())
             .toList()) {
@@ -136,10 +137,10 @@ final class RoleWatch {
 
   /** Returns whether a standby is connected and serves. Every member can serve as a seed. */
   private boolean serves(PeerId standby) {
-    return (role == Role.SEED ? neighbours : servers).contains(standby);
+    return (role == StandbyRole.SEED ? neighbours : servers).contains(standby);
   }
 
-  private int countBetter(List<Roster.Entry> entries) {
+  private int countBetter(List<StandbyRoster.Entry> entries) {
     return (int) entries.stream().filter(entry -> entry.peer().compareTo(self) < 0).count();
   }
 }

@@ -43,11 +43,14 @@ public final class SelfHealing
    * @param dedicated the roles that it serves regardless of this protocol
    */
   public record SetLocal(
-      List<Multiaddr> addresses, Set<Role> reachable, Set<Role> used, Set<Role> dedicated)
+      List<Multiaddr> addresses,
+      Set<StandbyRole> reachable,
+      Set<StandbyRole> used,
+      Set<StandbyRole> dedicated)
       implements Command {}
 
   /** Replaces the roles that a remote peer serves, which are none once it has disconnected. */
-  public record SetServer(PeerId peer, Set<Role> roles) implements Command {}
+  public record SetServer(PeerId peer, Set<StandbyRole> roles) implements Command {}
 
   /** The periodic timer. */
   public record Tick() {}
@@ -55,10 +58,10 @@ public final class SelfHealing
   /** An output to the actor. */
   public sealed interface Event {
     /** The state of the local standby in a role has changed. */
-    record StateChanged(Role role, RoleState from, RoleStatus to) implements Event {}
+    record StateChanged(StandbyRole role, RoleState from, RoleStatus to) implements Event {}
 
     /** A server may lack the data that the local peer has stored with its predecessors. */
-    record NewServer(Role role, PeerId server) implements Event {}
+    record NewServer(StandbyRole role, PeerId server) implements Event {}
 
     /** Precedes a dial. The addresses must be added to the peerstore. */
     record Dialing(PeerId peer, List<Multiaddr> addresses) implements Event {}
@@ -101,10 +104,12 @@ public final class SelfHealing
    * @param fallbackSeeds the adverts of remembered standbys, the newest first
    */
   public record Snapshot(
-      Map<Role, RoleStatus> roles, List<Roster.Entry> adverts, List<Roster.Entry> fallbackSeeds) {
+      Map<StandbyRole, RoleStatus> roles,
+      List<StandbyRoster.Entry> adverts,
+      List<StandbyRoster.Entry> fallbackSeeds) {
     /** The state of a peer that knows no standby. */
     public static final Snapshot EMPTY =
-        new Snapshot(new EnumMap<>(Role.class), List.of(), List.of());
+        new Snapshot(new EnumMap<>(StandbyRole.class), List.of(), List.of());
   }
 
   private final StandbyConfig config;
@@ -112,14 +117,14 @@ public final class SelfHealing
   private final String network;
   private final Host host;
   private final RandomGenerator random;
-  private final Roster roster;
+  private final StandbyRoster roster;
   private final AdvertGossip gossip;
   private final FallbackSeeds fallbackSeeds = new FallbackSeeds();
   private final List<RoleWatch> watches;
   private final WantedPeers wanted = new WantedPeers(this::isConnected);
-  private final Map<Role, Election> elections = new EnumMap<>(Role.class);
-  private final Map<Role, RoleStatus> statuses = new EnumMap<>(Role.class);
-  private final Map<Role, OwnAdvert> ownAdverts = new EnumMap<>(Role.class);
+  private final Map<StandbyRole, Election> elections = new EnumMap<>(StandbyRole.class);
+  private final Map<StandbyRole, RoleStatus> statuses = new EnumMap<>(StandbyRole.class);
+  private final Map<StandbyRole, OwnAdvert> ownAdverts = new EnumMap<>(StandbyRole.class);
   private SetLocal local;
   private boolean isTicking;
 
@@ -143,20 +148,20 @@ public final class SelfHealing
     this.host = host;
     this.local = local;
     this.random = random;
-    this.roster = new Roster(config.takeoverMs());
+    this.roster = new StandbyRoster(config.takeoverMs());
     this.gossip = new AdvertGossip(roster);
     this.watches =
-        Arrays.stream(Role.values())
+        Arrays.stream(StandbyRole.values())
             .map(role -> new RoleWatch(role, self, roster, gossip.neighbours()))
             .toList();
-    for (Role role : config.roles()) {
+    for (StandbyRole role : config.roles()) {
       RoleStatus before = previous.roles.get(role);
       boolean wasActing = before != null && before.state.isActing();
       var election = new Election(config, wasActing, random);
       elections.put(role, election);
       statuses.put(role, new RoleStatus(election.state(), 0, false));
     }
-    for (Roster.Entry entry : previous.adverts) {
+    for (StandbyRoster.Entry entry : previous.adverts) {
       roster.offer(entry, entry.issuedMs());
       if (entry.peer().equals(self)) {
         ownAdvert(entry.advert().role()).received(entry.advert());
@@ -169,7 +174,7 @@ public final class SelfHealing
 
   /** Returns the current state. A role in which the local peer is a dedicated server is omitted. */
   public Snapshot snapshot() {
-    Map<Role, RoleStatus> roles = new EnumMap<>(statuses);
+    Map<StandbyRole, RoleStatus> roles = new EnumMap<>(statuses);
     roles
         .entrySet()
         .removeIf(
@@ -234,7 +239,7 @@ public final class SelfHealing
         if (advert.peer().equals(self)) {
           ownAdvert(advert.role()).received(advert);
         } else if (isOfThisNetwork(advert)) {
-          var entry = new Roster.Entry(advert, item.envelope(), nowMs - item.ageMs());
+          var entry = new StandbyRoster.Entry(advert, item.envelope(), nowMs - item.ageMs());
           isChanged |= accept(entry, from, nowMs, out);
         }
       } catch (MalformedException e) {
@@ -248,12 +253,12 @@ public final class SelfHealing
   }
 
   private boolean accept(
-      Roster.Entry entry, PeerId from, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
+      StandbyRoster.Entry entry, PeerId from, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
     if (!roster.offer(entry, nowMs)) {
       return false;
     }
     gossip.forward(entry, from);
-    if (entry.advert().role() == Role.SEED) {
+    if (entry.advert().role() == StandbyRole.SEED) {
       fallbackSeeds.update(entry, out);
     }
     return true;
@@ -263,7 +268,7 @@ public final class SelfHealing
     return network.isEmpty() || advert.network().isEmpty() || network.equals(advert.network());
   }
 
-  private OwnAdvert ownAdvert(Role role) {
+  private OwnAdvert ownAdvert(StandbyRole role) {
     return ownAdverts.computeIfAbsent(role, absent -> new OwnAdvert());
   }
 
@@ -280,7 +285,7 @@ public final class SelfHealing
     var advert =
         new Advert(
             self, network, watch.role, state, own.issue(state, nowMs), local.addresses, successors);
-    var entry = new Roster.Entry(advert, host.seal(advert), nowMs);
+    var entry = new StandbyRoster.Entry(advert, host.seal(advert), nowMs);
     roster.offer(entry, nowMs);
     gossip.forward(entry, self);
   }
@@ -309,7 +314,7 @@ public final class SelfHealing
 
   /** Advances the election of a role, if the local peer offers it, and returns its state. */
   private RoleState elect(RoleWatch watch, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
-    Role role = watch.role;
+    StandbyRole role = watch.role;
     Election election = elections.get(role);
     if (election == null) {
       return RoleState.UNAVAILABLE;
@@ -317,7 +322,7 @@ public final class SelfHealing
     boolean isReachable = local.reachable.contains(role) && !local.dedicated.contains(role);
     // A standby without any neighbour has probably lost its own network.
     boolean mayTakeOver =
-        !gossip.neighbours().isEmpty() && (role != Role.SEED || local.used.contains(role));
+        !gossip.neighbours().isEmpty() && (role != StandbyRole.SEED || local.used.contains(role));
     Election.View view = watch.view(isReachable, mayTakeOver, nowMs - config.takeoverMs());
     RoleState before = election.state();
     election.update(view, nowMs);
@@ -332,12 +337,13 @@ public final class SelfHealing
   /** Names the peers to which the local peer should be connected because of one role. */
   private void connect(
       RoleWatch watch, RoleState state, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
-    Role role = watch.role;
+    StandbyRole role = watch.role;
     List<PeerId> dedicated = watch.dedicated();
     boolean isStandby = state != RoleState.UNAVAILABLE;
     boolean isDedicated = local.dedicated.contains(role);
-    boolean isUnserved = dedicated.isEmpty() && (role == Role.SEED || local.used.contains(role));
-    List<Roster.Entry> standbys = new ArrayList<>();
+    boolean isUnserved =
+        dedicated.isEmpty() && (role == StandbyRole.SEED || local.used.contains(role));
+    List<StandbyRoster.Entry> standbys = new ArrayList<>();
     if (isStandby || isDedicated || isUnserved) {
       standbys.addAll(watch.others(RoleState.SERVING));
     }
@@ -347,7 +353,7 @@ public final class SelfHealing
     }
     standbys.forEach(entry -> want(entry, nowMs, out));
     if (isUnserved || (isStandby && dedicated.isEmpty())) {
-      for (Roster.Entry draining : watch.others(RoleState.DRAINING)) {
+      for (StandbyRoster.Entry draining : watch.others(RoleState.DRAINING)) {
         for (Advert.Successor successor : draining.advert().successors()) {
           if (!successor.peer().equals(self)) {
             wanted.want(successor.peer(), successor.addresses(), nowMs, out);
@@ -355,9 +361,9 @@ public final class SelfHealing
         }
       }
     }
-    if (role == Role.SEED && isUnserved) {
+    if (role == StandbyRole.SEED && isUnserved) {
       connectToFallbackSeeds(watch, nowMs, out);
-    } else if (role != Role.SEED && isStandby) {
+    } else if (role != StandbyRole.SEED && isStandby) {
       List<PeerId> remembered = watch.rememberDedicated();
       Stream<PeerId> watched =
           dedicated.size() < config.minServers()
@@ -373,23 +379,24 @@ public final class SelfHealing
    */
   private void connectToFallbackSeeds(
       RoleWatch watch, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
-    List<Roster.Entry> waiting = new ArrayList<>(watch.others(RoleState.CANDIDATE));
+    List<StandbyRoster.Entry> waiting = new ArrayList<>(watch.others(RoleState.CANDIDATE));
     waiting.addAll(watch.others(RoleState.READY));
     waiting.addAll(watch.others(RoleState.DRAINING));
-    waiting.sort(Comparator.comparing(Roster.Entry::peer));
-    Map<PeerId, Roster.Entry> ordered = new LinkedHashMap<>();
+    waiting.sort(Comparator.comparing(StandbyRoster.Entry::peer));
+    Map<PeerId, StandbyRoster.Entry> ordered = new LinkedHashMap<>();
     Stream.of(watch.others(RoleState.SERVING), waiting, fallbackSeeds.newestFirst())
         .flatMap(List::stream)
         .forEach(entry -> ordered.putIfAbsent(entry.peer(), entry));
     int found = 0;
-    for (Roster.Entry entry : ordered.values()) {
+    for (StandbyRoster.Entry entry : ordered.values()) {
       if (found < FALLBACK_CONNECTIONS && want(entry, nowMs, out)) {
         found++;
       }
     }
   }
 
-  private boolean want(Roster.Entry standby, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
+  private boolean want(
+      StandbyRoster.Entry standby, long nowMs, Outbox<StandbyMessage, Tick, Event> out) {
     return wanted.want(standby.peer(), standby.advert().addresses(), nowMs, out);
   }
 

@@ -10,7 +10,7 @@ import java.util.function.Predicate;
  * @param roles the roles that the local peer may take over; empty if it is not a standby
  */
 public record StandbyConfig(
-    List<Role> roles,
+    List<StandbyRole> roles,
     int minServers,
     int replacements,
     long takeoverMs,
@@ -30,7 +30,7 @@ public record StandbyConfig(
   }
 
   /** Returns these parameters with only the matching roles. */
-  public StandbyConfig withRoles(Predicate<Role> filter) {
+  public StandbyConfig withRoles(Predicate<StandbyRole> filter) {
     return new StandbyConfig(
         roles.stream().filter(filter).toList(),
         minServers,
@@ -46,9 +46,14 @@ public record StandbyConfig(
   }
 
   private static void requireCount(String key, int value) {
-    if (value < 1 || value > Roster.MAX_PER_STATE) {
+    if (value < 1 || value > StandbyRoster.MAX_PER_STATE) {
       throw new IllegalArgumentException(
-          "kaiku.standby." + key + " must be 1 to " + Roster.MAX_PER_STATE + ", not " + value);
+          "kaiku.standby."
+              + key
+              + " must be 1 to "
+              + StandbyRoster.MAX_PER_STATE
+              + ", not "
+              + value);
     }
   }
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks every transition of an election against its history of random observations. */
 class ElectionPropertyTest {
-  private static final StandbyConfig CONFIG = StandbyNetwork.config(List.of(Role.RELAY));
+  private static final StandbyConfig CONFIG = StandbyNetwork.config(List.of(StandbyRole.RELAY));
 
   @Test
   void everyTransitionIsJustifiedAndNoVacancyLasts() {

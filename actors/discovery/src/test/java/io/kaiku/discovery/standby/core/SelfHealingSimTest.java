@@ -47,7 +47,7 @@ class SelfHealingSimTest {
   }
 
   private void assertServing(int count) {
-    for (Role role : Role.values()) {
+    for (StandbyRole role : StandbyRole.values()) {
       assertThat(network.in(role, SERVING)).as("serving %s", role).hasSize(count);
     }
   }
@@ -71,7 +71,7 @@ class SelfHealingSimTest {
   void noStandbyServesWhileOneServerIsAlive() {
     start(1, 3, 2, 0);
     network.kill(servers.subList(0, 1));
-    run(Roster.TTL_MS + 60_000);
+    run(StandbyRoster.TTL_MS + 60_000);
 
     assertThat(network.changes).extracting(Change::state).containsOnly(READY);
     assertThat(clients.getLast().machine.snapshot().adverts()).as("refreshed").hasSize(9);
@@ -97,7 +97,7 @@ class SelfHealingSimTest {
     assertServing(REPLACEMENTS);
     run(CONNECTED_TARGET_MS - TAKEOVER_TARGET_MS);
 
-    for (Role role : Role.values()) {
+    for (StandbyRole role : StandbyRole.values()) {
       for (Node acting : network.in(role, SERVING)) {
         assertThat(acting.kind).isEqualTo(Kind.STANDBY);
         assertThat(clients).allMatch(client -> client.isConnectedTo(acting));
@@ -106,7 +106,7 @@ class SelfHealingSimTest {
       }
     }
     run(STEP_DOWN_MS + 5_000);
-    for (Role role : Role.values()) {
+    for (StandbyRole role : StandbyRole.values()) {
       assertThat(network.count(role, SERVING)).as("takeovers").isEqualTo(REPLACEMENTS);
       assertThat(network.count(role, DRAINING)).isZero();
     }
@@ -133,15 +133,15 @@ class SelfHealingSimTest {
           start(seed, 5, 3, 0);
           network.kill(servers);
           run(30_000);
-          List<Node> first = network.in(Role.RELAY, SERVING);
+          List<Node> first = network.in(StandbyRole.RELAY, SERVING);
           network.kill(first);
           run(TAKEOVER_TARGET_MS);
           assertServing(REPLACEMENTS);
 
-          List<Node> second = network.in(Role.RELAY, SERVING);
+          List<Node> second = network.in(StandbyRole.RELAY, SERVING);
           network.restart(first);
           run(2 * STEP_DOWN_MS);
-          assertThat(network.in(Role.RELAY, SERVING)).isEqualTo(second);
+          assertThat(network.in(StandbyRole.RELAY, SERVING)).isEqualTo(second);
           assertServing(REPLACEMENTS);
         });
   }
@@ -156,11 +156,11 @@ class SelfHealingSimTest {
     run(STEP_DOWN_MS - 1);
     assertServing(REPLACEMENTS);
     run(3_000);
-    assertThat(network.in(Role.RELAY, DRAINING)).hasSize(REPLACEMENTS);
+    assertThat(network.in(StandbyRole.RELAY, DRAINING)).hasSize(REPLACEMENTS);
     run(DRAIN_MS - 5_000);
-    assertThat(network.in(Role.RELAY, DRAINING)).hasSize(REPLACEMENTS);
+    assertThat(network.in(StandbyRole.RELAY, DRAINING)).hasSize(REPLACEMENTS);
     run(6_000);
-    for (Role role : Role.values()) {
+    for (StandbyRole role : StandbyRole.values()) {
       assertThat(network.in(role, READY)).isEqualTo(standbys);
     }
   }
@@ -174,11 +174,11 @@ class SelfHealingSimTest {
     network.sim.connect(server.peer, clients.getFirst().peer);
     run(STEP_DOWN_MS + 6_000);
 
-    assertThat(network.in(Role.RELAY, DRAINING)).hasSize(REPLACEMENTS);
-    assertThat(network.in(Role.SEED, SERVING)).hasSize(REPLACEMENTS);
+    assertThat(network.in(StandbyRole.RELAY, DRAINING)).hasSize(REPLACEMENTS);
+    assertThat(network.in(StandbyRole.SEED, SERVING)).hasSize(REPLACEMENTS);
     assertThat(clients).allMatch(client -> client.isConnectedTo(server));
     assertThat(clients.getLast().newServers)
-        .contains(new Event.NewServer(Role.DHT, server.peer.id()));
+        .contains(new Event.NewServer(StandbyRole.DHT, server.peer.id()));
   }
 
   @Test
@@ -190,9 +190,9 @@ class SelfHealingSimTest {
     network.kill(servers);
     run(60_000);
 
-    assertThat(network.count(Role.RELAY, SERVING)).isZero();
-    assertThat(network.count(Role.DHT, SERVING)).isZero();
-    assertThat(network.in(Role.SEED, SERVING)).hasSize(REPLACEMENTS);
+    assertThat(network.count(StandbyRole.RELAY, SERVING)).isZero();
+    assertThat(network.count(StandbyRole.DHT, SERVING)).isZero();
+    assertThat(network.in(StandbyRole.SEED, SERVING)).hasSize(REPLACEMENTS);
   }
 
   @Test
@@ -206,7 +206,7 @@ class SelfHealingSimTest {
       run(90_000);
     }
 
-    assertThat(network.count(Role.RELAY, DRAINING)).as("step-downs").isEqualTo(REPLACEMENTS);
+    assertThat(network.count(StandbyRole.RELAY, DRAINING)).as("step-downs").isEqualTo(REPLACEMENTS);
   }
 
   @Test
@@ -237,11 +237,11 @@ class SelfHealingSimTest {
     Node client = clients.getLast();
     network.kill(List.of(client));
     network.kill(servers);
-    run(Roster.TTL_MS + 1_000);
+    run(StandbyRoster.TTL_MS + 1_000);
     network.restart(List.of(client));
     run(3_000);
 
-    assertThat(network.in(Role.SEED, SERVING))
+    assertThat(network.in(StandbyRole.SEED, SERVING))
         .hasSize(REPLACEMENTS)
         .allMatch(client::isConnectedTo);
   }
@@ -255,7 +255,7 @@ class SelfHealingSimTest {
   private double requestsPerPeer(int standbyCount) {
     start(1, standbyCount, 100 - standbyCount, 4);
     long before = network.requests;
-    run(2 * Roster.REFRESH_MS);
+    run(2 * StandbyRoster.REFRESH_MS);
     return (network.requests - before) / 104.0;
   }
 
@@ -283,7 +283,7 @@ class SelfHealingSimTest {
         case 0 -> network.kill(servers);
         case 1 -> network.kill(one);
         case 2 -> network.restart(one);
-        case 3 -> network.kill(network.in(Role.RELAY, SERVING));
+        case 3 -> network.kill(network.in(StandbyRole.RELAY, SERVING));
         case 4 -> {
           network.sim.heal();
           network.sim.partition(peer -> peer.index() % modulus == 0);
@@ -301,7 +301,7 @@ class SelfHealingSimTest {
     assertServing(hasServer ? 0 : REPLACEMENTS);
     assertThat(network.changes).allMatch(change -> change.node().kind == Kind.STANDBY);
     int changes = network.changes.size();
-    run(Roster.REFRESH_MS);
+    run(StandbyRoster.REFRESH_MS);
     assertThat(network.changes).as("changes in a calm network").hasSize(changes);
   }
 }

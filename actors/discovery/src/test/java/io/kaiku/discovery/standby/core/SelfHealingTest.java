@@ -41,7 +41,9 @@ class SelfHealingTest {
 
   @Test
   void anAdvertOfAnotherNetworkIsNeitherKeptNorForwarded() {
-    receive(new Advert(STANDBY, "staging", Role.SEED, RoleState.SERVING, 1, List.of(), List.of()));
+    receive(
+        new Advert(
+            STANDBY, "staging", StandbyRole.SEED, RoleState.SERVING, 1, List.of(), List.of()));
 
     assertThat(machine.snapshot().adverts()).isEmpty();
     assertThat(machine.snapshot().fallbackSeeds()).isEmpty();
@@ -50,8 +52,8 @@ class SelfHealingTest {
 
   @Test
   void aRetractedAdvertIsNotAcceptedAgain() {
-    Advert serving = advert(STANDBY, Role.SEED, RoleState.SERVING, 1);
-    Advert retraction = advert(STANDBY, Role.SEED, RoleState.UNAVAILABLE, 2);
+    Advert serving = advert(STANDBY, StandbyRole.SEED, RoleState.SERVING, 1);
+    Advert retraction = advert(STANDBY, StandbyRole.SEED, RoleState.UNAVAILABLE, 2);
     receive(serving);
     receive(retraction);
     receive(serving);
@@ -63,22 +65,25 @@ class SelfHealingTest {
 
   @Test
   void aPeerThatIsNoLongerAStandbyRetractsItsOldAdvert() {
-    receive(advert(SELF, Role.RELAY, RoleState.SERVING, 5_000_000));
+    receive(advert(SELF, StandbyRole.RELAY, RoleState.SERVING, 5_000_000));
     tick();
 
-    assertThat(sent()).containsOnly(advert(SELF, Role.RELAY, RoleState.UNAVAILABLE, 5_000_001));
+    assertThat(sent())
+        .containsOnly(advert(SELF, StandbyRole.RELAY, RoleState.UNAVAILABLE, 5_000_001));
   }
 
   @Test
   void aStandbyKeepsServingWhenItsActorRestarts() {
     var serving = new SelfHealing.RoleStatus(RoleState.SERVING, 0, true);
     machine =
-        machine(List.of(Role.DHT), new Snapshot(Map.of(Role.DHT, serving), List.of(), List.of()));
+        machine(
+            List.of(StandbyRole.DHT),
+            new Snapshot(Map.of(StandbyRole.DHT, serving), List.of(), List.of()));
     connect(SOURCE);
     tick();
 
-    assertThat(machine.snapshot().roles()).containsEntry(Role.DHT, serving);
-    assertThat(sent()).containsExactly(advert(SELF, Role.DHT, RoleState.SERVING, nowMs));
+    assertThat(machine.snapshot().roles()).containsEntry(StandbyRole.DHT, serving);
+    assertThat(sent()).containsExactly(advert(SELF, StandbyRole.DHT, RoleState.SERVING, nowMs));
   }
 
   @Test
@@ -87,7 +92,7 @@ class SelfHealingTest {
     int accepted = 0;
     int seconds = 30;
     for (int i = 0; i < 100 * seconds; i++) {
-      Role role = List.of(Role.values()).get(random.nextInt(3));
+      StandbyRole role = List.of(StandbyRole.values()).get(random.nextInt(3));
       RoleState state = List.of(RoleState.values()).get(random.nextInt(5));
       accepted += receive(advert(SimPeer.numbered(10 + i), role, state, 1)).isBusy() ? 0 : 1;
       if (i % 100 == 99) {
@@ -96,7 +101,8 @@ class SelfHealingTest {
     }
 
     assertThat(accepted).isBetween(16 * seconds, 128 + 16 * seconds);
-    assertThat(machine.snapshot().adverts()).hasSizeLessThanOrEqualTo(12 * Roster.MAX_PER_STATE);
+    assertThat(machine.snapshot().adverts())
+        .hasSizeLessThanOrEqualTo(12 * StandbyRoster.MAX_PER_STATE);
     assertThat(machine.snapshot().fallbackSeeds()).hasSize(FallbackSeeds.MAX_SEEDS);
     assertThat(effects)
         .filteredOn(Out.Dial.class::isInstance)
@@ -105,10 +111,12 @@ class SelfHealingTest {
 
   @Test
   void aStandbyThatFlapsCausesFewHandOvers() {
-    handle(new In.Do<>(new SelfHealing.SetServer(STANDBY, Set.of(Role.DHT))), StandbyMessage.ACK);
+    handle(
+        new In.Do<>(new SelfHealing.SetServer(STANDBY, Set.of(StandbyRole.DHT))),
+        StandbyMessage.ACK);
     for (int second = 1; second < 120; second++) {
       RoleState state = second % 2 == 1 ? RoleState.SERVING : RoleState.READY;
-      receive(advert(STANDBY, Role.DHT, state, second));
+      receive(advert(STANDBY, StandbyRole.DHT, state, second));
       tick();
     }
     assertThat(handOvers()).isEqualTo(RoleWatch.HAND_OVER_BURST + 1);
@@ -123,7 +131,7 @@ class SelfHealingTest {
 
   @Test
   void anAdvertIsSentAgainIfTheNeighbourWasBusy() {
-    Advert advert = advert(STANDBY, Role.DHT, RoleState.READY, 1);
+    Advert advert = advert(STANDBY, StandbyRole.DHT, RoleState.READY, 1);
     var message = new StandbyMessage(List.of(new StandbyMessage.Item(host.seal(advert), 0)), false);
     handle(new In.Asked<>(SOURCE, 1, message), StandbyMessage.BUSY);
     tick();
@@ -148,22 +156,22 @@ class SelfHealingTest {
                 Reachability.of(List.of(own), Map.of(), true, true),
                 Reachability.of(List.of(own), Map.of(), false, false)))
         .containsOnly(Reachability.UNKNOWN);
-    assertThat(Reachability.ASSUMED.allows(Role.RELAY)).isFalse();
+    assertThat(Reachability.ASSUMED.allows(StandbyRole.RELAY)).isFalse();
   }
 
-  private SelfHealing machine(List<Role> roles, Snapshot previous) {
-    var all = EnumSet.allOf(Role.class);
+  private SelfHealing machine(List<StandbyRole> roles, Snapshot previous) {
+    var all = EnumSet.allOf(StandbyRole.class);
     return new SelfHealing(
         StandbyNetwork.config(roles),
         SELF,
         "shop",
         host,
-        new SelfHealing.SetLocal(List.of(), all, all, EnumSet.noneOf(Role.class)),
+        new SelfHealing.SetLocal(List.of(), all, all, EnumSet.noneOf(StandbyRole.class)),
         previous,
         new SplittableRandom(1));
   }
 
-  private static Advert advert(PeerId peer, Role role, RoleState state, long seq) {
+  private static Advert advert(PeerId peer, StandbyRole role, RoleState state, long seq) {
     return new Advert(peer, "shop", role, state, seq, List.of(), List.of());
   }
 
@@ -202,7 +210,7 @@ class SelfHealingTest {
   }
 
   private long handOvers() {
-    var handOver = new Out.Emit<>(new Event.NewServer(Role.DHT, STANDBY));
+    var handOver = new Out.Emit<>(new Event.NewServer(StandbyRole.DHT, STANDBY));
     return effects.stream().filter(handOver::equals).count();
   }
 

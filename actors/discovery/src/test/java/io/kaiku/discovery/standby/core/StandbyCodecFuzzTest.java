@@ -29,7 +29,7 @@ class StandbyCodecFuzzTest {
   private static Advert draining(List<Multiaddr> addresses) {
     var successors = Collections.nCopies(5, new Advert.Successor(KEY.peerId(), addresses));
     return new Advert(
-        KEY.peerId(), "shop", Role.RELAY, RoleState.DRAINING, 7, addresses, successors);
+        KEY.peerId(), "shop", StandbyRole.RELAY, RoleState.DRAINING, 7, addresses, successors);
   }
 
   @Test

@@ -43,11 +43,11 @@ final class StandbyNetwork implements SelfHealing.Host {
   }
 
   /** A change of a standby's state. */
-  record Change(long atMs, Node node, Role role, RoleState state) {}
+  record Change(long atMs, Node node, StandbyRole role, RoleState state) {}
 
   static final class Node {
     final Kind kind;
-    final Map<Role, RoleState> states = new EnumMap<>(Role.class);
+    final Map<StandbyRole, RoleState> states = new EnumMap<>(StandbyRole.class);
     final Map<PeerId, Bytes> stored = new LinkedHashMap<>();
     final List<Event.NewServer> newServers = new ArrayList<>();
     SimPeer<Command, StandbyMessage, Tick, Event> peer;
@@ -57,7 +57,7 @@ final class StandbyNetwork implements SelfHealing.Host {
       this.kind = kind;
     }
 
-    boolean is(Role role, RoleState state) {
+    boolean is(StandbyRole role, RoleState state) {
       return peer.alive() && states.get(role) == state;
     }
 
@@ -65,22 +65,22 @@ final class StandbyNetwork implements SelfHealing.Host {
       return peer.connectedTo(other.peer);
     }
 
-    private Set<Role> dedicated() {
+    private Set<StandbyRole> dedicated() {
       return kind == Kind.SERVER || kind == Kind.UNLISTED_SERVER
-          ? EnumSet.of(Role.RELAY, Role.DHT)
-          : EnumSet.noneOf(Role.class);
+          ? EnumSet.of(StandbyRole.RELAY, StandbyRole.DHT)
+          : EnumSet.noneOf(StandbyRole.class);
     }
 
-    private Set<Role> announced() {
-      Set<Role> roles = dedicated();
+    private Set<StandbyRole> announced() {
+      Set<StandbyRole> roles = dedicated();
       states.forEach(
           (role, state) -> {
-            if (state.isActing() && role != Role.SEED) {
+            if (state.isActing() && role != StandbyRole.SEED) {
               roles.add(role);
             }
           });
       if (kind == Kind.SERVER) {
-        roles.add(Role.SEED);
+        roles.add(StandbyRole.SEED);
       }
       return roles;
     }
@@ -113,7 +113,8 @@ final class StandbyNetwork implements SelfHealing.Host {
           if (in instanceof In.PeerUp<Command, StandbyMessage, Tick> up) {
             identify(nodes.get(peer.id()), nodes.get(up.peer()));
           } else if (in instanceof In.PeerDown<Command, StandbyMessage, Tick> down) {
-            sim.command(peer, new SelfHealing.SetServer(down.peer(), EnumSet.noneOf(Role.class)));
+            sim.command(
+                peer, new SelfHealing.SetServer(down.peer(), EnumSet.noneOf(StandbyRole.class)));
           } else if (in instanceof In.Asked) {
             requests++;
           }
@@ -121,7 +122,7 @@ final class StandbyNetwork implements SelfHealing.Host {
     sim.after(0, this::redialSeeds);
   }
 
-  static StandbyConfig config(List<Role> roles) {
+  static StandbyConfig config(List<StandbyRole> roles) {
     return new StandbyConfig(roles, 1, REPLACEMENTS, TAKEOVER_MS, STEP_DOWN_MS, DRAIN_MS);
   }
 
@@ -158,24 +159,24 @@ final class StandbyNetwork implements SelfHealing.Host {
     }
   }
 
-  List<Node> in(Role role, RoleState state) {
+  List<Node> in(StandbyRole role, RoleState state) {
     return nodes.values().stream().filter(node -> node.is(role, state)).toList();
   }
 
-  long count(Role role, RoleState state) {
+  long count(StandbyRole role, RoleState state) {
     return changes.stream().filter(change -> change.role == role && change.state == state).count();
   }
 
   private SelfHealing spawn(Node node, PeerId id) {
     node.states.clear();
     boolean isStandby = node.kind == Kind.STANDBY || node.kind == Kind.UNREACHABLE_STANDBY;
-    List<Roster.Entry> seeds =
+    List<StandbyRoster.Entry> seeds =
         node.stored.values().stream()
-            .map(envelope -> new Roster.Entry(open(envelope), envelope, sim.nowMs()))
+            .map(envelope -> new StandbyRoster.Entry(open(envelope), envelope, sim.nowMs()))
             .toList();
     node.machine =
         new SelfHealing(
-            config(isStandby ? List.of(Role.values()) : List.of()),
+            config(isStandby ? List.of(StandbyRole.values()) : List.of()),
             id,
             "",
             this,
@@ -188,14 +189,16 @@ final class StandbyNetwork implements SelfHealing.Host {
   private static SelfHealing.SetLocal describe(Node node) {
     return new SelfHealing.SetLocal(
         List.of(),
-        node.kind == Kind.STANDBY ? EnumSet.allOf(Role.class) : EnumSet.noneOf(Role.class),
-        EnumSet.allOf(Role.class),
+        node.kind == Kind.STANDBY
+            ? EnumSet.allOf(StandbyRole.class)
+            : EnumSet.noneOf(StandbyRole.class),
+        EnumSet.allOf(StandbyRole.class),
         node.dedicated());
   }
 
   private void onEvent(Node node, Event event) {
     switch (event) {
-      case Event.StateChanged(Role role, var from, var to) -> {
+      case Event.StateChanged(StandbyRole role, var from, var to) -> {
         node.states.put(role, to.state());
         changes.add(new Change(sim.nowMs(), node, role, to.state()));
         node.peer.neighbours().forEach(neighbour -> identify(nodes.get(neighbour), node));

@@ -34,7 +34,7 @@ public final class PortMappingModule
   private static final long TIMEOUT_MS = 30_000;
 
   private final boolean allowPrivate;
-  private final GatewayClient gateway = new GatewayClient();
+  private final RouterClient gateway = new RouterClient();
 
   /** Confines the gateway client to one virtual thread, which exits when it is idle. */
   private final ExecutorService executor =

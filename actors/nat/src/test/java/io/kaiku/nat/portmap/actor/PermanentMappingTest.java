@@ -55,7 +55,7 @@ class PermanentMappingTest {
     assertThat(newClient().map(List.of(tcp(CRASHED))).status()).isEqualTo("by UPnP, permanent");
     assertThat(table).containsOnlyKeys(CRASHED);
 
-    GatewayClient next = newClient();
+    RouterClient next = newClient();
     var unused = next.map(List.of(tcp(CURRENT)));
     assertThat(table).containsOnlyKeys(CURRENT);
 
@@ -97,11 +97,11 @@ class PermanentMappingTest {
     assertThat(Upnp.field(table.get(CURRENT), "NewLeaseDuration")).isEqualTo("1200");
   }
 
-  private GatewayClient newClient() {
+  private RouterClient newClient() {
     // The port of the crashed peer counts as free, even if another process happens to use it.
-    return new GatewayClient(
+    return new RouterClient(
         new InetSocketAddress(HOST, ssdp.getLocalPort()),
-        (host, port) -> port.equals(tcp(CRASHED)) || GatewayClient.isFree(host, port));
+        (host, port) -> port.equals(tcp(CRASHED)) || RouterClient.isFree(host, port));
   }
 
   private static Inside tcp(int port) {

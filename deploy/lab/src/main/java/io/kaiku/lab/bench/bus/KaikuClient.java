@@ -54,7 +54,7 @@ final class KaikuClient implements BusClient {
 
   @Override
   public boolean hasOnlyCircuits() {
-    return Circuits.carryAllRemoteTraffic(bus.peer());
+    return CircuitCheck.carryAllRemoteTraffic(bus.peer());
   }
 
   @Override

@@ -2,7 +2,7 @@ package io.kaiku.lab.bench.rpc;
 
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.lab.bench.bus.Circuits;
+import io.kaiku.lab.bench.bus.CircuitCheck;
 import io.kaiku.lab.bench.bus.ObserverSwitch;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
@@ -40,6 +40,6 @@ final class KaikuEcho implements EchoService {
 
   @Override
   public boolean hasOnlyCircuits() {
-    return Circuits.carryAllRemoteTraffic(bus.peer());
+    return CircuitCheck.carryAllRemoteTraffic(bus.peer());
   }
 }

@@ -66,7 +66,7 @@ final class Applier implements Sequencer.Output {
 
   /** Replaces the sequencer, and brings the store to the state of the new one. */
   void install(Sequencer sequencer) {
-    if (context.role() instanceof Role.Applying role) {
+    if (context.role() instanceof KeeperRole.Applying role) {
       role.sequencer = sequencer;
       context.checkpoints.reset();
       needsEnds = true;
@@ -166,8 +166,8 @@ final class Applier implements Sequencer.Output {
   /** Brings the store to the state of the sequencer, as far as there is space. */
   void settle() {
     Sequencer sequencer = context.sequencer();
-    Membership membership = context.membership;
-    if (sequencer == null || !(context.role() instanceof Role.Applying role)) {
+    StoredMembership membership = context.membership;
+    if (sequencer == null || !(context.role() instanceof KeeperRole.Applying role)) {
       return;
     }
     isBlocked = false;
@@ -185,7 +185,7 @@ final class Applier implements Sequencer.Output {
     }
   }
 
-  private void follow(Role.Applying role, Sequencer sequencer) {
+  private void follow(KeeperRole.Applying role, Sequencer sequencer) {
     String clash = context.catalogue.clashWith(sequencer);
     if (clash != null) {
       context.stop(
@@ -214,7 +214,7 @@ final class Applier implements Sequencer.Output {
    * that release 1.0 can still read its store.
    */
   private void saveRevision(Sequencer sequencer) {
-    Membership membership = context.membership;
+    StoredMembership membership = context.membership;
     membership.revision = sequencer.revision();
     if (context.system.exists() || !sequencer.entries().isEmpty()) {
       membership.roster = sequencer.roster();

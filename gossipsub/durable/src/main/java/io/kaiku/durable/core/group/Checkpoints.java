@@ -138,7 +138,7 @@ final class Checkpoints {
     if (latest == null || (synced.index() != latest.index && !save(latest))) {
       return;
     }
-    GroupLog log = context.role() instanceof Role.Member member ? member.log : null;
+    GroupLog log = context.role() instanceof KeeperRole.Member member ? member.log : null;
     if (log == null || isMajority(synced::equals)) {
       if (log != null) {
         log.saveSnapshot(latest.index, latest.tables);

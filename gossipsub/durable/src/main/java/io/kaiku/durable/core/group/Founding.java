@@ -64,7 +64,7 @@ final class Founding {
   static void record(GroupPlan plan, GroupContext context) {
     byte[] id = new byte[GroupLog.ID_BYTES];
     context.random.nextBytes(id);
-    Membership membership = context.membership;
+    StoredMembership membership = context.membership;
     membership.group = Bytes.wrap(id);
     membership.isFounding = true;
     GroupPlan alone =

@@ -54,7 +54,7 @@ final class GroupContext implements GroupView {
   final RandomGenerator random;
   final SystemTopic system;
   final Sluggishness pace;
-  final Membership membership;
+  final StoredMembership membership;
   final KeeperHost host;
   final OrderedTopics topics;
   final StoredCatalogue catalogue;
@@ -72,7 +72,7 @@ final class GroupContext implements GroupView {
   long clockMs;
 
   private final Map<String, Long> warnedMs = new HashMap<>();
-  private Role role = new Role.Waiting();
+  private KeeperRole role = new KeeperRole.Waiting();
 
   /** The last pulse of another keeper, and the topics that it has said are ordered by publisher. */
   record Contact(Pulse pulse, long heardMs, List<String> unordered) {}
@@ -152,17 +152,17 @@ final class GroupContext implements GroupView {
     host.beginStep(stepMs);
   }
 
-  Role role() {
+  KeeperRole role() {
     return role;
   }
 
   /** Begins to order topics alone. The tables must be installed next. */
   void becomeLone(long doubtUntilMs) {
-    role = new Role.Lone(self, doubtUntilMs);
+    role = new KeeperRole.Lone(self, doubtUntilMs);
   }
 
   void becomeOffline() {
-    role = new Role.Offline();
+    role = new KeeperRole.Offline();
   }
 
   /** Opens the log of the group that the membership names. */
@@ -173,38 +173,38 @@ final class GroupContext implements GroupView {
           "this keeper is a member of a keeper group, but " + config.whyNoLogs());
     }
     role =
-        new Role.Member(
+        new KeeperRole.Member(
             logs.open(membership.group, membership.isFounding, membership.mark.index()));
     checkpoints.reset();
   }
 
   /** Ends the service of the ordered topics, and leaves the log. The first cause counts. */
   void stop(String cause) {
-    Role before = role;
+    KeeperRole before = role;
     if (!isStopped()) {
-      role = new Role.Stopped(cause, before);
+      role = new KeeperRole.Stopped(cause, before);
       topics.halt(Refusal.STORE_FAILED);
     }
-    if (before instanceof Role.Member member) {
+    if (before instanceof KeeperRole.Member member) {
       member.log.close();
     }
   }
 
   boolean isStopped() {
-    return role instanceof Role.Stopped;
+    return role instanceof KeeperRole.Stopped;
   }
 
   /** Returns whether it is a lone keeper, or has stopped as one. */
   boolean isLone() {
-    return lastActiveRole() instanceof Role.Lone;
+    return lastActiveRole() instanceof KeeperRole.Lone;
   }
 
   boolean isInDoubt() {
-    return lastActiveRole() instanceof Role.Lone lone && lone.isInDoubt(nowMs);
+    return lastActiveRole() instanceof KeeperRole.Lone lone && lone.isInDoubt(nowMs);
   }
 
-  private Role lastActiveRole() {
-    return role instanceof Role.Stopped stopped ? stopped.before() : role;
+  private KeeperRole lastActiveRole() {
+    return role instanceof KeeperRole.Stopped stopped ? stopped.before() : role;
   }
 
   @Nullable Sequencer sequencer() {
@@ -323,27 +323,27 @@ final class GroupContext implements GroupView {
   /** Returns a {@link #problem} other than a missing right, or an empty string. */
   String fault() {
     return switch (role) {
-      case Role.Stopped stopped -> stopped.cause();
-      case Role.Waiting waiting -> config.logs() == null ? config.whyNoLogs() : "";
-      case Role.Lone lone when lone.isInDoubt(nowMs) -> lone.explainDoubt();
-      case Role.Member member when member.isRemoved -> "it has been removed from its group";
-      case Role.Member member
+      case KeeperRole.Stopped stopped -> stopped.cause();
+      case KeeperRole.Waiting waiting -> config.logs() == null ? config.whyNoLogs() : "";
+      case KeeperRole.Lone lone when lone.isInDoubt(nowMs) -> lone.explainDoubt();
+      case KeeperRole.Member member when member.isRemoved -> "it has been removed from its group";
+      case KeeperRole.Member member
           when member.leader == null
               && membership.mark.index() > 0
               && member.log.condition() == GroupLog.Condition.BLANK ->
           MemberHealth.NO_VOTE;
-      case Role.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
-      case Role.Member member when pace.isSluggish() && member.log.failure().isEmpty() ->
+      case KeeperRole.Applying any when topics.unwrittenBytes() > 0 -> Refusal.DISK_FULL.text();
+      case KeeperRole.Member member when pace.isSluggish() && member.log.failure().isEmpty() ->
           "it is very slow; check its disk, its database and its processor";
-      case Role.Member member ->
+      case KeeperRole.Member member ->
           member.log.failure().orElse(member.isLowOnSpace() ? MemberHealth.LOW_ON_SPACE : "");
-      case Role.Applying working -> "";
+      case KeeperRole.Applying working -> "";
     };
   }
 
   @Override
   public @Nullable Refusal refusal() {
-    if (!(role instanceof Role.Member member)) {
+    if (!(role instanceof KeeperRole.Member member)) {
       return null;
     }
     if (member.log.failure().isPresent()) {
@@ -386,7 +386,8 @@ final class GroupContext implements GroupView {
   public long deletableBeforeMs(long horizonMs) {
     // Until the ends of the streams are known, a deletion could not record what has expired.
     // A log without space cannot tell them, but the horizon then comes from keepers that know them.
-    return storedRevision() == 0 && !(role instanceof Role.Member member && member.log.isFull())
+    return storedRevision() == 0
+            && !(role instanceof KeeperRole.Member member && member.log.isFull())
         ? 0
         : checkpoints.deletableBeforeMs(horizonMs);
   }
@@ -416,7 +417,7 @@ final class GroupContext implements GroupView {
   @Override
   public void onProgress() {
     progressListener.run();
-    if (role instanceof Role.Member member) {
+    if (role instanceof KeeperRole.Member member) {
       member.log.keepAlive();
     }
   }

@@ -71,7 +71,7 @@ public final class KeeperPeer
   private final GroupContext context;
   private final Proposer proposer;
   private final Barriers barriers;
-  private final Admission admission;
+  private final BatchAdmission admission;
   private final Applier applier;
   private final Pulses pulses;
   private final Conversion conversion;
@@ -116,14 +116,14 @@ public final class KeeperPeer
     context = new GroupContext(topics, config, store, random, nowMs);
     proposer = new Proposer(context);
     barriers = new Barriers(context, proposer);
-    admission = new Admission(context, proposer);
+    admission = new BatchAdmission(context, proposer);
     exchange = new SiteExchange(context, proposer);
     applier = new Applier(context, admission::onResult, exchange::onRecord);
     pulses = new Pulses(context, proposer, barriers);
     conversion = new Conversion(context, barriers);
     reconfiguration = new Reconfiguration(context, barriers);
     server = new CatalogueServer(context, proposer, barriers, conversion, reconfiguration);
-    Membership membership = context.membership;
+    StoredMembership membership = context.membership;
     if (!membership.divergence.isEmpty()) {
       context.stop(membership.divergence);
       context.emit(Envelope.GROUP, new KeeperEvent.Loss(membership.divergence));
@@ -239,7 +239,9 @@ public final class KeeperPeer
       }
       case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
       case Locate request
-          when isOrdered && request.start().needsEnd() && context.role() instanceof Role.Member ->
+          when isOrdered
+              && request.start().needsEnd()
+              && context.role() instanceof KeeperRole.Member ->
           barriers.awaitFor(
               from, List.of(topic, from, request), () -> deliver(topic, from, request));
       default -> {
@@ -311,7 +313,7 @@ public final class KeeperPeer
    */
   private void updateHalt() {
     if (!context.isStopped()) {
-      boolean isRemoved = context.role() instanceof Role.Member member && member.isRemoved;
+      boolean isRemoved = context.role() instanceof KeeperRole.Member member && member.isRemoved;
       context.topics.halt(isRemoved || context.roster() == null ? Refusal.RETIRED : null);
     }
   }
@@ -327,7 +329,7 @@ public final class KeeperPeer
       proposer.add(new LogCommand.Barrier(0)); // Event IDs expire only with an entry.
     }
     reportTrouble();
-    if (context.role() instanceof Role.Member) {
+    if (context.role() instanceof KeeperRole.Member) {
       context.topics.flushWritten();
       applier.saveMark();
     }
@@ -355,7 +357,7 @@ public final class KeeperPeer
   }
 
   private void round() {
-    if (context.role() instanceof Role.Member member) {
+    if (context.role() instanceof KeeperRole.Member member) {
       applyCommitted(member);
     }
     if (context.isStopped()) {
@@ -371,7 +373,7 @@ public final class KeeperPeer
     }
     if (context.isLone()) {
       commitAlone(Objects.requireNonNull(context.sequencer()));
-    } else if (context.role() instanceof Role.Member member
+    } else if (context.role() instanceof KeeperRole.Member member
         && member.leader != null
         && context.leads()) {
       if (context.sequencer() == null && context.membership.isFounding && proposer.isIdle()) {
@@ -402,7 +404,7 @@ public final class KeeperPeer
     }
   }
 
-  private void applyCommitted(Role.Member member) {
+  private void applyCommitted(KeeperRole.Member member) {
     member.log.keepAlive();
     int bytes = 0;
     try {
@@ -419,7 +421,8 @@ public final class KeeperPeer
     }
   }
 
-  private void onLogEvent(Role.Member member, GroupLog.Event event) throws MalformedException {
+  private void onLogEvent(KeeperRole.Member member, GroupLog.Event event)
+      throws MalformedException {
     switch (event) {
       case GroupLog.Committed committed -> {
         boolean hadTables = context.sequencer() != null;
@@ -441,7 +444,7 @@ public final class KeeperPeer
     }
   }
 
-  private void onLeader(Role.Member member, @Nullable Leadership leader) {
+  private void onLeader(KeeperRole.Member member, @Nullable Leadership leader) {
     if (!Objects.equals(leader, member.leader)) {
       member.leader = leader;
       proposer.onLeaderChanged();
@@ -520,7 +523,7 @@ public final class KeeperPeer
 
   /** Returns why its group's log does not respond, if that is so. */
   public Optional<String> hang() {
-    return context.role() instanceof Role.Member member
+    return context.role() instanceof KeeperRole.Member member
             && member.log.condition() == GroupLog.Condition.HUNG
         ? member.log.failure()
         : Optional.empty();

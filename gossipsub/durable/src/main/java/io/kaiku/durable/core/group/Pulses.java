@@ -74,10 +74,10 @@ final class Pulses {
         .filter(
             keeper ->
                 context.pulseOf(keeper) != null
-                    && (context.role() instanceof Role.Waiting || isLeader(keeper)))
+                    && (context.role() instanceof KeeperRole.Waiting || isLeader(keeper)))
         .forEach(others::add);
     others.remove(context.self);
-    if (context.role() instanceof Role.Member member) {
+    if (context.role() instanceof KeeperRole.Member member) {
       member.log.allow(others);
       if (others.stream().anyMatch(context::isPresent)
           && others.stream().noneMatch(context.config::mayRecruit)) {
@@ -157,7 +157,7 @@ final class Pulses {
         new Announce(
             new Pulse(
                 group,
-                context.role() instanceof Role.Member member ? member.log.replica() : 0,
+                context.role() instanceof KeeperRole.Member member ? member.log.replica() : 0,
                 LogEntry.VERSION,
                 context.clockMs,
                 context.status(),
@@ -177,7 +177,7 @@ final class Pulses {
   }
 
   void onPulse(PeerId from, Pulse pulse) {
-    Membership membership = context.membership;
+    StoredMembership membership = context.membership;
     boolean isSameGroup = membership.isMember() && pulse.group().equals(membership.group);
     boolean isAnswer =
         pulse.verdict() == Pulse.Verdict.SUPERSEDED || pulse.verdict() == Pulse.Verdict.REMOVED;
@@ -194,13 +194,13 @@ final class Pulses {
     }
     boolean isWanted = pulse.verdict() == Pulse.Verdict.WANTED;
     switch (context.role()) {
-      case Role.Member member when isSameGroup -> {
+      case KeeperRole.Member member when isSameGroup -> {
         onVerdict(member, from, pulse);
         serve(from, pulse);
       }
-      case Role.Lone lone when isWanted && !pulse.group().equals(membership.formerGroup) ->
+      case KeeperRole.Lone lone when isWanted && !pulse.group().equals(membership.formerGroup) ->
           onClaimed(lone, from);
-      case Role.Waiting waiting when isWanted -> join(pulse.group(), from);
+      case KeeperRole.Waiting waiting when isWanted -> join(pulse.group(), from);
       default -> {}
     }
   }
@@ -208,7 +208,7 @@ final class Pulses {
   /** Without a leader, a member cannot know which keepers have joined since. */
   private boolean listensTo(PeerId keeper) {
     boolean hasOtherLeader =
-        context.role() instanceof Role.Member member
+        context.role() instanceof KeeperRole.Member member
             && member.leader != null
             && !member.leader.peer().equals(keeper);
     return context.isFellow(keeper)
@@ -231,7 +231,7 @@ final class Pulses {
    * Suspends the ordered topics of a lone keeper that a group's leader counts as a member. The
    * suspension outlasts an election in that group, and the next start also begins suspended.
    */
-  private void onClaimed(Role.Lone lone, PeerId leader) {
+  private void onClaimed(KeeperRole.Lone lone, PeerId leader) {
     lone.onClaimed(leader, context.nowMs + FORGET_MS);
     context.warn(Envelope.GROUP, context.problem());
     if (!context.membership.isReplaced) {
@@ -274,7 +274,7 @@ final class Pulses {
     }
   }
 
-  private void onVerdict(Role.Member member, PeerId from, Pulse pulse) {
+  private void onVerdict(KeeperRole.Member member, PeerId from, Pulse pulse) {
     switch (pulse.verdict()) {
       case WANTED -> {
         member.isRemoved = false;

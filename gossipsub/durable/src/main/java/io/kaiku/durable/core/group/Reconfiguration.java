@@ -70,7 +70,7 @@ final class Reconfiguration {
 
     Sequencer sequencer = context.leading();
     if (sequencer == null
-        || !(context.role() instanceof Role.Member member)
+        || !(context.role() instanceof KeeperRole.Member member)
         || context.voters().isEmpty()) {
       handOver.cancel();
       return;
@@ -139,7 +139,8 @@ final class Reconfiguration {
    * member has copied them.
    */
   private boolean mayFollow(Roster actual, Roster roster) {
-    PeerId first = context.role() instanceof Role.Member member ? member.formerSoleVoter : null;
+    PeerId first =
+        context.role() instanceof KeeperRole.Member member ? member.formerSoleVoter : null;
     return first == null
         || roster.members().size() != 2
         || actual.members().size() != 3
@@ -228,7 +229,7 @@ final class Reconfiguration {
   }
 
   private List<GroupLog.Voter> listeners() {
-    return context.role() instanceof Role.Member member ? member.listeners : List.of();
+    return context.role() instanceof KeeperRole.Member member ? member.listeners : List.of();
   }
 
   private Step change(

@@ -106,7 +106,7 @@ public final class StoppedKeeper {
     }
     // Which member it is does not matter, because its next start replaces the roster.
     GroupContext context = open(store, roster.members().firstEntry().getKey(), random, clockMs);
-    Membership membership = context.membership;
+    StoredMembership membership = context.membership;
     if (membership.divergence.isEmpty()) {
       applyAll(context, log);
     }

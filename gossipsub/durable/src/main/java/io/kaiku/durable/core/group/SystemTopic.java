@@ -18,36 +18,36 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The topic {@link Envelope#GROUP} of a store, which exists once the keeper has a catalogue or a
- * group. Its state is the {@link Membership}. Each of its streams is a checkpoint: a copy of the
- * membership, the parts of the tables, and an empty batch as the end.
+ * group. Its state is the {@link StoredMembership}. Each of its streams is a checkpoint: a copy of
+ * the membership, the parts of the tables, and an empty batch as the end.
  */
 final class SystemTopic {
   private static final Bytes KEY = Bytes.fromHex("20");
   private static final int PART_BYTES = 256 << 10;
 
-  final Membership membership;
+  final StoredMembership membership;
   private final EventStore store;
   private boolean exists;
 
   SystemTopic(EventStore store) {
     this.store = store;
     this.exists = store.topics().contains(Envelope.GROUP);
-    this.membership = exists ? readMembership() : new Membership();
+    this.membership = exists ? readMembership() : new StoredMembership();
   }
 
   boolean exists() {
     return exists;
   }
 
-  private Membership readMembership() {
-    var latest = new Membership();
+  private StoredMembership readMembership() {
+    var latest = new StoredMembership();
     try {
       Bytes state = topic().state().get(KEY);
-      latest = state == null ? latest : Membership.decode(state);
+      latest = state == null ? latest : StoredMembership.decode(state);
       for (StreamId checkpoint : topic().streams()) {
         StoredBatch copy =
             serialOf(checkpoint) > latest.serial ? topic().read(checkpoint, 1) : null;
-        latest = copy == null ? latest : Membership.decode(copy.body());
+        latest = copy == null ? latest : StoredMembership.decode(copy.body());
         latest.serial = Math.max(latest.serial, serialOf(checkpoint));
       }
     } catch (MalformedException | InvalidProtocolBufferException e) {

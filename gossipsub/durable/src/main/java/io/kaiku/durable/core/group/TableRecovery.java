@@ -63,7 +63,7 @@ final class TableRecovery {
 
   /** Returns the tables with which this keeper begins a log as its only member. */
   static Sequencer recover(GroupContext context) {
-    Membership membership = context.membership;
+    StoredMembership membership = context.membership;
     GroupPlan alone = GroupPlan.of(context.config.self(), context.config.dataCentre());
     Roster roster = membership.roster;
     if (membership.isReplaced

@@ -341,7 +341,7 @@ public final class OrderedTopics {
     }
   }
 
-  private RecordWriter recordsOf(String topic) {
+  private TopicWriter recordsOf(String topic) {
     return Objects.requireNonNull(host.byTopic.get(topic)).records;
   }
 }

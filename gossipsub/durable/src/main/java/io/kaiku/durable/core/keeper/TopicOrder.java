@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TopicOrder implements Order {
   final Keeper keeper;
-  final RecordWriter records;
+  final TopicWriter records;
   final PreSiteClients preSiteClients = new PreSiteClients();
 
   private final KeeperContext context;
@@ -43,7 +43,7 @@ final class TopicOrder implements Order {
     context = new KeeperContext(config, host, this);
     streams = new StreamIndex(context);
     keeper = new Keeper(config, context, context.load(), streams, host);
-    records = new RecordWriter(context, streams, keeper.appender, group);
+    records = new TopicWriter(context, streams, keeper.appender, group);
   }
 
   @Override

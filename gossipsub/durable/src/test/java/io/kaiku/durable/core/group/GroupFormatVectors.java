@@ -96,7 +96,7 @@ class GroupFormatVectors {
 
   @Test
   void aMembershipIsEncodedAndDecodedAsReleased() throws Exception {
-    var membership = new Membership();
+    var membership = new StoredMembership();
     membership.serial = 1;
     membership.group = GROUP;
     membership.isFounding = true;
@@ -111,7 +111,7 @@ class GroupFormatVectors {
     Bytes encoded = Bytes.fromHex(Files.readString(VECTORS.resolve("membership.hex")).strip());
 
     assertThat(membership.encode()).isEqualTo(encoded);
-    assertThat(Membership.decode(encoded).encode()).isEqualTo(encoded);
+    assertThat(StoredMembership.decode(encoded).encode()).isEqualTo(encoded);
   }
 
   private static Map<String, Envelope> messages() {

@@ -1,0 +1,17 @@
+package io.kaiku.app.cli;
+
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** A command that only has subcommands. */
+public abstract class ParentCommand implements Runnable {
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  @Override
+  public final void run() {
+    throw new ParameterException(
+        spec.commandLine(),
+        "specify a subcommand: " + String.join(", ", spec.subcommands().keySet()));
+  }
+}

@@ -1,0 +1,129 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/** Writes the records of an ordered topic, and compares them with what the store already holds. */
+final class TopicWriter {
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final Appender appender;
+  private final GroupView group;
+
+  /** The records for which there has been no space yet. */
+  private final Deque<KeptBatch> unwritten = new ArrayDeque<>(1);
+
+  /** The last written number of each stream, which readers see only once it is durable. */
+  private final Map<StreamId, Long> undurable = new LinkedHashMap<>();
+
+  private long unwrittenBytes;
+  private Bytes lastHash = Bytes.EMPTY;
+
+  TopicWriter(KeeperContext context, StreamIndex streams, Appender appender, GroupView group) {
+    this.group = group;
+    this.context = context;
+    this.streams = streams;
+    this.appender = appender;
+  }
+
+  long unwrittenBytes() {
+    return unwrittenBytes;
+  }
+
+  /**
+   * Adds the next record of the log.
+   *
+   * @param isDurable whether a replicated log has it
+   */
+  void add(KeptBatch record, boolean isDurable) {
+    unwritten.add(record);
+    unwrittenBytes += record.size();
+    writeWaiting();
+    if (isDurable) {
+      streams.extend(record.stream(), record.last(), record.timeMs());
+    }
+  }
+
+  void writeWaiting() {
+    while (!unwritten.isEmpty()
+        && closePredecessor(unwritten.getFirst())
+        && write(unwritten.getFirst())) {
+      KeptBatch record = unwritten.remove();
+      unwrittenBytes -= record.size();
+      undurable.put(record.stream(), record.last());
+    }
+  }
+
+  /**
+   * Makes the end of a stream durable before the next stream begins, so that no reader passes over
+   * its last events after a restart.
+   */
+  private boolean closePredecessor(KeptBatch record) {
+    if (record.first() == 1 && LogStream.offsetOf(record.stream(), 0) > 0) {
+      context.store.sync();
+      onDurable();
+      try {
+        streams.save();
+      } catch (StoreException.Full e) {
+        appender.onFull(e);
+        return false;
+      }
+      context.store.sync();
+    }
+    return true;
+  }
+
+  /** Makes the written records readable. */
+  void onDurable() {
+    undurable.forEach((stream, last) -> streams.extend(stream, last, 0));
+    undurable.clear();
+  }
+
+  /**
+   * Stores a record unless it is held or has expired. Returns false if there is no space, or if the
+   * store contradicts it.
+   */
+  boolean write(KeptBatch record) {
+    StreamId id = record.stream();
+    StreamIndex.KeptStream stream = streams.get(id);
+    if (stream != null && stream.gone.contains(record.last())) {
+      return true;
+    }
+    StoredBatch stored = context.store.read(id, record.first());
+    if (stored != null && stored.body().equals(record.encoded())) {
+      lastHash = record.hash();
+      return true;
+    }
+    if (!context.store.held(id).intersect(Ranges.of(record.first(), record.last())).isEmpty()
+        || !followsPredecessor(record)) {
+      group.onDiverged(
+          "its store has other events of topic "
+              + context.topic
+              + " around offset "
+              + LogStream.offsetOf(id, record.first()));
+      return false;
+    }
+    if (!appender.write(record)) {
+      return false;
+    }
+    lastHash = record.hash();
+    return true;
+  }
+
+  private boolean followsPredecessor(KeptBatch record) {
+    if (record.first() == 1 || record.header().previous().equals(lastHash)) {
+      return true;
+    }
+    KeptBatch previous = KeptBatch.read(context.store, record.stream(), record.first() - 1);
+    return previous == null || previous.hash().equals(record.header().previous());
+  }
+}

@@ -1,0 +1,378 @@
+package io.kaiku.nats.server;
+
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.nats.core.ClientMessage;
+import io.kaiku.nats.core.Command;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.LinkFrames;
+import io.kaiku.nats.core.ProtocolParser;
+import io.kaiku.nats.proto.Wire;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.rpc.CallOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Routes requests and their replies. A request goes to the subscribers at all gateways. The
+ * responders of the bus count as one more queue group, which gets it unless another has.
+ */
+final class RequestRouter {
+  /** The timeout of calls. It is fixed, because the NATS protocol does not carry the client's. */
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  /** What a call adds to a client's backlog. This limits it to about 1,024 calls at a time. */
+  private static final long CALL_WEIGHT = 4 << 10;
+
+  private static final int MAX_REMEMBERED = 4_096;
+
+  /** The names that a call can have. */
+  static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+
+  /** Begins a reply subject that has the ID of a link, and a token of the gateway at its end. */
+  private static final String LINK_PREFIX = ReplyTokens.PREFIX + "link.";
+
+  final ServedSubjects served;
+
+  private final Gateway gateway;
+  private final ReplyTokens tokens = new ReplyTokens();
+
+  /** The subjects whose last call has found a responder. */
+  private final Set<String> answered = new HashSet<>();
+
+  /** The queue groups and the other gateways that have got a request. See {@link #deliver}. */
+  private record Reached(Set<String> queues, Set<PeerId> gateways) {}
+
+  RequestRouter(Gateway gateway, List<String> services) {
+    this.gateway = gateway;
+    this.served = new ServedSubjects(gateway, services, tokens);
+  }
+
+  /**
+   * Returns whether a subject or a pattern is an inbox, also with a prefix like {@code _INBOX_a}.
+   */
+  static boolean isInbox(String subject) {
+    return subject.startsWith("_INBOX");
+  }
+
+  static boolean isReplyToken(String subject) {
+    return subject.startsWith(ReplyTokens.PREFIX);
+  }
+
+  /** Returns whether a subject is likely to have a responder, and so is not a stream. */
+  boolean hasResponder(String subject) {
+    return answered.contains(subject)
+        || !respondersOf(subject).isEmpty()
+        || gateway.links.remote.hasResponder(subject);
+  }
+
+  List<Subscriber> respondersOf(String subject) {
+    var serving = new Permission(Right.SERVE, subject);
+    List<Subscriber> found = gateway.subscribers.matching(subject);
+    found.removeIf(subscriber -> !gateway.access.allows(subscriber.client.service(), serving));
+    return found;
+  }
+
+  private static boolean isEcho(Client sender, Subscriber subscriber) {
+    return !sender.session.options().echoes() && subscriber.client.equals(sender);
+  }
+
+  /**
+   * Sends a message to each subscriber outside queue groups, and to one of each group.
+   *
+   * @param service the sender's service, or null if the gateway has created the reply subject. A
+   *     subscriber of another service gets a sealed reply subject, because the sender could
+   *     otherwise make it publish to any subject.
+   * @return the groups that have received it, where the empty name stands for other subscribers
+   */
+  Set<String> deliver(
+      List<Subscriber> subscribers,
+      Command.Publish message,
+      HeaderBlock headers,
+      @Nullable String service) {
+    Bytes encoded = headers.encode();
+    Predicate<Subscriber> send =
+        subscriber -> {
+          String reply =
+              service != null
+                      && !message.reply().isEmpty()
+                      && !subscriber.client.service().equals(service)
+                  ? tokens.seal(new ReplyTokens.Inbox(service, message.reply()))
+                  : message.reply();
+          return subscriber.send(
+              new ClientMessage(message.subject(), reply, encoded, message.payload()));
+        };
+    Set<String> taken = new HashSet<>();
+    Map<String, List<Subscriber>> groups = new HashMap<>();
+    for (Subscriber subscriber : subscribers) {
+      if (subscriber.isQueued()) {
+        groups
+            .computeIfAbsent(subscriber.interest.queue(), same -> new ArrayList<>())
+            .add(subscriber);
+      } else if (send.test(subscriber)) {
+        taken.add("");
+      }
+    }
+    groups.forEach(
+        (queue, members) -> {
+          if (Subscriber.offerToOne(members, send)) {
+            taken.add(queue);
+          }
+        });
+    return taken;
+  }
+
+  /** Sends the request of a client. */
+  void send(Client client, Command.Publish request, HeaderBlock headers) {
+    String subject = request.subject();
+    String denial = gateway.access.denial(client.service(), new Permission(Right.CALL, subject));
+    if (denial != null) {
+      client.refuse(subject, denial);
+      client.reply(ClientMessage.of(request.reply(), ServiceErrors.headersOf(403, denial)));
+      return;
+    }
+    HeaderMapping mapping = HeaderMapping.of(headers);
+    Reached reached = offer(client, request, mapping);
+    if (reached.queues.isEmpty()) {
+      call(client, request, mapping, null);
+    } else if (reached.queues.equals(Set.of("")) && NAME.matcher(subject).matches()) {
+      // A subscriber outside queue groups may only watch.
+      PeerId other =
+          gateway.links.remote.otherResponderOf(
+              subject,
+              peer ->
+                  reached.gateways.contains(peer)
+                      || (peer.equals(gateway.bus.peer().id()) && served.includes(subject)));
+      if (other != null) {
+        call(client, request, mapping, other);
+      }
+    }
+  }
+
+  private Reached offer(Client client, Command.Publish request, HeaderMapping mapping) {
+    List<Subscriber> responders = respondersOf(request.subject());
+    responders.removeIf(one -> one.isLeaving || isEcho(client, one));
+    var reached =
+        new Reached(
+            deliver(responders, request, mapping.toBlock(client.service()), client.service()),
+            new HashSet<>());
+    gateway
+        .links
+        .remote
+        .choose(request.subject(), reached.queues)
+        .forEach(
+            (link, queues) -> {
+              link.send(
+                  Wire.Frame.newBuilder()
+                      .setRequest(
+                          toWire(client, request.subject(), request)
+                              .addAllQueues(
+                                  queues.stream().limit(LinkFrames.MAX_QUEUES).toList())));
+              reached.queues.addAll(queues);
+              reached.gateways.add(link.peer);
+              if (link.isBusy()) {
+                client.yieldToSubscriber();
+              }
+            });
+    return reached;
+  }
+
+  private Wire.Message.Builder toWire(Client sender, String subject, Command.Publish message) {
+    return Wire.Message.newBuilder()
+        .setSubject(subject)
+        .setReply(
+            message.reply().isEmpty()
+                ? ""
+                : tokens.seal(new ReplyTokens.Inbox(sender.service(), message.reply())))
+        .setService(sender.service())
+        .setHeaders(ProtoBytes.toByteString(message.headers()))
+        .setPayload(ProtoBytes.toByteString(message.payload()));
+  }
+
+  /** Returns a message of another gateway, whose reply subject leads back over its link. */
+  private static Command.Publish fromWire(GatewayLink link, String subject, Wire.Message message) {
+    return new Command.Publish(
+        subject,
+        message.getReply().isEmpty() ? "" : LINK_PREFIX + link.id + "." + message.getReply(),
+        Bytes.EMPTY,
+        ProtoBytes.fromByteString(message.getPayload()));
+  }
+
+  private static HeaderBlock headersOf(GatewayLink link, Wire.Message message) {
+    try {
+      return HeaderBlock.parse(ProtoBytes.fromByteString(message.getHeaders()));
+    } catch (MalformedException e) {
+      link.fail(Causes.describe(e));
+      return HeaderBlock.NONE;
+    }
+  }
+
+  void onRemoteRequest(GatewayLink link, Wire.Message request) {
+    String subject = request.getSubject();
+    Denial denial = gateway.access.denialOfCall(link.peer, subject);
+    if (denial != null) {
+      link.send(
+          Wire.Frame.newBuilder()
+              .setReply(
+                  Wire.Message.newBuilder()
+                      .setSubject(request.getReply())
+                      .setHeaders(
+                          ProtoBytes.toByteString(
+                              ServiceErrors.headersOf(403, denial.text()).encode()))));
+      return;
+    }
+    List<Subscriber> responders = respondersOf(subject);
+    responders.removeIf(
+        one -> !one.isAnnounced || !request.getQueuesList().contains(one.interest.queue()));
+    String service =
+        gateway.access.attribute(
+            link.peer, request.getService(), new Permission(Right.CALL, subject));
+    deliver(
+        responders,
+        fromWire(link, subject, request),
+        HeaderMapping.of(headersOf(link, request)).toBlock(service),
+        null);
+  }
+
+  void onRemoteReply(GatewayLink link, Wire.Message reply) {
+    ReplyTokens.Inbox inbox =
+        isReplyToken(reply.getSubject()) ? tokens.open(reply.getSubject()) : null;
+    if (inbox != null) {
+      String service =
+          gateway.access.attribute(link.peer, reply.getService(), new Permission(Right.SERVE, ""));
+      deliver(
+          ownersOf(inbox),
+          fromWire(link, inbox.subject(), reply),
+          shown(headersOf(link, reply), service),
+          null);
+    }
+  }
+
+  /**
+   * Makes a call of a request.
+   *
+   * @param target null if no subscriber has got the request, so that any peer may
+   */
+  private void call(
+      Client client, Command.Publish request, HeaderMapping mapping, @Nullable PeerId target) {
+    String subject = request.subject();
+    if (!NAME.matcher(subject).matches()) {
+      onNoResponders(client, request, mapping);
+      return;
+    }
+    CallOptions options = CallOptions.defaults().withTimeout(TIMEOUT);
+    options = target == null ? options : options.withTarget(target.toString());
+    for (Map.Entry<String, String> header : mapping.headers().entrySet()) {
+      options = options.withHeader(header.getKey(), header.getValue());
+    }
+    if (gateway.access.isOther(client.service())) {
+      options = options.withHeader(Authorizer.ACTING_FOR_HEADER, client.service());
+    }
+    client.track(
+        gateway
+            .bus
+            .requests(subject, Codec.bytes(), Codec.bytes())
+            .request(request.payload(), options),
+        CALL_WEIGHT + request.size(),
+        (response, failure) -> {
+          if (!(failure instanceof CallException.NoResponders)) {
+            onResult(client, request, response, failure);
+          } else if (target == null) {
+            onNoResponders(client, request, mapping);
+          }
+        });
+  }
+
+  /** The subscription of a responder, or its whole gateway, may have just become known. */
+  private void onNoResponders(Client client, Command.Publish request, HeaderMapping mapping) {
+    answered.remove(request.subject());
+    client.track(
+        gateway.links.connect(),
+        CALL_WEIGHT + request.size(),
+        (linked, failure) -> {
+          if (!gateway.links.remote.hasResponder(request.subject())
+              || offer(client, request, mapping).queues.isEmpty()) {
+            client.replyNoResponders(request.reply());
+          }
+        });
+  }
+
+  private void onResult(
+      Client client, Command.Publish request, Bytes response, @Nullable Throwable failure) {
+    if (answered.size() >= MAX_REMEMBERED) {
+      answered.clear();
+    }
+    answered.add(request.subject());
+    if (failure != null) {
+      client.reply(ClientMessage.of(request.reply(), ServiceErrors.headersOf(failure)));
+    } else if (response.size() > ProtocolParser.MAX_PAYLOAD_BYTES) {
+      client.reply(
+          ClientMessage.of(
+              request.reply(), ServiceErrors.headersOf(500, "the response exceeds max_payload")));
+    } else {
+      client.reply(ClientMessage.of(request.reply(), response));
+    }
+  }
+
+  /** Routes a message on an inbox or a reply token. */
+  void onReply(Client client, Command.Publish reply, HeaderBlock headers) {
+    if (served.onReply(reply, headers) || forwardReply(client, reply)) {
+      return;
+    }
+    ReplyTokens.Inbox inbox =
+        isInbox(reply.subject())
+            ? new ReplyTokens.Inbox(client.service(), reply.subject())
+            : tokens.open(reply.subject());
+    if (inbox == null
+        || deliver(
+                ownersOf(inbox).stream().filter(one -> !isEcho(client, one)).toList(),
+                new Command.Publish(inbox.subject(), reply.reply(), Bytes.EMPTY, reply.payload()),
+                shown(headers, client.service()),
+                client.service())
+            .isEmpty()) {
+      client.replyNoResponders(reply.reply());
+    }
+  }
+
+  /** Returns whether a reply belongs to a link that still exists. */
+  private boolean forwardReply(Client client, Command.Publish reply) {
+    String[] parts =
+        reply.subject().startsWith(LINK_PREFIX)
+            ? reply.subject().substring(LINK_PREFIX.length()).split("\\.", 2)
+            : new String[0];
+    GatewayLink link = parts.length == 2 ? gateway.links.get(parts[0]) : null;
+    if (link != null) {
+      link.send(Wire.Frame.newBuilder().setReply(toWire(client, parts[1], reply)));
+      if (link.isBusy()) {
+        client.yieldToSubscriber();
+      }
+    }
+    return link != null;
+  }
+
+  private List<Subscriber> ownersOf(ReplyTokens.Inbox inbox) {
+    List<Subscriber> owners = gateway.subscribers.matching(inbox.subject());
+    owners.removeIf(one -> !one.client.service().equals(inbox.service()));
+    return owners;
+  }
+
+  private static HeaderBlock shown(HeaderBlock headers, String service) {
+    return new HeaderBlock(headers.status(), HeaderMapping.of(headers).toBlock(service).fields());
+  }
+}

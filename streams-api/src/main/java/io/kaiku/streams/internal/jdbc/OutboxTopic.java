@@ -1,0 +1,184 @@
+package io.kaiku.streams.internal.jdbc;
+
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.streams.KaikuException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Publishes the rows of one topic in rounds. A round has only one event of each key, because a
+ * publish can fail while a later one succeeds. The public methods are thread-safe, and the others
+ * belong to the thread of the {@link OutboxLoop}.
+ */
+public final class OutboxTopic {
+  /** Operators configure the logger by the name of the public class. */
+  static final Logger LOG = LoggerFactory.getLogger("io.kaiku.streams.bus.OutboxRelay");
+
+  final OutboxTable table;
+  final Counters counters;
+
+  private final Function<OutboxTable.Row, CompletableFuture<?>> publisher;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final LogThrottle refusalLog = new LogThrottle();
+  private final List<InFlight> round = new ArrayList<>();
+  private List<OutboxTable.Row> waiting = new ArrayList<>();
+  private boolean active;
+  private boolean unread;
+  private long standbyUntilMs = Long.MIN_VALUE;
+  private @Nullable Throwable failure;
+  private volatile boolean stopping;
+
+  /** A row that is being published. Its result is the failure, or null once it is stored. */
+  private record InFlight(OutboxTable.Row row, CompletableFuture<@Nullable Throwable> result) {}
+
+  /**
+   * Creates a relay that stands by.
+   *
+   * @param publisher publishes a row without blocking
+   */
+  public OutboxTopic(
+      OutboxTable table,
+      Function<OutboxTable.Row, CompletableFuture<?>> publisher,
+      Counters counters) {
+    this.table = table;
+    this.publisher = publisher;
+    this.counters = counters;
+  }
+
+  /** Ends the relay after its current round. */
+  public void stop() {
+    stopping = true;
+  }
+
+  /**
+   * Returns a future that completes when the relay has ended. Completing it after {@link #stop}
+   * abandons the round, whose events the next relay publishes again.
+   */
+  public CompletableFuture<Void> ended() {
+    return ended;
+  }
+
+  boolean isFinished() {
+    return stopping && (round.isEmpty() || ended.isDone());
+  }
+
+  boolean isActive() {
+    return active;
+  }
+
+  boolean isPublishing() {
+    return !round.isEmpty();
+  }
+
+  boolean wantsLock(long nowMs) {
+    return !active && !stopping && nowMs >= standbyUntilMs;
+  }
+
+  /** Returns why the last round has failed, if it has. */
+  @Nullable Throwable failure() {
+    return failure;
+  }
+
+  /**
+   * Takes the topic over. Refused events get another chance, as this peer may have other limits.
+   */
+  void activate(Connection connection) throws SQLException {
+    table.clearRefusals(connection);
+    active = true;
+    unread = true;
+  }
+
+  /** Forgets all rows, because another relay may publish them. */
+  void standBy(long untilMs) {
+    active = false;
+    standbyUntilMs = untilMs;
+    failure = null;
+    round.clear();
+    waiting.clear();
+  }
+
+  /** Notes that the table may have new rows. */
+  void markUnread() {
+    unread = true;
+  }
+
+  /** Starts a round if one is due, and calls back when all its events have a result. */
+  void startRound(Connection connection, Runnable onResults) throws SQLException {
+    if (!active || stopping || isPublishing() || !unread) {
+      return;
+    }
+    List<OutboxTable.Row> rows = waiting.isEmpty() ? table.next(connection) : waiting;
+    unread = !rows.isEmpty();
+    waiting = new ArrayList<>();
+    Set<String> keys = new HashSet<>();
+    for (OutboxTable.Row row : rows) {
+      if (row.key().isEmpty() || keys.add(row.key())) {
+        round.add(
+            new InFlight(
+                row,
+                publisher
+                    .apply(row)
+                    .handle(
+                        (stored, cause) ->
+                            cause instanceof CompletionException ? cause.getCause() : cause)));
+      } else {
+        waiting.add(row);
+      }
+    }
+    if (isPublishing()) {
+      var unused =
+          CompletableFuture.allOf(
+                  round.stream().map(InFlight::result).toArray(CompletableFuture<?>[]::new))
+              .thenRun(onResults);
+    }
+  }
+
+  /** Ends the round if all its events have a result, and returns the rows that are stored. */
+  List<Long> finishRound(Connection connection, long nowMs) throws SQLException {
+    if (round.isEmpty() || !round.stream().allMatch(event -> event.result.isDone())) {
+      return List.of();
+    }
+    List<Long> stored = new ArrayList<>();
+    for (InFlight event : round) {
+      Throwable cause = event.result.join();
+      if (cause == null) {
+        stored.add(event.row.id());
+      } else if (cause instanceof KaikuException.PublishRefused
+          || cause instanceof KaikuException.Misconfigured) {
+        refuse(connection, event.row, Causes.describe(cause), nowMs);
+      } else {
+        failure = cause;
+      }
+    }
+    round.clear();
+    counters.count("outbox.published", stored.size());
+    return stored;
+  }
+
+  /** Sets aside an event that cannot be published, and with it the later ones of its key. */
+  private void refuse(Connection connection, OutboxTable.Row row, String reason, long nowMs)
+      throws SQLException {
+    table.refuse(connection, row.id(), reason);
+    waiting.removeIf(later -> later.key().equals(row.key()));
+    counters.count("outbox.refused");
+    if (refusalLog.record(1, nowMs) > 0) {
+      LOG.error(
+          "the outbox relay of topic {} cannot publish the row {} of kaiku_outbox, and later events"
+              + " of its key wait; see the column refusal of all rows",
+          table.topic,
+          row.id());
+    }
+  }
+}

@@ -1,0 +1,95 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.HandlerRole;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.TopicRules;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Members of one queue group that were started with different options. */
+@ResourceLock(CapturedLog.LOCK)
+class QueueGroupDisagreementTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final EventBus OLD = BUSES.start("eu", "");
+  private static final EventBus NEW = BUSES.start("eu", "", OLD);
+  private static final Codec<Integer> NUMBERS = Codec.json(Integer.class);
+
+  private final Queue<Integer> handled = new ConcurrentLinkedQueue<>();
+
+  private record Typed(String role) implements MessageHandler<Integer>, HandlerRole {
+    @Override
+    public void on(Message<Integer> message) {}
+  }
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  private void join(ConsumerBuilder<Integer> consumer) {
+    consumer.group("billing").start(message -> handled.add(message.value()));
+  }
+
+  private void assertEachIsHandledOnce(EventTopic<Integer> topic, int count, String subject) {
+    handled.clear();
+    for (int i = 0; i < count; i++) {
+      var unused = topic.publish(i, Meta.key("k" + i).subject(subject));
+    }
+    Poll.until("all events are handled", () -> handled.size() >= count);
+    assertThat(handled)
+        .containsExactlyInAnyOrderElementsOf(IntStream.range(0, count).boxed().toList());
+  }
+
+  @Test
+  void aSubjectThatOnlyTheNewMemberWantsIsHandledFromItsStart() {
+    try (var log = new CapturedLog()) {
+      join(OLD.topic("orders", NUMBERS).consumer().subject("*.placed"));
+      assertEachIsHandledOnce(OLD.topic("orders", NUMBERS), 1, "eu.placed");
+
+      EventTopic<Integer> orders = NEW.topic("orders", NUMBERS);
+      join(orders.consumer().subject("*.placed").subject("*.refunded"));
+
+      assertEachIsHandledOnce(orders, 200, "eu.refunded");
+      assertEachIsHandledOnce(orders, 200, "us.refunded");
+      log.awaitLine("group billing of topic orders", "[*.placed]", "[*.placed *.refunded]");
+    }
+  }
+
+  @Test
+  void differentEventTypesAreReported() {
+    try (var log = new CapturedLog()) {
+      OLD.topic("changes", NUMBERS).consumer().group("billing").start(new Typed("Paid"));
+      NEW.topic("changes", NUMBERS).consumer().group("billing").start(new Typed(""));
+
+      log.awaitLine("group billing of topic changes", "the type Paid", "all types");
+    }
+  }
+
+  @Test
+  void aPeerThatMayNotSubscribeIsRefusedAsAMember() {
+    Set<PeerId> listed = Set.of(OLD.peer().id());
+    TopicRules rules = TopicRules.signed().withSubscribers(listed);
+    try (var log = new CapturedLog()) {
+      EventTopic<Integer> wages = OLD.topic("wages", NUMBERS, rules);
+      join(wages.consumer());
+      join(NEW.topic("wages", NUMBERS).consumer());
+
+      log.awaitLine("group billing of topic wages", "does not accept the local peer");
+      assertEachIsHandledOnce(wages, 128, "paid");
+    }
+    assertThatThrownBy(() -> join(NEW.topic("bonuses", NUMBERS, rules).consumer()))
+        .hasMessageContaining("subscribers");
+  }
+}
