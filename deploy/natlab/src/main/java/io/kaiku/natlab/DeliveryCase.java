@@ -48,7 +48,7 @@ final class DeliveryCase extends FaultCase {
   @Option(
       names = "--unordered",
       description =
-          "Test the lab itself: turn ordered streams off, and require that each fault loses"
+          "Test the lab itself: turn event streams off, and require that each fault loses"
               + " events.")
   private boolean unordered;
 
@@ -107,7 +107,7 @@ final class DeliveryCase extends FaultCase {
     if (!unordered) {
       results.forEach(result -> violation(trial, result).ifPresent(problems::add));
     } else if (results.stream().allMatch(result -> result.lost() == 0)) {
-      problems.add("the checker found no lost event, although ordered streams were off");
+      problems.add("the checker found no lost event, although event streams were off");
     }
     Lab.require(problems.isEmpty(), String.join("; ", problems));
   }

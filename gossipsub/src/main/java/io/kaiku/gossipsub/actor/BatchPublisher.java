@@ -21,8 +21,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes events in the ordered streams of this peer: collects them into batches, signs those,
- * and passes them to the {@link PublishQueue}. It outlives the router. Thread-safe.
+ * Publishes events in the event streams of this peer: collects them into batches, signs those, and
+ * passes them to the {@link PublishQueue}. It outlives the router. Thread-safe.
  *
  * <p>{@link SealScheduler} decides when a batch is sealed.
  */
@@ -90,8 +90,8 @@ public final class BatchPublisher {
   }
 
   /**
-   * Publishes an event in this peer's ordered stream of a topic, or as a plain message if the
-   * topic's configuration does not allow that. Otherwise it behaves like {@link PubSub#publish}.
+   * Publishes an event in this peer's event stream of a topic, or as a plain message if the topic's
+   * configuration does not allow that. Otherwise it behaves like {@link PubSub#publish}.
    *
    * @param optional further attributes, which are added if the topic has batches and they fit
    * @param trace whether to ask the {@link PubSub.Tracer} to trace the event's batch

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@link #validate} verifies the signature on the actor's dispatcher, then calls the topic's
  *       validator through its {@link EventValidation}, and returns the result to the router.
  *   <li>{@link #deliver} dispatches each message that the router has accepted to local subscribers,
- *       and {@link #missed} each gap. The events of ordered streams go through the {@link
+ *       and {@link #missed} each gap. The events of event streams go through the {@link
  *       EventDispatcher}, which runs the validator on each.
  * </ol>
  *
@@ -194,7 +194,7 @@ final class DeliveryPipeline {
     }
   }
 
-  /** Dispatches the next events of an ordered stream. */
+  /** Dispatches the next events of an event stream. */
   void deliver(OrderingEvent.Deliver events, boolean local) {
     String topic = events.batch().stream().topic();
     if (!events.repeated()) {

@@ -24,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Passes the events and gaps of ordered streams to the local subscribers, through the topic's
+ * Passes the events and gaps of event streams to the local subscribers, through the topic's
  * validator if it has one. It outlives the router, so a restart loses no event that has been put in
  * order. Thread-safe.
  */

@@ -61,7 +61,7 @@ final class EventValidation {
     scheduler.addGap(author, count);
   }
 
-  /** Returns a future that completes when ordered streams have no backlog. */
+  /** Returns a future that completes when event streams have no backlog. */
   synchronized CompletionStage<Void> whenIdle() {
     var idle = new CompletableFuture<Void>();
     idleListeners.add(idle);

@@ -27,8 +27,8 @@ import java.util.Locale;
  * @param maxRpcBytes the initial size limit for received RPCs
  * @param rpcCeilingBytes how far topics with larger payloads may raise that limit
  * @param maxWaiting the most publishes that may be in progress
- * @param adaptiveWindow whether ordered events have an {@linkplain PublishWindow#adaptive adaptive}
- *     limit instead
+ * @param adaptiveWindow whether numbered events have an {@linkplain PublishWindow#adaptive
+ *     adaptive} limit instead
  * @param maxWaitingBytes the limit for the sum of their payloads
  * @param verifiers how many signatures are verified in parallel
  * @param maxConcurrentValidations how many calls of one topic's validator may run at a time
@@ -61,7 +61,7 @@ public record GossipsubSettings(
   /** The approximate memory of one id in a seen cache. */
   private static final int BYTES_PER_SEEN_ID = 40;
 
-  /** The approximate memory of the position of one ordered stream. */
+  /** The approximate memory of the position of one event stream. */
   private static final int BYTES_PER_STREAM = 1_000;
 
   /** Rejects invalid values. */

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The metrics and log lines of the ordered streams of one router instance. */
+/** The metrics and log lines of the event streams of one router instance. */
 final class OrderingMetrics {
 
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
@@ -56,7 +56,7 @@ final class OrderingMetrics {
       LOG.atInfo()
           .addKeyValue("topic", event.topic())
           .log(
-              "{} subscribes to {} without ordered streams, so each event is also signed and sent"
+              "{} subscribes to {} without event streams, so each event is also signed and sent"
                   + " as a plain message, which is slower",
               event.subscriber(),
               event.topic());

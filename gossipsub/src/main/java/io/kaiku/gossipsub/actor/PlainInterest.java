@@ -2,7 +2,7 @@ package io.kaiku.gossipsub.actor;
 
 import java.util.function.BiConsumer;
 
-/** What the local subscribers of a topic do with messages that belong to no ordered stream. */
+/** What the local subscribers of a topic do with messages that belong to no event stream. */
 public enum PlainInterest {
   /** The topic has no local subscriber. */
   NONE,

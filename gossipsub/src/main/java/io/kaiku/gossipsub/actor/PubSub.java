@@ -123,8 +123,8 @@ public final class PubSub {
     long deliver(Delivered message, boolean local, long nowMs);
 
     /**
-     * Receives the next events of an ordered stream. It may be called on a validator's thread
-     * instead of the actor. By default, each event is received as a message of its own.
+     * Receives the next events of an event stream. It may be called on a validator's thread instead
+     * of the actor. By default, each event is received as a message of its own.
      *
      * @return the number of events that the sink dropped because it was full
      */
@@ -345,7 +345,7 @@ public final class PubSub {
     return publishQueue.publish(createMessage(topic, data, false), maxBlockMs);
   }
 
-  /** Returns the publisher of this peer's ordered streams. */
+  /** Returns the publisher of this peer's event streams. */
   public BatchPublisher batches() {
     return batches;
   }
@@ -390,8 +390,8 @@ public final class PubSub {
   }
 
   /**
-   * Sends the queued publishes, gives ordered streams up to 5 s to close their gaps, and then
-   * leaves every topic. Publishing remains possible.
+   * Sends the queued publishes, gives event streams up to 5 s to close their gaps, and then leaves
+   * every topic. Publishing remains possible.
    *
    * @return completes when no publish is in progress; never fails
    */

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the number and size of the events whose publish has no result yet, and blocks callers
- * beyond that limit. Ordered events, plain messages and each durable topic have one. Thread-safe.
+ * beyond that limit. Numbered events, plain messages and each durable topic have one. Thread-safe.
  */
 public final class PublishWindow {
   /**

@@ -64,7 +64,7 @@ public final class TopicCounters {
       return missed.sum();
     }
 
-    /** Returns a count of the topic's ordered streams. */
+    /** Returns a count of the topic's event streams. */
     @SuppressWarnings("EnumOrdinal") // an index that is never stored
     public long ordering(OrderingEvent.Counter counter) {
       return ordering.get(counter.ordinal());

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * ChokeManager} select among them, using the scores of {@link PeerScorer}. Messages enter through
  * {@link MessageIntake} or {@link Publisher}, and leave through {@link MessageForwarder}. {@link
  * GossipEmitter} and {@link IWantScheduler} recover the messages that were not pushed. {@link
- * StreamDelivery} puts the batches of ordered streams in order, and repairs their gaps.
+ * StreamDelivery} puts the batches of event streams in order, and repairs their gaps.
  */
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
@@ -217,7 +217,7 @@ public final class Gossipsub
     return scores;
   }
 
-  /** Returns the size of the state of ordered streams. */
+  /** Returns the size of the state of event streams. */
   public StreamDelivery.Usage orderingUsage() {
     return ordering.usage();
   }

@@ -74,7 +74,7 @@ public sealed interface GossipsubCommand {
 
   /**
    * Requests one {@link GossipsubEvent.Flushed} as soon as no publish waits for room in a send
-   * queue, and the ordered streams are {@linkplain
+   * queue, and the event streams are {@linkplain
    * io.kaiku.gossipsub.core.ordering.StreamDelivery#isReadyToClose ready to close}.
    */
   record AwaitFlush() implements GossipsubCommand {}
@@ -101,8 +101,8 @@ public sealed interface GossipsubCommand {
   record CompleteRepair(long ticket, boolean authentic) implements GossipsubCommand {}
 
   /**
-   * Reports that the validator has rejected an event of an ordered stream. Its author is penalised
-   * if it is a neighbour.
+   * Reports that the validator has rejected an event of an event stream. Its author is penalised if
+   * it is a neighbour.
    */
   record RejectEvent(String topic, PeerId author) implements GossipsubCommand {}
 

@@ -14,7 +14,7 @@ import java.util.List;
  * @param dataCentre the local data centre label, or empty
  * @param direct peers that receive every message regardless of mesh and score (v1.1, "Explicit
  *     Peering Agreements")
- * @param ordering the limits of ordered streams
+ * @param ordering the limits of event streams
  */
 public record GossipsubConfig(
     MeshParams mesh,
@@ -27,7 +27,7 @@ public record GossipsubConfig(
     List<PeerId> direct,
     OrderingConfig ordering) {
 
-  /** Creates a configuration with the default limits for ordered streams. */
+  /** Creates a configuration with the default limits for event streams. */
   public GossipsubConfig(
       MeshParams mesh,
       GossipParams gossip,
@@ -49,7 +49,7 @@ public record GossipsubConfig(
         OrderingConfig.DEFAULTS);
   }
 
-  /** Returns a copy with other limits for ordered streams. */
+  /** Returns a copy with other limits for event streams. */
   public GossipsubConfig withOrdering(OrderingConfig changed) {
     return new GossipsubConfig(
         mesh, gossip, timing, limits, topicDefaults, score, dataCentre, direct, changed);

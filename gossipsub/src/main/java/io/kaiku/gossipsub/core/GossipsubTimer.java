@@ -12,7 +12,7 @@ public enum GossipsubTimer {
   FLUSH,
   /** Checks whether full send queues have room again. */
   FLUSH_RETRY,
-  /** Repairs the gaps of ordered streams. */
+  /** Repairs the gaps of event streams. */
   ORDERING,
   /** Checks whether the send queues have room for waiting repairs. */
   SEND_REPAIRS,

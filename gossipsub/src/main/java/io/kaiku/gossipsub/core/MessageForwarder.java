@@ -489,7 +489,7 @@ final class MessageForwarder {
     long roundTripMs = context.network.roundTripMs(peer.id);
     long known = roundTripMs == 0 ? Integer.MAX_VALUE : roundTripMs;
     long cost = current != null && current.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
-    // A peer without ordered streams cannot pass batches into its data centre.
+    // A peer without event streams cannot pass batches into its data centre.
     return peer.streams ? cost : cost + 2L * Integer.MAX_VALUE;
   }
 

@@ -224,7 +224,7 @@ final class MessageIntake {
 
   /**
    * Reports a message that is dropped under load as missed, unless another message with the same id
-   * awaits validation, or an ordered stream will repair or report its events.
+   * awaits validation, or an event stream will repair or report its events.
    */
   private DropReason shed(Neighbour from, Bytes id, GossipMessage message, DropReason reason) {
     if (!context.validationQueue.contains(id) && !message.isBatch() && !ordering.isCopy(message)) {

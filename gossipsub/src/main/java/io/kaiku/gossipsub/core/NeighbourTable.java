@@ -58,7 +58,7 @@ final class NeighbourTable {
     /** Whether the peer supports the Kaiku extension. */
     boolean kaiku;
 
-    /** Whether the peer supports ordered streams. */
+    /** Whether the peer supports event streams. */
     boolean streams;
 
     /** Whether the peer supports digests in place of heads. */

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param maxPending the most messages of the topic that may await validation
  * @param score the score parameters; null for the defaults
  * @param partial whether partial messages are enabled
- * @param ordered whether the topic has ordered streams, if the other options allow it
+ * @param ordered whether the topic has event streams, if the other options allow it
  * @param compressed whether its events are compressed on their way to other data centres
  */
 public record TopicConfig(

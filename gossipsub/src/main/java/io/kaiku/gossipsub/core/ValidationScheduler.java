@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Decides when the validator of one topic is called, within one limit of concurrent calls. Not
  * thread-safe.
  *
- * <p>The events of ordered streams come here after they have been put in order. Their authors take
+ * <p>The events of event streams come here after they have been put in order. Their authors take
  * turns, and the events of each leave in the order in which they came. Events that wait for their
  * turn are read from the cache later, and are reported as missed if they have been evicted by then.
  *
@@ -245,7 +245,7 @@ public final class ValidationScheduler {
     add(author, new Item(null, author, count));
   }
 
-  /** Returns whether events of ordered streams are waiting or being validated. */
+  /** Returns whether events of event streams are waiting or being validated. */
   public boolean hasEvents() {
     return !lanes.isEmpty();
   }

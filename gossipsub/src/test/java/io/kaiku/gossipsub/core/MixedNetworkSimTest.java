@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Ordered streams on a topic that is shared with peers that only know plain messages. */
+/** Event streams on a topic that is shared with peers that only know plain messages. */
 class MixedNetworkSimTest {
 
   /** Asserts that nothing is lost or repeated. Plain messages may be reordered. */

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Ordered streams under the faults of an honest network. */
+/** Event streams under the faults of an honest network. */
 class OrderedDeliverySimTest {
 
   private static final int SEEDS = 2;

@@ -34,7 +34,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A simulated process: the real router, and the part of its actor that ordered streams need.
+ * A simulated process: the real router, and the part of its actor that event streams need.
  * Signatures are hashes, which are cheap and still expose a modified batch.
  */
 final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
@@ -42,9 +42,9 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   /** What a peer announces to its neighbours. */
   enum Kind {
     CURRENT,
-    /** A Kaiku release with ordered streams, but without digests of their heads. */
+    /** A Kaiku release with event streams, but without digests of their heads. */
     NO_DIGESTS,
-    /** A Kaiku release without ordered streams. */
+    /** A Kaiku release without event streams. */
     OLD,
     FOREIGN;
 

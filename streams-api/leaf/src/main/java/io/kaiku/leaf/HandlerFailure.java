@@ -2,7 +2,7 @@ package io.kaiku.leaf;
 
 import java.io.IOException;
 
-/** A handler of the application has thrown, which another gateway would not change. */
+/** A handler of the application has thrown, which another uplink server would not change. */
 final class HandlerFailure extends IOException {
   private static final long serialVersionUID = 1;
 

@@ -32,8 +32,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client for a small device that sleeps. It stores its events on disk, and exchanges them with a
- * gateway whenever the application calls {@link #sync}. In between it has no thread, timer or
+ * A client for a small device that sleeps. It stores its events on disk, and exchanges them with an
+ * uplink server whenever the application calls {@link #sync}. In between it has no thread, timer or
  * connection.
  *
  * <pre>{@code
@@ -66,7 +66,9 @@ public final class Leaf implements AutoCloseable {
   private final SubscriptionReader.Context reading;
   private final List<SubscriptionReader.Subscription> subscriptions = new ArrayList<>();
 
-  /** The gateway that has last completed each task, and is tried first. Guarded by the lock. */
+  /**
+   * The uplink server that has last completed each task, and is tried first. Guarded by the lock.
+   */
   private final Map<String, UplinkAddress> preferred = new HashMap<>();
 
   /** The damaged events that the running sync has found. Guarded by the lock. */
@@ -84,16 +86,16 @@ public final class Leaf implements AutoCloseable {
     void on(LeafEvent event) throws Exception;
   }
 
-  /** Handles the events that a gateway refuses, on the thread that calls {@link #sync}. */
+  /** Handles the events that an uplink server refuses, on the thread that calls {@link #sync}. */
   @FunctionalInterface
   public interface RejectionHandler {
     /** Handles an event, which leaves the outbox if this method returns. */
     void onRejected(String topic, byte[] payload, String reason) throws Exception;
   }
 
-  /** A part of a sync, which any gateway may complete. */
+  /** A part of a sync, which any uplink server may complete. */
   private interface Task {
-    void runWith(UplinkAddress gateway) throws IOException;
+    void runWith(UplinkAddress server) throws IOException;
   }
 
   Leaf(LeafBuilder settings, Disk disk) throws IOException {
@@ -111,7 +113,7 @@ public final class Leaf implements AutoCloseable {
             outbox, author, settings.timeoutMs, settings.onRejected, this::onDamaged);
     this.reading =
         new SubscriptionReader.Context(
-            id, settings.gateways, settings.timeoutMs, settings.onMissed, random);
+            id, settings.servers, settings.timeoutMs, settings.onMissed, random);
     settings.handlers.forEach(
         (topic, handler) ->
             subscriptions.add(
@@ -158,8 +160,8 @@ public final class Leaf implements AutoCloseable {
 
   /**
    * Stores an event with a key, like {@link #publish(String, byte[])}. Consumers that share the
-   * topic's events handle those of one key in order. A gateway of release 1.0 cannot take the
-   * event, which then stays in the outbox.
+   * topic's events handle those of one key in order. An uplink server of release 1.0 cannot take
+   * the event, which then stays in the outbox.
    *
    * @param key up to 1,024 bytes of UTF-8, which count towards the limit of the payload; empty for
    *     none
@@ -182,8 +184,8 @@ public final class Leaf implements AutoCloseable {
 
   /**
    * Connects, sends the outbox, passes the stored events of each subscription to its handler, sends
-   * what the handlers have published, and disconnects. What one gateway leaves undone is tried with
-   * the next. Calls from several threads run one after the other.
+   * what the handlers have published, and disconnects. What one uplink server leaves undone is
+   * tried with the next. Calls from several threads run one after the other.
    *
    * @throws IOException if any part is left undone, with the reasons. The other parts have been
    *     done, and the next call continues.
@@ -233,7 +235,7 @@ public final class Leaf implements AutoCloseable {
       for (var subscription : subscriptions) {
         run(
             "reading " + subscription.topic(),
-            gateway -> new SubscriptionReader(reading, subscription, sockets, gateway).run(),
+            server -> new SubscriptionReader(reading, subscription, sockets, server).run(),
             failures);
       }
       // Otherwise the new events would overtake those that are left.
@@ -250,26 +252,23 @@ public final class Leaf implements AutoCloseable {
 
   private void send(SyncSockets sockets, long after, long last, List<IOException> failures)
       throws InterruptedIOException {
-    run(
-        OUTBOX,
-        gateway -> new OutboxSender(sending, sockets, gateway, after, last).run(),
-        failures);
+    run(OUTBOX, server -> new OutboxSender(sending, sockets, server, after, last).run(), failures);
   }
 
-  /** Tries a task with each gateway until it succeeds, and otherwise adds one failure. */
+  /** Tries a task with each uplink server until it succeeds, and otherwise adds one failure. */
   private void run(String name, Task task, List<IOException> failures)
       throws InterruptedIOException {
-    List<UplinkAddress> gateways = new ArrayList<>(reading.gateways());
+    List<UplinkAddress> servers = new ArrayList<>(reading.gateways());
     UplinkAddress first = preferred.get(name);
     if (first != null) {
-      gateways.remove(first);
-      gateways.addFirst(first);
+      servers.remove(first);
+      servers.addFirst(first);
     }
     List<IOException> attempts = new ArrayList<>();
-    for (UplinkAddress gateway : gateways) {
+    for (UplinkAddress server : servers) {
       try {
-        task.runWith(gateway);
-        preferred.put(name, gateway);
+        task.runWith(server);
+        preferred.put(name, server);
         return;
       } catch (IOException e) {
         if (Thread.currentThread().isInterrupted()) {
@@ -279,9 +278,9 @@ public final class Leaf implements AutoCloseable {
           failures.add(new IOException(name + ": " + Causes.describe(e), e.getCause()));
           return;
         }
-        // The reason can quote the gateway.
+        // The reason can quote the uplink server.
         String printable = Printable.replaceControls(Causes.describe(e), '?');
-        attempts.add(new IOException(gateway + ": " + printable, e.getCause()));
+        attempts.add(new IOException(server + ": " + printable, e.getCause()));
       }
     }
     failures.add(combine(name + ": ", attempts));

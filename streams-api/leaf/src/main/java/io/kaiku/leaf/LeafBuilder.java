@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * {@link IllegalArgumentException} at once. Not thread-safe.
  */
 public final class LeafBuilder {
-  private static final int MAX_GATEWAYS = 9;
+  private static final int MAX_SERVERS = 9;
   private static final int MAX_NETWORK_BYTES = 64;
   private static final long MIN_OUTBOX_BYTES = 64 << 10;
   private static final long MAX_OUTBOX_BYTES = 128 << 20;
@@ -42,8 +42,8 @@ public final class LeafBuilder {
   }
 
   /**
-   * Sets the gateways, in order of preference. The leaf connects to no other peer. To read a topic,
-   * it needs a majority of the topic's keepers among them.
+   * Sets the uplink servers, in order of preference. The leaf connects to no other peer. To read a
+   * topic, it needs a majority of the topic's keepers among them.
    *
    * @param addresses 1 to 9 multiaddrs of different peers, each with a TCP port and a PeerId, such
    *     as {@code /dns/example.org/tcp/4001/p2p/12D3Koo…}
@@ -51,16 +51,17 @@ public final class LeafBuilder {
   public LeafBuilder gateways(String... addresses) {
     List<UplinkAddress> parsed = Stream.of(addresses).map(UplinkAddress::parse).toList();
     require(
-        !parsed.isEmpty() && parsed.size() <= MAX_GATEWAYS,
-        "a leaf needs 1 to " + MAX_GATEWAYS + " gateways, not " + parsed.size());
+        !parsed.isEmpty() && parsed.size() <= MAX_SERVERS,
+        "a leaf needs 1 to " + MAX_SERVERS + " uplink servers, not " + parsed.size());
     require(
         parsed.stream().map(UplinkAddress::id).distinct().count() == parsed.size(),
-        "two gateways have the same PeerId; use a DNS name for a gateway with several addresses");
+        "two uplink servers have the same PeerId; use a DNS name for an uplink server with several"
+            + " addresses");
     gateways = parsed;
     return this;
   }
 
-  /** Sets the network name. A gateway with a different name is refused. */
+  /** Sets the network name. An uplink server with a different name is refused. */
   public LeafBuilder network(String name) {
     require(
         Bytes.utf8(name).size() <= MAX_NETWORK_BYTES,
@@ -99,9 +100,9 @@ public final class LeafBuilder {
   }
 
   /**
-   * Sets the handler of the events that a gateway refuses for good, such as those that fail their
-   * topic's validator. An event leaves the outbox when the handler has returned. Without a handler,
-   * it stays there, and each sync offers it again and fails.
+   * Sets the handler of the events that an uplink server refuses for good, such as those that fail
+   * their topic's validator. An event leaves the outbox when the handler has returned. Without a
+   * handler, it stays there, and each sync offers it again and fails.
    */
   public LeafBuilder onRejected(Leaf.RejectionHandler handler) {
     onRejected = Objects.requireNonNull(handler, "handler");
@@ -119,9 +120,9 @@ public final class LeafBuilder {
   }
 
   /**
-   * Sets how long a sync may spend with one gateway on the outbox, and again on each subscription.
-   * A connection gets a third of it. The default is 30 s. After a sync that was cut off, the next
-   * one may have to wait 10 s for its subscriptions.
+   * Sets how long a sync may spend with one uplink server on the outbox, and again on each
+   * subscription. A connection gets a third of it. The default is 30 s. After a sync that was cut
+   * off, the next one may have to wait 10 s for its subscriptions.
    *
    * @param limit from 1 ms to 1 hour
    */
@@ -151,11 +152,11 @@ public final class LeafBuilder {
    * Opens the leaf, which sends no packet.
    *
    * @throws IOException if the directory is in use or not writable, or a key file is invalid
-   * @throws IllegalStateException if no gateway is set
+   * @throws IllegalStateException if no uplink server is set
    */
   public Leaf open() throws IOException {
     if (gateways.isEmpty()) {
-      throw new IllegalStateException("a leaf needs a gateway; call gateways(address)");
+      throw new IllegalStateException("a leaf needs an uplink server; call gateways(address)");
     }
     Disk disk = LeafDirectory.lock(directory);
     try {

@@ -24,11 +24,11 @@ import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Offers the events of the outbox to one gateway, through an {@link UplinkClient}, and removes
- * those that are confirmed.
+ * Offers the events of the outbox to one uplink server, through an {@link UplinkClient}, and
+ * removes those that are confirmed.
  *
  * <p>Each attempt is signed with a new sequence number. With its first one, subscribers would drop
- * an event as a replay if a later event had reached them, although the gateway confirms it.
+ * an event as a replay if a later event had reached them, although the uplink server confirms it.
  */
 final class OutboxSender {
   private static final String PROTOCOL = UplinkResponse.PROTOCOL;
@@ -38,7 +38,7 @@ final class OutboxSender {
 
   private final Context context;
   private final SyncSockets sockets;
-  private final UplinkAddress gateway;
+  private final UplinkAddress server;
   private final long last;
   private final long deadlineMs;
 
@@ -75,10 +75,10 @@ final class OutboxSender {
       Runnable onDamaged) {}
 
   /** Creates a sender for the events with numbers above {@code after} and up to {@code last}. */
-  OutboxSender(Context context, SyncSockets sockets, UplinkAddress gateway, long after, long last) {
+  OutboxSender(Context context, SyncSockets sockets, UplinkAddress server, long after, long last) {
     this.context = context;
     this.sockets = sockets;
-    this.gateway = gateway;
+    this.server = server;
     this.offered = after;
     this.last = last;
     this.repeatable = Math.min(context.outbox.size(), UplinkFrame.MAX_OUTBOX);
@@ -87,7 +87,7 @@ final class OutboxSender {
     long neverMs = 2 * context.timeoutMs;
     this.client =
         new UplinkClient(
-            List.of("the gateway"),
+            List.of("the uplink server"),
             new UplinkClient.Config(neverMs, Integer.MAX_VALUE, neverMs, WINDOW_BYTES),
             new SplittableRandom(deadlineMs));
   }
@@ -107,7 +107,7 @@ final class OutboxSender {
         }
       }
     } finally {
-      sockets.reset(gateway, PROTOCOL);
+      sockets.reset(server, PROTOCOL);
       context.outbox.syncRemovals();
     }
     if (problem != null) {
@@ -154,10 +154,10 @@ final class OutboxSender {
 
   private void onEvent(SyncSockets.@Nullable Event event) throws IOException {
     if (event instanceof SyncSockets.Lost(UplinkAddress from, String reason)
-        && from.equals(gateway)) {
+        && from.equals(server)) {
       command(new UplinkClient.Ended(0, false, reason));
     } else if (event instanceof SyncSockets.Received(UplinkAddress from, LeafSession.Input input)
-        && from.equals(gateway)
+        && from.equals(server)
         && input.protocol().equals(PROTOCOL)) {
       switch (input) {
         case LeafSession.Frame frame -> onFrame(frame.content());
@@ -204,16 +204,16 @@ final class OutboxSender {
     switch (event) {
       case UplinkClient.Open open -> {
         hasConfirmed = false;
-        var unused = sockets.open(gateway, PROTOCOL);
+        var unused = sockets.open(server, PROTOCOL);
       }
       case UplinkClient.Send send -> {
         UplinkFrame frame = isRepeating ? signAgain(send.token(), send.frame()) : send.frame();
-        if (!sockets.open(gateway, PROTOCOL).send(PROTOCOL, frame.encode())) {
+        if (!sockets.open(server, PROTOCOL).send(PROTOCOL, frame.encode())) {
           throw new IOException("it does not read the uplink");
         }
       }
       case UplinkClient.Closed closed -> {
-        sockets.reset(gateway, PROTOCOL);
+        sockets.reset(server, PROTOCOL);
         isRepeating = true;
         if (!hasConfirmed) {
           throw new IOException(closed.reason());

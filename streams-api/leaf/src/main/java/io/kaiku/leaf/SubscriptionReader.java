@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs a {@link SubscriptionMember} until it has caught up and committed. It learns the keepers
- * from one gateway, and dials those that are gateways too.
+ * from one uplink server, and dials those that are uplink servers too.
  *
  * <p>The handler runs on the same thread, and nothing is read while events wait for it. That bounds
  * the memory to one frame.
@@ -78,7 +78,7 @@ final class SubscriptionReader {
   /** What the readers of one leaf share. */
   record Context(
       PeerId self,
-      List<UplinkAddress> gateways,
+      List<UplinkAddress> servers,
       long timeoutMs,
       ObjLongConsumer<String> onMissed,
       RandomGenerator random) {}
@@ -183,17 +183,17 @@ final class SubscriptionReader {
   }
 
   private @Nullable String problemOf(PeerId keeper) {
-    UplinkAddress gateway = gatewayOf(keeper);
-    return gateway == null ? "it is not among the leaf's gateways" : sockets.failureOf(gateway);
+    UplinkAddress server = serverOf(keeper);
+    return server == null ? "it is not among the leaf's uplink servers" : sockets.failureOf(server);
   }
 
-  private @Nullable UplinkAddress gatewayOf(PeerId peer) {
-    return context.gateways.stream().filter(one -> one.id().equals(peer)).findAny().orElse(null);
+  private @Nullable UplinkAddress serverOf(PeerId peer) {
+    return context.servers.stream().filter(one -> one.id().equals(peer)).findAny().orElse(null);
   }
 
   private void onEvent(SyncSockets.@Nullable Event event) throws IOException {
     if (event instanceof SyncSockets.Lost lost) {
-      inbox.add(new In.PeerDown<>(lost.gateway().id()));
+      inbox.add(new In.PeerDown<>(lost.server().id()));
     } else if (event instanceof SyncSockets.Received(UplinkAddress from, LeafSession.Input input)
         && input.protocol().equals(PROTOCOL)) {
       switch (input) {
@@ -231,8 +231,8 @@ final class SubscriptionReader {
     }
   }
 
-  private void onNotKept(UplinkAddress gateway) throws IOException {
-    if (manifest == null && gateway.equals(seed)) {
+  private void onNotKept(UplinkAddress server) throws IOException {
+    if (manifest == null && server.equals(seed)) {
       throw new IOException(
           "it does not keep the topic; start it with --keep " + subscription.topic);
     }
@@ -260,17 +260,17 @@ final class SubscriptionReader {
 
   /** Any message may be lost, because the member repeats its requests. */
   private void send(PeerId to, DurableMessage message) {
-    UplinkAddress gateway = gatewayOf(to);
-    if (gateway == null) {
+    UplinkAddress server = serverOf(to);
+    if (server == null) {
       return;
     }
     try {
       var unused =
           sockets
-              .open(gateway, PROTOCOL)
+              .open(server, PROTOCOL)
               .send(PROTOCOL, new Envelope(subscription.topic, message).encode());
     } catch (IOException expected) {
-      // The gateway has been given up, which requireKeepers notices.
+      // The uplink server has been given up, which requireKeepers notices.
     }
   }
 

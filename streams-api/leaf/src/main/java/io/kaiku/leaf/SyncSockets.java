@@ -18,15 +18,15 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections of one sync, which its thread drives by calling {@link #poll}. A gateway is
- * dialed when its session is first needed.
+ * The connections of one sync, which its thread drives by calling {@link #poll}. An uplink server
+ * is dialed when its session is first needed.
  */
 final class SyncSockets implements AutoCloseable {
-  /** How long the gateways have to close their side, so that no packet follows the sync. */
+  /** How long the uplink servers have to close their side, so that no packet follows the sync. */
   private static final long CLOSE_MS = 2_000;
 
   /** A slow handler can outlast a connection, and its event must then be committed on another. */
-  private static final int MAX_DIALS_PER_GATEWAY = 3;
+  private static final int MAX_DIALS_PER_SERVER = 3;
 
   private static final long ORIGIN_NANOS = System.nanoTime();
 
@@ -36,7 +36,7 @@ final class SyncSockets implements AutoCloseable {
   private final SequencedMap<UplinkAddress, UplinkSocket> open = new LinkedHashMap<>();
   private final Map<PeerId, Integer> dials = new HashMap<>();
 
-  /** Why each gateway has been given up for this sync. */
+  /** Why each uplink server has been given up for this sync. */
   private final Map<UplinkAddress, String> failures = new HashMap<>();
 
   private final Queue<Event> lost = new ArrayDeque<>();
@@ -46,7 +46,7 @@ final class SyncSockets implements AutoCloseable {
 
   record Received(UplinkAddress from, LeafSession.Input input) implements Event {}
 
-  record Lost(UplinkAddress gateway, String reason) implements Event {}
+  record Lost(UplinkAddress server, String reason) implements Event {}
 
   SyncSockets(SecureLayer.Credentials credentials, long handshakeMs) throws IOException {
     this.credentials = credentials;
@@ -59,46 +59,46 @@ final class SyncSockets implements AutoCloseable {
   }
 
   /**
-   * Returns the session with a gateway, in which the substream of a protocol is open.
+   * Returns the session with an uplink server, in which the substream of a protocol is open.
    *
-   * @throws IOException if the gateway has been given up
+   * @throws IOException if the uplink server has been given up
    */
-  LeafSession open(UplinkAddress gateway, String protocol) throws IOException {
-    String failure = failures.get(gateway);
+  LeafSession open(UplinkAddress server, String protocol) throws IOException {
+    String failure = failures.get(server);
     if (failure != null) {
       throw new IOException(failure);
     }
     try {
-      UplinkSocket socket = open.get(gateway);
+      UplinkSocket socket = open.get(server);
       if (socket == null) {
-        socket = dial(gateway);
-        open.put(gateway, socket);
+        socket = dial(server);
+        open.put(server, socket);
       }
       socket.session.open(protocol, nowMs());
       return socket.session;
     } catch (IOException e) {
-      giveUp(gateway, Causes.describe(e));
+      giveUp(server, Causes.describe(e));
       throw e;
     }
   }
 
   /** Resets the substream of a protocol, if there is one. */
-  void reset(UplinkAddress gateway, String protocol) {
-    UplinkSocket socket = open.get(gateway);
+  void reset(UplinkAddress server, String protocol) {
+    UplinkSocket socket = open.get(server);
     if (socket != null) {
       socket.session.reset(protocol);
     }
   }
 
-  /** Returns why a gateway has been given up, or null. */
-  @Nullable String failureOf(UplinkAddress gateway) {
-    return failures.get(gateway);
+  /** Returns why an uplink server has been given up, or null. */
+  @Nullable String failureOf(UplinkAddress server) {
+    return failures.get(server);
   }
 
-  /** Closes the connection to a gateway, which is not dialed again in this sync. */
-  void giveUp(UplinkAddress gateway, String reason) {
-    failures.putIfAbsent(gateway, reason);
-    disconnect(gateway, reason);
+  /** Closes the connection to an uplink server, which is not dialed again in this sync. */
+  void giveUp(UplinkAddress server, String reason) {
+    failures.putIfAbsent(server, reason);
+    disconnect(server, reason);
   }
 
   /** Returns the next event, or null if there is none by a deadline. */
@@ -127,7 +127,7 @@ final class SyncSockets implements AutoCloseable {
       try {
         entry.getValue().flush();
       } catch (IOException e) {
-        // What the gateway has sent before it closed, such as its reason, can still be read.
+        // What the uplink server has sent before it closed, such as its reason, can still be read.
         if (!entry.getValue().session.isEstablished()) {
           onFailure(entry.getKey(), entry.getValue(), e);
         }
@@ -146,7 +146,7 @@ final class SyncSockets implements AutoCloseable {
           && !Thread.currentThread().isInterrupted()) {
         await(deadlineMs);
         for (UplinkSocket socket : List.copyOf(closing)) {
-          if (!succeeds(() -> !socket.isClosedByGateway())) {
+          if (!succeeds(() -> !socket.isClosedByServer())) {
             closing.remove(socket);
             socket.close();
           }
@@ -169,44 +169,44 @@ final class SyncSockets implements AutoCloseable {
     }
   }
 
-  private UplinkSocket dial(UplinkAddress gateway) throws IOException {
+  private UplinkSocket dial(UplinkAddress server) throws IOException {
     long deadlineMs = nowMs() + handshakeMs;
-    dials.merge(gateway.id(), 1, Integer::sum);
-    var session = new LeafSession(new SecureLayer(credentials, gateway.id()));
-    return new UplinkSocket(session, selector, gateway.resolve(handshakeMs), deadlineMs);
+    dials.merge(server.id(), 1, Integer::sum);
+    var session = new LeafSession(new SecureLayer(credentials, server.id()));
+    return new UplinkSocket(session, selector, server.resolve(handshakeMs), deadlineMs);
   }
 
   private @Nullable Event pollSockets() {
     for (var entry : List.copyOf(open.entrySet())) {
-      UplinkAddress gateway = entry.getKey();
+      UplinkAddress server = entry.getKey();
       UplinkSocket socket = entry.getValue();
       try {
         LeafSession.Input input = socket.poll();
         if (input != null) {
-          open.putLast(gateway, socket); // so that a flood does not starve the others
-          return new Received(gateway, input);
+          open.putLast(server, socket); // so that a flood does not starve the others
+          return new Received(server, input);
         }
       } catch (IOException e) {
-        onFailure(gateway, socket, e);
+        onFailure(server, socket, e);
       }
     }
     return null;
   }
 
-  private void onFailure(UplinkAddress gateway, UplinkSocket socket, IOException cause) {
+  private void onFailure(UplinkAddress server, UplinkSocket socket, IOException cause) {
     String reason = Causes.describe(cause);
-    if (socket.hasResponded() && dials.getOrDefault(gateway.id(), 0) < MAX_DIALS_PER_GATEWAY) {
-      disconnect(gateway, reason);
+    if (socket.hasResponded() && dials.getOrDefault(server.id(), 0) < MAX_DIALS_PER_SERVER) {
+      disconnect(server, reason);
     } else {
-      giveUp(gateway, reason);
+      giveUp(server, reason);
     }
   }
 
-  private void disconnect(UplinkAddress gateway, String reason) {
-    UplinkSocket socket = open.remove(gateway);
+  private void disconnect(UplinkAddress server, String reason) {
+    UplinkSocket socket = open.remove(server);
     if (socket != null) {
       socket.close();
-      lost.add(new Lost(gateway, reason));
+      lost.add(new Lost(server, reason));
     }
   }
 

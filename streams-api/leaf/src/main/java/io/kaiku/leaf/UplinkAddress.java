@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
-/** The identity and the TCP address of a gateway. */
+/** The identity and the TCP address of an uplink server. */
 record UplinkAddress(PeerId id, Component host, int port) {
   private static final List<Protocol> HOSTS =
       List.of(Protocol.IP4, Protocol.IP6, Protocol.DNS, Protocol.DNS4, Protocol.DNS6);
@@ -32,15 +32,15 @@ record UplinkAddress(PeerId id, Component host, int port) {
       parts = Multiaddr.parse(text.strip()).components();
     } catch (MalformedException e) {
       throw new IllegalArgumentException(
-          "the address of a gateway is invalid: " + e.getMessage() + form, e);
+          "the address of an uplink server is invalid: " + e.getMessage() + form, e);
     }
     if (parts.size() != 3
         || !HOSTS.contains(parts.get(0).protocol())
         || parts.get(1).protocol() != Protocol.TCP
         || parts.get(2).protocol() != Protocol.P2P) {
       throw new IllegalArgumentException(
-          "the address of a gateway needs a host, a TCP port and a PeerId, and nothing else, unlike"
-              + " "
+          "the address of an uplink server needs a host, a TCP port and a PeerId, and nothing else,"
+              + " unlike "
               + Multiaddr.of(parts)
               + form);
     }
@@ -92,6 +92,6 @@ record UplinkAddress(PeerId id, Component host, int port) {
 
   @Override
   public String toString() {
-    return "gateway " + host + "/tcp/" + port;
+    return "uplink server " + host + "/tcp/" + port;
   }
 }

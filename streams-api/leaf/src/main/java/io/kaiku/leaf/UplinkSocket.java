@@ -45,7 +45,9 @@ final class UplinkSocket {
     this.channel = connectToNext(new IOException("it has no address"));
   }
 
-  /** Returns whether the gateway has sent a frame, which shows that it has admitted the leaf. */
+  /**
+   * Returns whether the uplink server has sent a frame, which shows that it has admitted the leaf.
+   */
   boolean hasResponded() {
     return hasResponded;
   }
@@ -89,7 +91,9 @@ final class UplinkSocket {
         selector, SelectionKey.OP_READ | (output.hasRemaining() ? SelectionKey.OP_WRITE : 0));
   }
 
-  /** Sends a Go Away and closes the sending direction. Returns whether to await the gateway's. */
+  /**
+   * Sends a Go Away and closes the sending direction. Returns whether to await the uplink server's.
+   */
   boolean beginClose() throws IOException {
     if (!session.isEstablished()) {
       return false;
@@ -100,8 +104,8 @@ final class UplinkSocket {
     return !output.hasRemaining();
   }
 
-  /** Discards what has arrived. Returns whether the gateway has closed its side. */
-  boolean isClosedByGateway() throws IOException {
+  /** Discards what has arrived. Returns whether the uplink server has closed its side. */
+  boolean isClosedByServer() throws IOException {
     return channel.read(input.clear()) < 0;
   }
 

@@ -32,12 +32,12 @@ final class Backend implements AutoCloseable {
         .config("gossipsub.publish.min-ack-timeout = 15s, streams.overlay = off");
   }
 
-  static PeerBuilder gateway() {
+  static PeerBuilder server() {
     return peer().uplinkRelay(true);
   }
 
   static PeerBuilder keeper(Path store, String... topics) {
-    return gateway().keep(topics).config(storeIn(store));
+    return server().keep(topics).config(storeIn(store));
   }
 
   static String storeIn(Path store) {
@@ -45,10 +45,10 @@ final class Backend implements AutoCloseable {
   }
 
   /** Returns a leaf whose timeout outlasts a busy machine. */
-  static LeafBuilder leaf(Path directory, Peer... gateways) {
+  static LeafBuilder leaf(Path directory, Peer... servers) {
     return Leaf.builder(directory)
         .timeout(MINUTE)
-        .gateways(Stream.of(gateways).map(Backend::address).toArray(String[]::new));
+        .gateways(Stream.of(servers).map(Backend::address).toArray(String[]::new));
   }
 
   static String address(Peer peer) {

@@ -2,8 +2,8 @@ package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
 import static io.kaiku.leaf.Backend.done;
-import static io.kaiku.leaf.Backend.gateway;
 import static io.kaiku.leaf.Backend.leaf;
+import static io.kaiku.leaf.Backend.server;
 import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -66,7 +66,7 @@ class DeviceDeliveryTest {
   }
 
   private PeerBuilder orderedKeeper() {
-    return gateway().keepOrdered(TOPIC).config(Backend.storeIn(directory.resolve("store")));
+    return server().keepOrdered(TOPIC).config(Backend.storeIn(directory.resolve("store")));
   }
 
   private Peer device(Peer... relays) {
@@ -78,16 +78,16 @@ class DeviceDeliveryTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aGatewayThatHasJustStartedConfirmsWhatAnotherKeeperHasStored(boolean isOrdered)
+  void aServerThatHasJustStartedConfirmsWhatAnotherKeeperHasStored(boolean isOrdered)
       throws Exception {
     Peer keeper =
         backend.start(
             isOrdered ? orderedKeeper() : Backend.keeper(directory.resolve("store"), TOPIC));
     BlockingQueue<String> live = Backend.subscribe(keeper, TOPIC);
-    Peer gateway = backend.start(gateway().seeds(address(keeper)));
-    Peer device = device(gateway);
+    Peer server = backend.start(server().seeds(address(keeper)));
+    Peer device = device(server);
     List<String> expected;
-    try (Leaf leaf = leaf(directory.resolve("leaf"), gateway).open()) {
+    try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
       leaf.publish(TOPIC, "boiler", "21.5");
       leaf.publish(TOPIC, "22.0");
       leaf.sync();
@@ -149,7 +149,7 @@ class DeviceDeliveryTest {
   @Test
   void aDeviceThatFailsOverStoresEachEventOnce() {
     Peer keeper = backend.start(orderedKeeper());
-    Peer relay = backend.start(gateway().seeds(address(keeper)));
+    Peer relay = backend.start(server().seeds(address(keeper)));
     Peer device = device(relay, keeper);
     var results =
         IntStream.range(0, 200).mapToObj(number -> topicAt(device).publish("" + number)).toList();
@@ -179,11 +179,11 @@ class DeviceDeliveryTest {
               .start(event -> inbox.add(describe(event)))
               .ready());
     }
-    Peer gateway = backend.start(gateway().seeds(address(first), address(second)));
-    done(gateway.topic(TOPIC).ready(2, Backend.MINUTE));
-    Peer device = device(gateway);
+    Peer server = backend.start(server().seeds(address(first), address(second)));
+    done(server.topic(TOPIC).ready(2, Backend.MINUTE));
+    Peer device = device(server);
     List<String> expected = new ArrayList<>();
-    try (Leaf leaf = leaf(directory.resolve("leaf"), gateway).open()) {
+    try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
       for (int number = 0; number < 20; number++) {
         leaf.publish(TOPIC, "k" + number, "" + number);
         done(topicAt(device).publish("" + number));
@@ -201,7 +201,7 @@ class DeviceDeliveryTest {
 
   @Test
   void aFilterBySubjectAtTheRelayReceivesTheEventOfADevice() throws Exception {
-    Peer relay = backend.start(gateway());
+    Peer relay = backend.start(server());
     var unused =
         topicAt(relay)
             .consumer()
@@ -218,7 +218,7 @@ class DeviceDeliveryTest {
 
   @Test
   void consumersApplyTheirListToTheDevicesOfARelayWithoutOne() throws Exception {
-    Peer relay = backend.start(gateway());
+    Peer relay = backend.start(server());
     Peer listed = device(relay);
     Peer service =
         backend.start(

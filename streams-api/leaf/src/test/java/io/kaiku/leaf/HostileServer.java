@@ -23,7 +23,9 @@ import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A gateway on loopback that runs a script for each connection, until the leaf closes it. */
+/**
+ * An uplink server on loopback that runs a script for each connection, until the leaf closes it.
+ */
 final class HostileServer implements AutoCloseable {
   private final ServerSocket server = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A hostile or stalled gateway costs bounded time and memory, and no event. */
+/** A hostile or stalled uplink server costs bounded time and memory, and no event. */
 class HostileServerTest {
   private static final long PATIENT_MS = 120_000;
 
@@ -38,11 +38,10 @@ class HostileServerTest {
       }
     }
 
-    static String sync(Path home, String gateway, boolean reads, long timeoutMs)
-        throws IOException {
+    static String sync(Path home, String server, boolean reads, long timeoutMs) throws IOException {
       var bytes = new AtomicLong();
       LeafBuilder builder =
-          Leaf.builder(home).gateways(gateway).timeout(Duration.ofMillis(timeoutMs));
+          Leaf.builder(home).gateways(server).timeout(Duration.ofMillis(timeoutMs));
       if (reads) {
         builder.subscribe(
             Hostility.TOPIC,
@@ -69,20 +68,20 @@ class HostileServerTest {
   @Test
   void aViolationEndsTheSyncWithItsCause() throws IOException {
     for (Hostility hostility : Hostility.refused()) {
-      try (var gateway = new HostileServer(hostility.script())) {
+      try (var server = new HostileServer(hostility.script())) {
         check(
             hostility,
-            Device.sync(home(hostility), gateway.address(), hostility.reads(), PATIENT_MS));
+            Device.sync(home(hostility), server.address(), hostility.reads(), PATIENT_MS));
       }
     }
   }
 
   @Test
-  void aStalledGatewayIsGivenUp() throws IOException {
+  void aStalledServerIsGivenUp() throws IOException {
     for (Hostility hostility : Hostility.stalling()) {
-      try (var gateway = new HostileServer(hostility.script())) {
+      try (var server = new HostileServer(hostility.script())) {
         // Which limit is reached first depends on the load of the machine.
-        assertThat(Device.sync(home(hostility), gateway.address(), hostility.reads(), 300))
+        assertThat(Device.sync(home(hostility), server.address(), hostility.reads(), 300))
             .startsWith(hostility.reads() ? "pending=0" : "pending=1")
             .containsAnyOf(Hostility.TIMEOUT, " in time");
       }
@@ -92,10 +91,10 @@ class HostileServerTest {
   @Test
   void anInterruptEndsTheSyncAndKeepsTheEvent() throws IOException {
     Thread caller = Thread.currentThread();
-    try (var gateway = new HostileServer(victim -> caller.interrupt());
+    try (var server = new HostileServer(victim -> caller.interrupt());
         Leaf leaf =
             Leaf.builder(directory)
-                .gateways(gateway.address())
+                .gateways(server.address())
                 .timeout(Duration.ofHours(1))
                 .open()) {
       leaf.publish("readings", "21.5");
@@ -128,9 +127,8 @@ class HostileServerTest {
         var results = device.inputReader(StandardCharsets.UTF_8)) {
       for (Hostility hostility :
           Stream.of(Hostility.refused(), Hostility.flooding()).flatMap(List::stream).toList()) {
-        try (var gateway = new HostileServer(hostility.script())) {
-          commands.write(
-              hostility.reads() + " " + gateway.address() + " " + home(hostility) + "\n");
+        try (var server = new HostileServer(hostility.script())) {
+          commands.write(hostility.reads() + " " + server.address() + " " + home(hostility) + "\n");
           commands.flush();
           String result = results.readLine();
           System.out.println(hostility + ": " + result);

@@ -49,7 +49,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
- * What a hostile gateway does, and the reason with which the sync must then fail.
+ * What a hostile uplink server does, and the reason with which the sync must then fail.
  *
  * @param reads whether the leaf has a subscription, or else an event in its outbox
  */

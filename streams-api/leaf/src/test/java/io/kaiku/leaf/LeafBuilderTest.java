@@ -24,7 +24,7 @@ class LeafBuilderTest {
   @TempDir private Path directory;
 
   @Test
-  void aGatewayNeedsTcpAndAPeerId() {
+  void aServerNeedsTcpAndAPeerId() {
     for (String address :
         List.of(
             "",

@@ -2,9 +2,9 @@ package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
 import static io.kaiku.leaf.Backend.done;
-import static io.kaiku.leaf.Backend.gateway;
 import static io.kaiku.leaf.Backend.keeper;
 import static io.kaiku.leaf.Backend.leaf;
+import static io.kaiku.leaf.Backend.server;
 import static io.kaiku.leaf.Backend.subscribe;
 import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -25,7 +25,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A gateway does not confirm an event that the consumers of its topic would never receive. */
+/**
+ * An uplink server does not confirm an event that the consumers of its topic would never receive.
+ */
 class LeafConfirmationTest {
   private static final String TOPIC = "readings";
 
@@ -42,9 +44,9 @@ class LeafConfirmationTest {
   }
 
   /** The handler for rejected events shows that the event is not removed as an invalid one. */
-  private void assertEventStays(Peer gateway, String cause) throws IOException {
+  private void assertEventStays(Peer server, String cause) throws IOException {
     try (Leaf leaf =
-        leaf(directory.resolve("leaf"), gateway).onRejected((topic, event, why) -> {}).open()) {
+        leaf(directory.resolve("leaf"), server).onRejected((topic, event, why) -> {}).open()) {
       leaf.publish(TOPIC, "21.5");
       assertThatIOException().isThrownBy(leaf::sync).withMessageContaining(cause);
       assertThat(leaf.pending()).isEqualTo(1);
@@ -52,13 +54,13 @@ class LeafConfirmationTest {
   }
 
   @Test
-  void aGatewayPublishesOnAKeptTopicThatItsSettingsExempt() throws Exception {
-    Peer gateway =
+  void aServerPublishesOnAKeptTopicThatItsSettingsExempt() throws Exception {
+    Peer server =
         backend.start(
             keeper(directory.resolve("store"), TOPIC)
                 .config("uplink.serve.live-topics = [readings]"));
-    BlockingQueue<String> inbox = subscribe(gateway, TOPIC);
-    try (Leaf leaf = leaf(directory.resolve("leaf"), gateway).open()) {
+    BlockingQueue<String> inbox = subscribe(server, TOPIC);
+    try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
       leaf.publish(TOPIC, "21.5");
       leaf.sync();
     }
@@ -67,58 +69,58 @@ class LeafConfirmationTest {
   }
 
   @Test
-  void aGatewayRemembersAKeeperThatHasStopped() throws IOException {
-    Peer gateway = backend.start(gateway());
-    Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC).seeds(address(gateway)));
-    done(topicAt(gateway).durable().status());
+  void aServerRemembersAKeeperThatHasStopped() throws IOException {
+    Peer server = backend.start(server());
+    Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC).seeds(address(server)));
+    done(topicAt(server).durable().status());
     done(keeper.stop());
-    var unused = subscribe(gateway, TOPIC);
+    var unused = subscribe(server, TOPIC);
 
-    assertEventStays(gateway, keeper.id().toString());
+    assertEventStays(server, keeper.id().toString());
   }
 
   @Test
-  void anEventStaysIfOnlyAQueueGroupSubscribesAndTheGatewayMayNotPublish() throws IOException {
+  void anEventStaysIfOnlyAQueueGroupSubscribesAndTheServerMayNotPublish() throws IOException {
     PeerId leaf;
-    try (Leaf first = leaf(directory.resolve("leaf"), backend.start(gateway())).open()) {
+    try (Leaf first = leaf(directory.resolve("leaf"), backend.start(server())).open()) {
       leaf = first.id();
     }
-    Peer gateway =
-        backend.start(gateway().config("streams.topics.readings.publishers = [\"" + leaf + "\"]"));
-    var unused = topicAt(gateway).consumer().group("workers").start(message -> {});
-    done(gateway.topic(TOPIC).ready(0, Backend.MINUTE));
+    Peer server =
+        backend.start(server().config("streams.topics.readings.publishers = [\"" + leaf + "\"]"));
+    var unused = topicAt(server).consumer().group("workers").start(message -> {});
+    done(server.topic(TOPIC).ready(0, Backend.MINUTE));
 
-    assertEventStays(gateway, "the relay may not publish it");
+    assertEventStays(server, "the relay may not publish it");
   }
 
   @Test
-  void aListedGatewayCannotStoreTheEventOfAnUnlistedLeaf() throws IOException {
-    Peer gateway =
-        backend.start(gateway().keepOrdered().config(Backend.storeIn(directory.resolve("store"))));
+  void aListedServerCannotStoreTheEventOfAnUnlistedLeaf() throws IOException {
+    Peer server =
+        backend.start(server().keepOrdered().config(Backend.storeIn(directory.resolve("store"))));
     done(
-        EventBus.of(gateway)
+        EventBus.of(server)
             .catalogue()
-            .declare(TopicDefinition.of(TOPIC).withPublishers(Set.of(gateway.id()))));
+            .declare(TopicDefinition.of(TOPIC).withPublishers(Set.of(server.id()))));
 
-    assertEventStays(gateway, "the relay does not list");
+    assertEventStays(server, "the relay does not list");
 
-    try (Leaf leaf = leaf(directory.resolve("leaf"), gateway).open()) {
+    try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
       done(
-          EventBus.of(gateway)
+          EventBus.of(server)
               .catalogue()
-              .change(TOPIC, topic -> topic.withPublishers(Set.of(gateway.id(), leaf.id()))));
+              .change(TOPIC, topic -> topic.withPublishers(Set.of(server.id(), leaf.id()))));
       leaf.sync();
       assertThat(leaf.pending()).isZero();
     }
   }
 
   @Test
-  void aGatewayWithoutTheListInAKeepersCodeStoresNothing() throws IOException {
+  void aServerWithoutTheListInAKeepersCodeStoresNothing() throws IOException {
     Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC));
-    Peer gateway = backend.start(gateway().seeds(address(keeper)));
+    Peer server = backend.start(server().seeds(address(keeper)));
     var unused =
-        keeper.topic(TOPIC, TopicRules.signed().withPublishers(Set.of(gateway.id()))).join();
+        keeper.topic(TOPIC, TopicRules.signed().withPublishers(Set.of(server.id()))).join();
 
-    assertEventStays(gateway, "the relay does not list");
+    assertEventStays(server, "the relay does not list");
   }
 }

@@ -27,9 +27,9 @@ class LeafLossTest {
   void expiredEventsAreReportedBeforeTheNextOneIsHandled() throws IOException {
     List<String> calls = new ArrayList<>();
     Script keeper = Hostility.keeper("", "", LeafLossTest::fourthEvent).script();
-    try (var gateway = new HostileServer(keeper);
+    try (var server = new HostileServer(keeper);
         Leaf leaf =
-            leaf(gateway)
+            leaf(server)
                 .subscribe(Hostility.TOPIC, event -> calls.add(event.id().replaceAll(".*/", "")))
                 .onMissed((topic, count) -> calls.add(count + " missed in " + topic))
                 .open()) {
@@ -54,8 +54,8 @@ class LeafLossTest {
           }
           victim.frame(Hostility.confirmation(1).encode());
         };
-    try (var gateway = new HostileServer(confirmsOnlyTheLast);
-        Leaf leaf = leaf(gateway).open()) {
+    try (var server = new HostileServer(confirmsOnlyTheLast);
+        Leaf leaf = leaf(server).open()) {
       leaf.publish("readings", "a");
       leaf.publish("readings", "b");
       leaf.sync();
@@ -78,8 +78,8 @@ class LeafLossTest {
         };
     // A directory has a size, but reading it fails as a bad block does.
     Files.createDirectories(directory.resolve("outbox/1/some content"));
-    try (var gateway = new HostileServer(confirms);
-        Leaf leaf = leaf(gateway).open()) {
+    try (var server = new HostileServer(confirms);
+        Leaf leaf = leaf(server).open()) {
       leaf.publish("readings", "21.5");
       assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("outbox/1");
       assertThat(received).containsExactly("21.5");
@@ -87,8 +87,8 @@ class LeafLossTest {
     }
   }
 
-  private LeafBuilder leaf(HostileServer gateway) {
-    return Leaf.builder(directory).gateways(gateway.address()).timeout(Backend.MINUTE);
+  private LeafBuilder leaf(HostileServer server) {
+    return Leaf.builder(directory).gateways(server.address()).timeout(Backend.MINUTE);
   }
 
   private static Page fourthEvent(Read read) {

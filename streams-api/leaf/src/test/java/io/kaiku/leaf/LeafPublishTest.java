@@ -2,8 +2,8 @@ package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
 import static io.kaiku.leaf.Backend.done;
-import static io.kaiku.leaf.Backend.gateway;
 import static io.kaiku.leaf.Backend.leaf;
+import static io.kaiku.leaf.Backend.server;
 import static io.kaiku.leaf.Backend.subscribe;
 import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A leaf publishes through real gateways. */
+/** A leaf publishes through real uplink servers. */
 class LeafPublishTest {
   private static final String TOPIC = "readings";
 
@@ -39,26 +39,26 @@ class LeafPublishTest {
 
   @Test
   void eventsWaitForASubscriberAcrossARestartAndArriveInOrder() throws Exception {
-    Peer gateway = backend.start(gateway());
+    Peer server = backend.start(server());
     List<String> events = IntStream.range(0, 100).mapToObj(number -> "event " + number).toList();
-    try (Leaf leaf = leaf(directory, gateway).open()) {
+    try (Leaf leaf = leaf(directory, server).open()) {
       leaf.publish("unwanted", "nothing subscribes to this");
       for (String event : events) {
         leaf.publish(TOPIC, event);
       }
     }
-    Peer service = backend.start(Backend.peer().seeds(address(gateway)));
+    Peer service = backend.start(Backend.peer().seeds(address(server)));
     BlockingQueue<String> inbox = subscribe(service, TOPIC);
-    done(gateway.topic(TOPIC).ready(1, Backend.MINUTE));
+    done(server.topic(TOPIC).ready(1, Backend.MINUTE));
 
-    try (Leaf leaf = leaf(directory, gateway).open()) {
+    try (Leaf leaf = leaf(directory, server).open()) {
       assertThatIOException()
           .isThrownBy(leaf::sync)
           .withMessageEndingWith("topic unwanted: no subscriber is online");
       assertThat(take(inbox, events.size())).isEqualTo(events);
       assertThat(leaf.pending()).isEqualTo(1);
 
-      BlockingQueue<String> local = subscribe(gateway, "unwanted");
+      BlockingQueue<String> local = subscribe(server, "unwanted");
       leaf.sync();
       assertThat(take(local, 1)).containsExactly("nothing subscribes to this");
       assertThat(leaf.pending()).isZero();
@@ -67,15 +67,15 @@ class LeafPublishTest {
 
   @Test
   void oneEventTakesFiveRoundTripsAndLessThanFourKibibytes() throws Exception {
-    Peer gateway = backend.start(gateway());
-    BlockingQueue<String> inbox = subscribe(gateway, TOPIC);
-    int port = gateway.addresses().getFirst().port(Protocol.TCP).orElseThrow();
+    Peer server = backend.start(server());
+    BlockingQueue<String> inbox = subscribe(server, TOPIC);
+    int port = server.addresses().getFirst().port(Protocol.TCP).orElseThrow();
     LockstepProxy.Cost cost;
     int quietMs = 25;
     do { // A peer that is slower than the proxy makes the count too high, but never too low.
       quietMs *= 2;
       try (var proxy = new LockstepProxy(port, quietMs);
-          Leaf leaf = leaf(directory, gateway).gateways(proxy.address(gateway.id())).open()) {
+          Leaf leaf = leaf(directory, server).gateways(proxy.address(server.id())).open()) {
         leaf.publish(TOPIC, "x".repeat(100));
         leaf.sync();
         cost = proxy.cost();
@@ -89,10 +89,10 @@ class LeafPublishTest {
   }
 
   @Test
-  void theNextGatewayIsTriedAndEachFailureIsExplained() throws Exception {
+  void theNextServerIsTriedAndEachFailureIsExplained() throws Exception {
     Peer plain = backend.start(Backend.peer());
-    Peer denying = backend.start(gateway().admission(request -> Grant.denied("not a customer")));
-    Peer working = backend.start(gateway());
+    Peer denying = backend.start(server().admission(request -> Grant.denied("not a customer")));
+    Peer working = backend.start(server());
     String impostor = address(plain).replace(plain.id().toString(), working.id().toString());
     List<String> rejected = new ArrayList<>();
     LeafBuilder builder =
@@ -117,17 +117,17 @@ class LeafPublishTest {
   @Test
   void aRejectedEventLeavesTheOutboxOnlyThroughItsHandler() throws Exception {
     var grants = new AtomicInteger();
-    Peer gateway =
+    Peer server =
         backend.start(
-            gateway()
+            server()
                 .config("streams.topics.readings.max-data-bytes = 8")
                 .admission(
                     request -> {
                       grants.incrementAndGet();
                       return Grant.unlimited();
                     }));
-    BlockingQueue<String> inbox = subscribe(gateway, TOPIC);
-    try (Leaf leaf = leaf(directory, gateway).open()) {
+    BlockingQueue<String> inbox = subscribe(server, TOPIC);
+    try (Leaf leaf = leaf(directory, server).open()) {
       leaf.sync();
       assertThat(grants).as("uplinks for an empty outbox").hasValue(0);
       leaf.publish(TOPIC, "far too long");
@@ -143,7 +143,7 @@ class LeafPublishTest {
             throw new IOException("no room in the log");
           }
         };
-    try (Leaf leaf = leaf(directory, gateway).onRejected(failsOnce).open()) {
+    try (Leaf leaf = leaf(directory, server).onRejected(failsOnce).open()) {
       assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("no room in the log");
       leaf.sync();
       assertThat(sizes).containsExactly(12, 12);
@@ -160,15 +160,14 @@ class LeafPublishTest {
     Path home = directory.resolve("leaf");
     String member = Keys.plain(home.resolve("key")).loadOrCreate().peerId().toString();
     Path members = Files.writeString(directory.resolve("members"), member);
-    Peer gateway =
-        backend.start(gateway().network("farm").networkKeyFile(key).membersFile(members));
-    BlockingQueue<String> inbox = subscribe(gateway, TOPIC);
+    Peer server = backend.start(server().network("farm").networkKeyFile(key).membersFile(members));
+    BlockingQueue<String> inbox = subscribe(server, TOPIC);
 
-    assertRefused(leaf(home, gateway), "network key");
-    assertRefused(leaf(home, gateway).networkKeyFile(otherKey), "network key");
-    assertRefused(leaf(home, gateway).networkKeyFile(key).network("shop"), "another network");
-    assertRefused(leaf(directory.resolve("stranger"), gateway).networkKeyFile(key), "members");
-    try (Leaf leaf = leaf(home, gateway).networkKeyFile(key).network("farm").open()) {
+    assertRefused(leaf(home, server), "network key");
+    assertRefused(leaf(home, server).networkKeyFile(otherKey), "network key");
+    assertRefused(leaf(home, server).networkKeyFile(key).network("shop"), "another network");
+    assertRefused(leaf(directory.resolve("stranger"), server).networkKeyFile(key), "members");
+    try (Leaf leaf = leaf(home, server).networkKeyFile(key).network("farm").open()) {
       assertThat(leaf.id()).hasToString(member);
       leaf.sync();
     }

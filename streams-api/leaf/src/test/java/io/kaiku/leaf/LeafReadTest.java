@@ -42,8 +42,8 @@ class LeafReadTest {
 
   @Test
   void thePositionSurvivesARestartAndAFailedHandlerRepeatsOnlyItsEvent() throws IOException {
-    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
-    List<String> stored = store(gateway, 0, 300);
+    Peer server = backend.start(keeper(directory.resolve("store"), TOPIC));
+    List<String> stored = store(server, 0, 300);
     Leaf.Handler failing =
         event -> {
           if (event.text().equals("123")) {
@@ -51,7 +51,7 @@ class LeafReadTest {
           }
           handled.add(event.text());
         };
-    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, failing).open()) {
+    try (Leaf leaf = leaf(home(), server).subscribe(TOPIC, failing).open()) {
       assertThatIOException()
           .isThrownBy(leaf::sync)
           .withMessageContaining("reading commands: the handler has thrown")
@@ -60,11 +60,11 @@ class LeafReadTest {
     }
     assertThat(handled).isEqualTo(stored.subList(0, 123));
 
-    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, this::handle).open()) {
+    try (Leaf leaf = leaf(home(), server).subscribe(TOPIC, this::handle).open()) {
       leaf.sync();
       leaf.sync();
       assertThat(handled).isEqualTo(stored);
-      store(gateway, 300, 301);
+      store(server, 300, 301);
       leaf.sync();
       assertThat(handled).hasSize(301).endsWith("300");
     }
@@ -72,14 +72,14 @@ class LeafReadTest {
 
   @Test
   void theEventsOfALaterPublisherFollowThoseOfAnEarlierOne() throws IOException {
-    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
+    Peer server = backend.start(keeper(directory.resolve("store"), TOPIC));
     List<String> stored = new ArrayList<>();
     for (int number = 0; number < 6; number++) {
-      stored.addAll(store(gateway, number, number + 1));
+      stored.addAll(store(server, number, number + 1));
     }
-    stored.addAll(store(backend.start(Backend.peer().seeds(Backend.address(gateway))), 6, 7));
+    stored.addAll(store(backend.start(Backend.peer().seeds(Backend.address(server))), 6, 7));
 
-    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, this::handle).open()) {
+    try (Leaf leaf = leaf(home(), server).subscribe(TOPIC, this::handle).open()) {
       leaf.sync();
     }
 
@@ -88,13 +88,13 @@ class LeafReadTest {
 
   @Test
   void anOrderedTopicAndPostboxHaveOffsetsAndNoDuplicates() throws IOException {
-    Peer gateway =
+    Peer server =
         backend.start(keeper(directory.resolve("store")).keepOrdered(TOPIC, "notes.postbox"));
-    EventBus bus = EventBus.of(gateway);
+    EventBus bus = EventBus.of(server);
     List<LeafEvent> events = new ArrayList<>();
 
     try (Leaf leaf =
-        leaf(home(), gateway).subscribe(TOPIC, events::add).postbox("notes", events::add).open()) {
+        leaf(home(), server).subscribe(TOPIC, events::add).postbox("notes", events::add).open()) {
       leaf.sync();
       for (String text : List.of("open", "open", "close", "close")) {
         Meta meta = Meta.none().eventId(text);
@@ -108,13 +108,13 @@ class LeafReadTest {
     assertThat(events)
         .map(event -> event.offset() + " " + event.text())
         .containsExactly("1 open", "3 close", "1 open", "3 close");
-    assertThat(events).map(LeafEvent::from).containsOnly(gateway.id());
+    assertThat(events).map(LeafEvent::from).containsOnly(server.id());
   }
 
   @Test
   void aMessageOfThePostboxIsAnsweredInTheSameSync() throws Exception {
-    Peer gateway = backend.start(keeper(directory.resolve("store"), "notes.postbox"));
-    BlockingQueue<String> replies = Backend.subscribe(gateway, "replies");
+    Peer server = backend.start(keeper(directory.resolve("store"), "notes.postbox"));
+    BlockingQueue<String> replies = Backend.subscribe(server, "replies");
     var self = new AtomicReference<Leaf>();
     List<LeafEvent> events = new ArrayList<>();
     Leaf.Handler reply =
@@ -123,11 +123,11 @@ class LeafReadTest {
           self.get().publish("replies", "done: " + event.text());
           assertThatIllegalStateException().isThrownBy(self.get()::sync);
         };
-    try (Leaf leaf = leaf(home(), gateway).postbox("notes", reply).open()) {
+    try (Leaf leaf = leaf(home(), server).postbox("notes", reply).open()) {
       self.set(leaf);
       leaf.sync();
       done(
-          EventBus.of(gateway)
+          EventBus.of(server)
               .postbox("notes", Codec.utf8())
               .send(leaf.id().toString(), "open", Meta.key("valve").header("Until", "noon")));
       leaf.sync();
@@ -136,20 +136,20 @@ class LeafReadTest {
     assertThat(events)
         .singleElement()
         .extracting(LeafEvent::from, LeafEvent::key, event -> event.headers().get("until"))
-        .containsExactly(gateway.id(), "valve", "noon");
+        .containsExactly(server.id(), "valve", "noon");
   }
 
   @Test
   void anEventIsCommittedAlthoughItsHandlerHasOutlastedTheConnection() throws IOException {
-    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
-    store(gateway, 0, 1);
+    Peer server = backend.start(keeper(directory.resolve("store"), TOPIC));
+    store(server, 0, 1);
     var self = new AtomicReference<Leaf>();
     Leaf.Handler slow =
         event -> {
-          gateway.disconnect(self.get().id());
+          server.disconnect(self.get().id());
           handle(event);
         };
-    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, slow).open()) {
+    try (Leaf leaf = leaf(home(), server).subscribe(TOPIC, slow).open()) {
       self.set(leaf);
       leaf.sync();
       leaf.sync();
@@ -159,7 +159,7 @@ class LeafReadTest {
 
   @Test
   @Tag("long")
-  void aReplicatedTopicNeedsAMajorityOfItsKeepersAmongTheGateways() throws IOException {
+  void aReplicatedTopicNeedsAMajorityOfItsKeepersAmongTheServers() throws IOException {
     List<Identity> keys =
         IntStream.range(0, 3)
             .mapToObj(at -> Identity.ed25519(Bytes.utf8(String.valueOf(at).repeat(32))))
@@ -182,7 +182,8 @@ class LeafReadTest {
     try (Leaf leaf = leaf(home(), keepers.getFirst()).subscribe(TOPIC, this::handle).open()) {
       assertThatIOException()
           .isThrownBy(leaf::sync)
-          .withMessageContaining(keepers.getLast().id() + ": it is not among the leaf's gateways");
+          .withMessageContaining(
+              keepers.getLast().id() + ": it is not among the leaf's uplink servers");
     }
     LeafBuilder both = Leaf.builder(home()).timeout(Backend.MINUTE).subscribe(TOPIC, this::handle);
     try (Leaf leaf = both.gateways(address(keepers.get(0)), address(keepers.get(1))).open()) {
@@ -196,11 +197,11 @@ class LeafReadTest {
 
   @Test
   void aTopicThatIsNotKeptOrNotAllowedFailsWithItsCause() throws IOException {
-    Peer gateway =
+    Peer server =
         backend.start(
             keeper(directory.resolve("store"), TOPIC).config("durable.topic.readers = []"));
     try (Leaf leaf =
-        leaf(home(), gateway)
+        leaf(home(), server)
             .subscribe("typo", this::handle)
             .subscribe(TOPIC, this::handle)
             .open()) {
@@ -208,7 +209,7 @@ class LeafReadTest {
           .isThrownBy(leaf::sync)
           .withMessageContainingAll("--keep typo", "not on the topic's access list");
     }
-    Peer plain = backend.start(Backend.gateway());
+    Peer plain = backend.start(Backend.server());
     try (Leaf leaf = leaf(home(), plain).subscribe(TOPIC, this::handle).open()) {
       assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("--keep commands");
     }

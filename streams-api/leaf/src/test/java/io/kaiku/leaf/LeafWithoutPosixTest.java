@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Test;
 class LeafWithoutPosixTest {
   @Test
   void aLeafKeepsItsKeyAndItsOutbox() throws IOException {
-    PeerId gateway = Identity.ed25519(Bytes.wrap(new byte[32])).peerId();
+    PeerId server = Identity.ed25519(Bytes.wrap(new byte[32])).peerId();
     try (var files = Jimfs.newFileSystem(Configuration.windows())) {
       LeafBuilder builder =
-          Leaf.builder(files.getPath("C:/leaf")).gateways("/ip4/127.0.0.1/tcp/4001/p2p/" + gateway);
+          Leaf.builder(files.getPath("C:/leaf")).gateways("/ip4/127.0.0.1/tcp/4001/p2p/" + server);
       PeerId id;
       try (Leaf leaf = builder.open()) {
         id = leaf.id();

@@ -22,9 +22,10 @@ import org.slf4j.LoggerFactory;
 import org.springframework.context.SmartLifecycle;
 
 /**
- * Declares the application's topics before its outbox relays and listeners start. A refusal fails
- * the start. If the keepers cannot be reached, the start goes on and the declarations are repeated
- * in the background, because the keepers may start later, or be replicas of this application.
+ * Declares the application's topics before its outbox publishers and listeners start. A refusal
+ * fails the start. If the keepers cannot be reached, the start goes on and the declarations are
+ * repeated in the background, because the keepers may start later, or be replicas of this
+ * application.
  */
 final class TopicDeclarations implements SmartLifecycle {
   private static final Logger LOG = LoggerFactory.getLogger(TopicDeclarations.class);

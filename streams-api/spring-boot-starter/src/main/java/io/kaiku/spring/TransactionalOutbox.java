@@ -29,9 +29,10 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.util.ConcurrentLruCache;
 
 /**
- * Writes events to the outboxes of some topics, and runs their relays. The outboxes are opened once
- * all beans exist, which is after the database migrations and before the listeners start. The
- * relays stop after the listeners and Spring's executors, which may add events.
+ * Writes events to the outboxes of some topics, and runs their outbox publishers. The outboxes are
+ * opened once all beans exist, which is after the database migrations and before the listeners
+ * start. The outbox publishers stop after the listeners and Spring's executors, which may add
+ * events.
  */
 final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSingleton, SmartLifecycle {
   private static final Logger LOG = LoggerFactory.getLogger(KaikuOutbox.class);
@@ -86,7 +87,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     }
   }
 
-  /** Warns unless the relays leave a connection to the application. */
+  /** Warns unless the outbox publishers leave a connection to the application. */
   private Database inspect(DataSource source) throws SQLException {
     try (Connection first = source.getConnection()) {
       // A lazy proxy takes no connection until it is used.

@@ -59,7 +59,7 @@ final class EventDecoder<T> {
   private @Nullable PeerId lastAuthor;
   private String lastAuthorText = "";
 
-  // The batch of the last ordered event, and what all its events share.
+  // The batch of the last numbered event, and what all its events share.
   private NumberedEvent.@Nullable Origin origin;
   private Publisher publisher = new Publisher("", "", Instant.EPOCH);
 
@@ -111,7 +111,7 @@ final class EventDecoder<T> {
   /** Decodes a tombstone, which is an event even if the codec has no value for it. */
   @SuppressWarnings("unchecked") // ReceivedMessage never returns the substitute.
   Delivery<T> decodeTombstone(NumberedEvent event) {
-    Delivery<T> decoded = decodeOrdered(event);
+    Delivery<T> decoded = decodeNumbered(event);
     if (decoded instanceof Event<T>) {
       return decoded;
     }
@@ -127,7 +127,7 @@ final class EventDecoder<T> {
   /** Decodes like {@link #decode}, but does not count an unreadable event. */
   Delivery<T> tryDecode(Element element) {
     return switch (element) {
-      case NumberedEvent event -> decodeOrdered(event);
+      case NumberedEvent event -> decodeNumbered(event);
       case Element.Plain message ->
           decodePayload(
               publisherOf(message.author(), message.receivedAtMs()), message.payload(), null);
@@ -139,7 +139,7 @@ final class EventDecoder<T> {
   }
 
   @SuppressWarnings("ReferenceEquality") // The events of a batch share one instance.
-  private Delivery<T> decodeOrdered(NumberedEvent event) {
+  private Delivery<T> decodeNumbered(NumberedEvent event) {
     if (event.origin() != origin) {
       origin = event.origin();
       publisher = publisherOf(origin.stream().author(), origin.receivedAtMs());

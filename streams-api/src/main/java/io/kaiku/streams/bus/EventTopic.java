@@ -138,7 +138,7 @@ public final class EventTopic<T> {
   /**
    * Publishes an event like {@link #publish(Object)}, with a key, a subject or headers. The stage
    * fails with {@link KaikuException.PublishRefused} if the topic has only plain events, as with
-   * {@code ordered = off}, because only ordered streams can carry them.
+   * {@code ordered = off}, because only event streams can carry them.
    */
   public CompletionStage<Published> publish(T event, Meta meta) {
     return publish(event, meta, true);
@@ -352,8 +352,8 @@ public final class EventTopic<T> {
   }
 
   /**
-   * Returns whether the topic's rules allow ordered streams, and so keys, subjects, headers and
-   * queue groups.
+   * Returns whether the topic's rules allow event streams, and so keys, subjects, headers and queue
+   * groups.
    */
   public boolean isOrdered() {
     return publisher.isOrdered();

@@ -32,7 +32,7 @@ import javax.sql.DataSource;
  *
  * <p>The events of a key are published in the order in which their transactions have committed. A
  * trigger ensures that, and {@link #open} logs a warning if it may not create the trigger. In an
- * ordered topic, they are also handled in that order after another relay has taken over.
+ * ordered topic, they are also handled in that order after another outbox publisher has taken over.
  *
  * @param <T> the event type
  */
@@ -98,8 +98,9 @@ public final class JdbcOutbox<T> {
   }
 
   /**
-   * Starts a relay. All relays of a peer share one connection of the data source. Every replica of
-   * a service can start one: one of them is active, and another takes over when it stops or fails.
+   * Starts an outbox publisher. All outbox publishers of a peer share one connection of the data
+   * source. Every replica of a service can start one: one of them is active, and another takes over
+   * when it stops or fails.
    *
    * @throws io.kaiku.streams.DurableException.NotStored if this peer may not publish to the topic
    */

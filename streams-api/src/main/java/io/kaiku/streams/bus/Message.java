@@ -99,7 +99,7 @@ public interface Message<T> {
   }
 
   /**
-   * Returns whether the event came in its publisher's ordered stream. Events of other libp2p
+   * Returns whether the event came in its publisher's event stream. Events of other libp2p
    * implementations, of earlier Kaiku releases and of raw topics do not, and are delivered at best
    * effort.
    */

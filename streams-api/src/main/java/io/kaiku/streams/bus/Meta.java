@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>Together they may have 16 KiB, which count towards the topic's size limit. The publisher's
- * signature covers them. Only subscribers that support ordered streams receive them; all others get
+ * signature covers them. Only subscribers that support event streams receive them; all others get
  * just the payload. Invalid arguments cause a {@link KaikuException.Misconfigured}.
  *
  * @see Message

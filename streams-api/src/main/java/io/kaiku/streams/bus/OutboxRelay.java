@@ -12,9 +12,9 @@ import java.util.concurrent.TimeUnit;
 import org.apache.pekko.Done;
 
 /**
- * A running relay, which publishes the events of a {@link JdbcOutbox} and deletes each after its
- * acknowledgement. It waits out failures of the database and of the keepers, and stops with its
- * peer. Thread-safe.
+ * A running outbox publisher, which publishes the events of a {@link JdbcOutbox} and deletes each
+ * after its acknowledgement. It waits out failures of the database and of the keepers, and stops
+ * with its peer. Thread-safe.
  */
 public final class OutboxRelay implements AutoCloseable {
   private final DurableTopic<Bytes> topic;
@@ -29,21 +29,21 @@ public final class OutboxRelay implements AutoCloseable {
 
   /**
    * Waits for the events that are being published, for up to {@code
-   * kaiku.streams.shutdown-timeout}, and lets another relay take over. Idempotent.
+   * kaiku.streams.shutdown-timeout}, and lets another outbox publisher take over. Idempotent.
    *
-   * @return a stage that completes when the relay has stopped; it never fails
+   * @return a stage that completes when the outbox publisher has stopped; it never fails
    */
   public CompletionStage<Done> stop() {
     relay.stop();
     return topic.translated(
-        "stopping the outbox relay",
+        "stopping the outbox publisher",
         relay
             .ended()
             .completeOnTimeout(null, topic.runtime.config().closeTimeoutMs(), TimeUnit.MILLISECONDS)
             .thenApply(ended -> Done.getInstance()));
   }
 
-  /** Calls {@link #stop}, and blocks until the relay has stopped. */
+  /** Calls {@link #stop}, and blocks until the outbox publisher has stopped. */
   @Override
   public void close() {
     var unused = Blocking.join(stop());

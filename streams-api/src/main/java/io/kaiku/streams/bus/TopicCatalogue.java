@@ -81,7 +81,7 @@ public final class TopicCatalogue {
         .thenApply(
             actual -> {
               actual.ifPresentOrElse(
-                  found -> compare(definition, found), () -> acceptUnordered(definition));
+                  found -> compare(definition, found), () -> acceptPublisherOrder(definition));
               return Done.getInstance();
             });
   }
@@ -173,7 +173,8 @@ public final class TopicCatalogue {
     }
     return call("finding the topic " + name, name, () -> client.find(name))
         .thenApply(
-            entry -> Optional.of(TopicDefinition.from(entry.orElseThrow(() -> unordered(name)))))
+            entry ->
+                Optional.of(TopicDefinition.from(entry.orElseThrow(() -> needsTopicOrder(name)))))
         .exceptionallyCompose(
             failure ->
                 ApiFutures.cause(failure) instanceof DurableException.NoTopic
@@ -243,7 +244,7 @@ public final class TopicCatalogue {
   }
 
   /** A service can be deployed with its declarations before its topics are converted. */
-  private static void acceptUnordered(TopicDefinition declared) {
+  private static void acceptPublisherOrder(TopicDefinition declared) {
     String name = declared.name();
     if (!declared.listsMissingFrom(TopicDefinition.of(name)).isEmpty()) {
       throw new DurableException.Refused(
@@ -262,7 +263,7 @@ public final class TopicCatalogue {
             name);
   }
 
-  private static DurableException unordered(String name) {
+  private static DurableException needsTopicOrder(String name) {
     return new DurableException.Refused(
         "the topic " + name + " is ordered by publisher, and so is not in the catalogue",
         "see the settings of its keepers, or convert it with kaiku topics convert",

@@ -4,10 +4,10 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
 
-/** What a live subscription delivers: an ordered event, a plain message or a gap. */
+/** What a live subscription delivers: a numbered event, a plain message or a gap. */
 public sealed interface Element permits NumberedEvent, Element.Plain, Element.Gap {
 
-  /** Returns the encoded key, subject and headers, which only an ordered event has. */
+  /** Returns the encoded key, subject and headers, which only a numbered event has. */
   default Bytes attributes() {
     return Bytes.EMPTY;
   }
@@ -15,9 +15,7 @@ public sealed interface Element permits NumberedEvent, Element.Plain, Element.Ga
   /** Returns the size of the attributes and the payload. */
   int contentBytes();
 
-  /**
-   * A gossipsub message outside an ordered stream. Its fields are those of {@code TopicMessage}.
-   */
+  /** A gossipsub message outside an event stream. Its fields are those of {@code TopicMessage}. */
   record Plain(
       String topic,
       Bytes id,

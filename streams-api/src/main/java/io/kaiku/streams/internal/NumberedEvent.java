@@ -7,7 +7,7 @@ import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
 
 /**
- * An event of an ordered stream on its way to a subscriber.
+ * An event of an event stream on its way to a subscriber.
  *
  * @param origin what it shares with the other events of its batch
  * @param index its position in that batch

@@ -26,8 +26,8 @@ public final class OverlayDetails {
   private final Map<List<String>, Metadata> events = new HashMap<>();
 
   /**
-   * The gaps in the ordered streams of a topic, as totals since the peers started. They are zero
-   * for peers that do not report them.
+   * The gaps in the event streams of a topic, as totals since the peers started. They are zero for
+   * peers that do not report them.
    *
    * @param gaps the number of gaps for which a repair was requested
    * @param repaired the number of events that were received through repairs

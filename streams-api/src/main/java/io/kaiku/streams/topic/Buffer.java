@@ -55,7 +55,7 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
    *
    * <p>Events that do not fit into the buffer go to a spill area in memory that all subscribers of
    * the peer share ({@code kaiku.streams.subscription.max-spill-bytes}). One subscriber can use at
-   * most a quarter of it. When that is full too, the subscriber reads the events of ordered streams
+   * most a quarter of it. When that is full too, the subscriber reads the events of event streams
    * from the peer's repair cache ({@code kaiku.gossipsub.ordering}), and misses only those that are
    * evicted first. Further plain messages are dropped. All losses are reported as missed.
    * Publishers are never slowed down.

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * The messages that await one subscriber's demand, and the gaps between them. Adjacent gaps are
  * merged, so there is at most one more gap than entries. Not thread-safe.
  *
- * <p>A spilling buffer keeps the batches of ordered streams whole. Beyond its capacity and its
- * share of the spill area, it keeps only their references into the repair cache.
+ * <p>A spilling buffer keeps the batches of event streams whole. Beyond its capacity and its share
+ * of the spill area, it keeps only their references into the repair cache.
  *
  * <p>Events that have moved on to the queue of a consumer still use the capacity.
  */

@@ -13,7 +13,7 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes the events of an {@code EventTopic} in the peer's ordered stream. Thread-safe. It is
+ * Publishes the events of an {@code EventTopic} in the peer's event stream. Thread-safe. It is
  * internal, and is in this package only to reach the internals of {@link Topic}.
  *
  * @param <R> the type of a result, which all events of a batch share
@@ -85,7 +85,7 @@ public final class NumberedPublisher<R> {
     }
   }
 
-  /** Returns whether the topic's rules let it have ordered streams. */
+  /** Returns whether the topic's rules let it have event streams. */
   public boolean isOrdered() {
     return rules().publishesBatches();
   }

@@ -7,7 +7,7 @@ package io.kaiku.streams.topic;
 public sealed interface Received permits TopicMessage, Received.Missed {
 
   /**
-   * Messages are missing at this position: events of an ordered stream could not be recovered, the
+   * Messages are missing at this position: events of an event stream could not be recovered, the
    * subscriber's buffer overflowed, or validation could not keep up. For plain messages in the last
    * case, the count is an upper bound: it may include invalid messages, and messages that another
    * peer still delivers later.

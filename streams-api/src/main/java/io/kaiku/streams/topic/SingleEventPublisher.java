@@ -14,9 +14,9 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes an event in the peer's ordered stream, in a batch of its own, and returns its message
- * ID and position. {@code EventTopic} cannot, because its events share the result of their batch.
- * This class is internal, and is in this package only to reach the internals of {@link Topic}.
+ * Publishes an event in the peer's event stream, in a batch of its own, and returns its message ID
+ * and position. {@code EventTopic} cannot, because its events share the result of their batch. This
+ * class is internal, and is in this package only to reach the internals of {@link Topic}.
  */
 public final class SingleEventPublisher {
 

@@ -41,7 +41,7 @@ public record TopicMessage(
         message.receivedAtMs());
   }
 
-  /** Converts an event of an ordered stream. */
+  /** Converts an event of an event stream. */
   static TopicMessage of(NumberedEvent event) {
     NumberedEvent.Origin origin = event.origin();
     PeerId device =

@@ -5,7 +5,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * An application-level message validator (gossipsub v1.1, "Extended Validators"). It runs after the
  * author has been authenticated, and before a message is delivered. A plain message is forwarded
- * only if it is accepted. An event that an {@code EventTopic} has published in an ordered stream
+ * only if it is accepted. An event that an {@code EventTopic} has published in an event stream
  * cannot be removed from that stream. It is passed on once it or a later event is accepted, so each
  * service must run the validator itself.
  *

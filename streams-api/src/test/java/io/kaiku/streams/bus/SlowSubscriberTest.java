@@ -39,7 +39,7 @@ class SlowSubscriberTest {
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "slow");
-    // A spilling subscriber would read ordered events on from the cache; see NumberedEventsTest.
+    // A spilling subscriber would read numbered events on from the cache; see NumberedEventsTest.
     writer = TestBuses.start(system, "eu", "kaiku.streams.topics.slow-BACKPRESSURE.ordered = off");
     reader =
         TestBuses.start(

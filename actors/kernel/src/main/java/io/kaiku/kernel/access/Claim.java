@@ -17,7 +17,7 @@ public record Claim(Kind kind, String protocol, String target, String subscripti
     GATEWAY(Right.SERVE),
     /** Takes a share of the events of a queue group. */
     QUEUE_MEMBER(Right.CONSUME),
-    /** Subscribes to a topic, but discards the messages that belong to no ordered stream. */
+    /** Subscribes to a topic, but discards the messages that belong to no event stream. */
     ORDERED_SUBSCRIBER(Right.SUBSCRIBE),
     /** Keeps a topic that its settings name. */
     KEEPER(Right.KEEP),

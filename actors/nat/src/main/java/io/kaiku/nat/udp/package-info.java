@@ -1,5 +1,5 @@
 /**
- * Blocking requests over plain UDP, for gateways and STUN servers.
+ * Blocking requests over plain UDP, for routers and STUN servers.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

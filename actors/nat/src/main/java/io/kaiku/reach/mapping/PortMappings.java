@@ -14,13 +14,13 @@ public final class PortMappings {
   /** An event of the port mapper. */
   public sealed interface Event {}
 
-  /** A request that the gateway creates or renews the mappings of these ports. */
+  /** A request that the router creates or renews the mappings of these ports. */
   public record Ask(List<Inside> ports) implements Event {}
 
   /**
    * The current result of port mapping.
    *
-   * @param addresses the external addresses that the gateway forwards to this peer
+   * @param addresses the external addresses that the router forwards to this peer
    * @param how the protocol in use, such as {@code by UPnP}, or the reason why no port is mapped
    */
   public record Mapped(List<Multiaddr> addresses, String how) implements Event {}

@@ -29,10 +29,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A protocol handler for one-way messages, with one long-lived substream for each peer and
- * direction. The message stream to one peer, which continues on a new substream when the old one
- * ends, is called a <em>link</em>. This is the stream model of libp2p pubsub (specs:
- * pubsub/README.md).
+ * A carrier for one-way messages, with one long-lived substream for each peer and direction. The
+ * message stream to one peer, which continues on a new substream when the old one ends, is called a
+ * <em>link</em>. This is the stream model of libp2p pubsub (specs: pubsub/README.md).
  *
  * <p><b>Sending.</b> Each peer has a bounded priority queue, which its connection drains as flow
  * control allows. A slow peer loses its oldest messages of the lowest priority, and does not delay
@@ -102,15 +101,15 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   private boolean opensOnDemand;
 
-  /** Creates a protocol handler. Create a new one each time the actor starts or restarts. */
+  /** Creates a carrier. Create a new one each time the actor starts or restarts. */
   public LinkCarrier(LinkConfig config, LinkCodec<M> codec) {
     this.config = config;
     this.codec = codec;
   }
 
   /**
-   * Returns a protocol handler that opens the substream to a peer only for the first message to it.
-   * That suits a protocol that uses few of the connected peers.
+   * Returns a carrier that opens the substream to a peer only for the first message to it. That
+   * suits a protocol that uses few of the connected peers.
    */
   public static <M> LinkCarrier<M> onDemand(LinkConfig config, LinkCodec<M> codec) {
     var carrier = new LinkCarrier<>(config, codec);
@@ -417,8 +416,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   /**
-   * Registers an outbound substream to be reset when the protocol handler stops, or now if it has
-   * stopped.
+   * Registers an outbound substream to be reset when the carrier stops, or now if it has stopped.
    */
   void track(Substream substream) {
     openSubstreams.add(substream);

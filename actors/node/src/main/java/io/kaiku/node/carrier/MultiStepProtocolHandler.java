@@ -17,9 +17,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The base class for protocol handlers whose streams continue after the first response, with more
- * messages or with raw bytes. The relay, DCUtR and AutoNAT need this; {@link Requests} closes a
- * stream after one response.
+ * The base class for carriers whose streams continue after the first response, with more messages
+ * or with raw bytes. The relay, DCUtR and AutoNAT need this; {@link Requests} closes a stream after
+ * one response.
  *
  * <p>For an inbound stream, this class enforces the quota and the deadline, reads the first
  * message, and passes it to the state machine as a request. The state machine's response arrives at
@@ -53,10 +53,10 @@ public abstract class MultiStepProtocolHandler<M> implements Carrier<M> {
   private Registration handler = () -> {};
 
   /**
-   * Creates a protocol handler. Create a new one each time the actor starts or restarts.
+   * Creates a carrier. Create a new one each time the actor starts or restarts.
    *
    * @param bounds the timeout of each step of an exchange, and the quota of inbound requests
-   * @param servedProtocols the protocol ids whose inbound streams this protocol handler accepts
+   * @param servedProtocols the protocol ids whose inbound streams this carrier accepts
    */
   protected MultiStepProtocolHandler(
       Host<M> host, Requests.Bounds bounds, int maxMessageBytes, List<String> servedProtocols) {
@@ -157,8 +157,8 @@ public abstract class MultiStepProtocolHandler<M> implements Carrier<M> {
   }
 
   /**
-   * Keeps a stream until {@link #take} is called or the stream ends. It is reset if the protocol
-   * handler stops first.
+   * Keeps a stream until {@link #take} is called or the stream ends. It is reset if the carrier
+   * stops first.
    *
    * @return the id by which the state machine can refer to the stream
    */

@@ -34,7 +34,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A protocol handler for request/response protocols, which opens a new substream for each request.
+ * A carrier for request/response protocols, which opens a new substream for each request.
  *
  * <p>The state machine sends a request with {@code Out.Ask}, and receives either {@code
  * In.Answered} or {@code In.Failed} for it. A peer that is not connected is dialed first. An
@@ -67,8 +67,8 @@ public final class Requests<M> implements Carrier<M> {
 
   /**
    * The wire format of one request/response protocol. Requests and responses consist of zero or
-   * more frames, to which the protocol handler adds length prefixes. Implementations must be
-   * thread-safe and must not block.
+   * more frames, to which the carrier adds length prefixes. Implementations must be thread-safe and
+   * must not block.
    *
    * @param <M> the state machine's message type
    */
@@ -98,7 +98,7 @@ public final class Requests<M> implements Carrier<M> {
     }
 
     /**
-     * Returns whether the given request is sent with this protocol. A protocol handler with several
+     * Returns whether the given request is sent with this protocol. A carrier with several
      * protocols uses the first that returns true. The default is true.
      */
     default boolean asks(M request) {
@@ -211,8 +211,8 @@ public final class Requests<M> implements Carrier<M> {
   private @Nullable Host<M> host;
 
   /**
-   * Creates a protocol handler whose protocols share one quota of inbound requests. Create a new
-   * one each time the actor starts or restarts.
+   * Creates a carrier whose protocols share one quota of inbound requests. Create a new one each
+   * time the actor starts or restarts.
    */
   public Requests(Bounds bounds, List<? extends Protocol<M>> protocols) {
     this.bounds = bounds;

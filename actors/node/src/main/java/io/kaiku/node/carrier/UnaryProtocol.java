@@ -88,7 +88,7 @@ public final class UnaryProtocol<M> implements Requests.Protocol<M> {
     return this;
   }
 
-  /** Returns a new protocol handler for this protocol alone. */
+  /** Returns a new carrier for this protocol alone. */
   public Requests<M> carrier(Requests.Bounds bounds) {
     return new Requests<>(bounds, List.of(this));
   }

@@ -145,13 +145,13 @@ public final class MetricNames {
   public static final String TOPIC_EVENTS = "kaiku.topic.events";
 
   /**
-   * Counter of the gaps and repairs of ordered streams; tags {@code peer, topic, event}. The values
+   * Counter of the gaps and repairs of event streams; tags {@code peer, topic, event}. The values
    * of {@code event} are listed in the manual's page on monitoring.
    */
   public static final String ORDERING_EVENTS = "kaiku.ordering.events";
 
   /**
-   * Gauge of the state of ordered streams; tags {@code peer} and {@code what}, which is {@code
+   * Gauge of the state of event streams; tags {@code peer} and {@code what}, which is {@code
    * streams}, {@code streams_behind} or {@code cache_bytes}.
    */
   public static final String ORDERING_USAGE = "kaiku.ordering.usage";

@@ -29,8 +29,8 @@ final class ActivePeers<C, M, T> {
   private static final long DRAIN_TIMEOUT_MS = 5_000;
 
   /**
-   * How long PeerDown is delayed for a disconnected peer if the protocol handler {@linkplain
-   * Carrier#resumes can continue on a new connection}.
+   * How long PeerDown is delayed for a disconnected peer if the carrier {@linkplain Carrier#resumes
+   * can continue on a new connection}.
    */
   private static final long RESUME_TIMEOUT_MS = 15_000;
 
@@ -43,8 +43,8 @@ final class ActivePeers<C, M, T> {
     long newestConnectionId;
 
     /**
-     * Whether the protocol handler has reported the peer as broken, so that the state machine sees
-     * it as down.
+     * Whether the carrier has reported the peer as broken, so that the state machine sees it as
+     * down.
      */
     boolean broken;
 
@@ -157,7 +157,7 @@ final class ActivePeers<C, M, T> {
 
   /**
    * Suspends a peer whose connection was lost, that is, redials it and delays its PeerDown, if the
-   * protocol handler can continue on a new connection. A reconnected peer stays suspended until its
+   * carrier can continue on a new connection. A reconnected peer stays suspended until its
    * protocols are known again.
    *
    * @return whether the peer is suspended now

@@ -7,22 +7,22 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A protocol handler, which does the stream I/O of a protocol. It opens and accepts substreams, and
- * encodes, sends and receives the messages of the protocol's state machine on them.
+ * A carrier, which does the stream I/O of a protocol. It opens and accepts substreams, and encodes,
+ * sends and receives the messages of the protocol's state machine on them.
  *
  * <p>Most protocols use a ready-made implementation: {@link io.kaiku.node.carrier.Requests} for
  * requests and responses, or {@link io.kaiku.node.carrier.LinkCarrier} for a long-lived stream of
  * one-way messages. A state machine that exchanges no messages uses {@code new Carrier<>() {}}.
  *
  * <p>An instance belongs to one actor, and must not be reused after that actor restarts. Its
- * methods are called in that actor, except {@link #ask}, and must not block. A protocol handler
- * passes what happens on other threads to the actor through its {@link Host}.
+ * methods are called in that actor, except {@link #ask}, and must not block. A carrier passes what
+ * happens on other threads to the actor through its {@link Host}.
  *
  * @param <M> the state machine's message type
  */
 public interface Carrier<M> {
 
-  /** Starts the protocol handler. Called once, before any other method. */
+  /** Starts the carrier. Called once, before any other method. */
   default void start(Host<M> host) {}
 
   /**
@@ -35,10 +35,10 @@ public interface Carrier<M> {
   default void connectedAgain(PeerId peer) {}
 
   /**
-   * Returns whether this protocol handler can continue on a new connection without losing messages.
-   * Called when the last connection to a peer has failed or was supplanted. If the result is true,
-   * the actor redials the peer for up to 15 seconds, and the state machine receives no {@code
-   * PeerDown} during that time.
+   * Returns whether this carrier can continue on a new connection without losing messages. Called
+   * when the last connection to a peer has failed or was supplanted. If the result is true, the
+   * actor redials the peer for up to 15 seconds, and the state machine receives no {@code PeerDown}
+   * during that time.
    */
   default boolean resumes(PeerId peer) {
     return false;
@@ -69,7 +69,7 @@ public interface Carrier<M> {
    * Sends a one-way message at best effort. Messages of the same priority to the same peer keep
    * their order.
    *
-   * @throws IllegalStateException if this protocol handler does not support one-way messages
+   * @throws IllegalStateException if this carrier does not support one-way messages
    */
   default void send(PeerId to, M message) {
     throw new IllegalStateException(
@@ -78,7 +78,7 @@ public interface Carrier<M> {
 
   /**
    * Marks the end of a batch of {@link #send} calls. Called after each step of the state machine,
-   * so that a protocol handler can wake its writers once per step.
+   * so that a carrier can wake its writers once per step.
    */
   default void handOver() {}
 
@@ -86,7 +86,7 @@ public interface Carrier<M> {
    * Sends a request. Must be thread-safe, because child actors call it too.
    *
    * @return the response; completes exceptionally if no valid response arrives
-   * @throws IllegalStateException if this protocol handler does not support requests
+   * @throws IllegalStateException if this carrier does not support requests
    */
   default CompletionStage<M> ask(PeerId to, M request) {
     throw new IllegalStateException(getClass().getName() + " cannot send requests: " + request);
@@ -95,8 +95,8 @@ public interface Carrier<M> {
   /**
    * Sends the response to an inbound request.
    *
-   * @param requestId the id that this protocol handler passed to {@link Host#asked}
-   * @throws IllegalStateException if this protocol handler does not support requests
+   * @param requestId the id that this carrier passed to {@link Host#asked}
+   * @throws IllegalStateException if this carrier does not support requests
    */
   default void reply(long requestId, M response) {
     throw new IllegalStateException(getClass().getName() + " cannot send responses: " + response);
@@ -107,14 +107,14 @@ public interface Carrier<M> {
     flushed.run();
   }
 
-  /** Stops the protocol handler: resets its substreams and drops queued messages. */
+  /** Stops the carrier: resets its substreams and drops queued messages. */
   default void stop() {}
 
   /**
-   * A view of a parent's protocol handler through which a child actor sends requests and one-way
-   * messages. The parent starts and stops the protocol handler and handles all inbound traffic.
+   * A view of a parent's carrier through which a child actor sends requests and one-way messages.
+   * The parent starts and stops the carrier and handles all inbound traffic.
    *
-   * @param carrier the parent's protocol handler
+   * @param carrier the parent's carrier
    * @param host the parent actor
    */
   record Shared<M>(Carrier<M> carrier, Host<M> host) implements Carrier<M> {
@@ -135,8 +135,8 @@ public interface Carrier<M> {
   }
 
   /**
-   * The interface through which a protocol handler calls its actor. Methods are thread-safe unless
-   * noted otherwise.
+   * The interface through which a carrier calls its actor. Methods are thread-safe unless noted
+   * otherwise.
    *
    * @param <M> the state machine's message type
    */
@@ -154,7 +154,7 @@ public interface Carrier<M> {
      * Passes an inbound request to the state machine, whose response arrives at {@link
      * Carrier#reply}.
      *
-     * @param requestId identifies the request among those of this protocol handler
+     * @param requestId identifies the request among those of this carrier
      * @param handled runs in the actor once the state machine has handled the request, or the actor
      *     has dropped it because the peer is no longer up
      */

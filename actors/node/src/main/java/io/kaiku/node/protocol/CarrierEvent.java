@@ -1,8 +1,8 @@
 package io.kaiku.node.protocol;
 
 /**
- * The delivery outcome of a message to which the codec has assigned an identifying key. A protocol
- * handler reports it at most once.
+ * The delivery outcome of a message to which the codec has assigned an identifying key. A carrier
+ * reports it at most once.
  */
 public sealed interface CarrierEvent {
 

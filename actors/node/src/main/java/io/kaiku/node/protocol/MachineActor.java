@@ -103,8 +103,8 @@ public final class MachineActor<X, C, M, T, E>
    * Returns the behavior of an actor that runs a state machine inside a custom actor adapter.
    *
    * @param messageType the type of the messages that local callers send to the actor
-   * @param factory creates the actor adapter, and through it the state machine and the protocol
-   *     handler, for each incarnation
+   * @param factory creates the actor adapter, and through it the state machine and the carrier, for
+   *     each incarnation
    */
   public static <X, C, M, T, E> Behavior<X> create(
       Class<X> messageType, ProtocolContext context, MachineShell.Factory<X, C, M, T, E> factory) {
@@ -129,13 +129,13 @@ public final class MachineActor<X, C, M, T, E>
 
   /**
    * Returns the behavior of a {@linkplain Children child actor} that runs a state machine of its
-   * own, such as one DHT lookup. The child sends through its parent's protocol handler and receives
-   * the responses to its own requests. It receives no inbound requests, {@code PeerUp} or {@code
+   * own, such as one DHT lookup. The child sends through its parent's carrier and receives the
+   * responses to its own requests. It receives no inbound requests, {@code PeerUp} or {@code
    * PeerDown}.
    *
    * @param commandType the type of the child's commands
    * @param machine supplies a new state machine for each incarnation
-   * @param parent the parent's protocol handler, usually {@link MachineModule.Life#shared}
+   * @param parent the parent's carrier, usually {@link MachineModule.Life#shared}
    * @param events called in the child for each event of the state machine; returns false to stop
    *     the child
    */

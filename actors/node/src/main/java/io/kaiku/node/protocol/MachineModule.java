@@ -32,9 +32,9 @@ import org.jspecify.annotations.Nullable;
  * }
  *
  * <p>The factory methods and callbacks run in the module's actor and must not block. If the state
- * machine or a callback throws, the actor is restarted with a new state machine and a new protocol
- * handler, and the new state machine receives {@code PeerUp} for each connected peer that supports
- * the protocol. The fields of the module survive a restart.
+ * machine or a callback throws, the actor is restarted with a new state machine and a new carrier,
+ * and the new state machine receives {@code PeerUp} for each connected peer that supports the
+ * protocol. The fields of the module survive a restart.
  *
  * @param <C> the state machine's command type
  * @param <M> the state machine's message type
@@ -65,8 +65,8 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
   protected abstract Machine<C, M, T, E> machine(ProtocolContext context);
 
   /**
-   * Creates the protocol handler for the state machine's messages. Called each time the actor
-   * starts or restarts.
+   * Creates the carrier for the state machine's messages. Called each time the actor starts or
+   * restarts.
    */
   protected abstract Carrier<M> carrier();
 
@@ -80,7 +80,7 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
    * @param context gives access to the local peer's identity, swarm, peerstore, clock and counters
    * @param self the module's actor, which accepts commands from any thread
    * @param children the child actors of this incarnation, at most 1,024
-   * @param shared the protocol handler through which child actors send messages to remote peers
+   * @param shared the carrier through which child actors send messages to remote peers
    */
   public record Life<C, M>(
       ProtocolContext context, ActorRef<C> self, Children children, Carrier.Shared<M> shared) {}
@@ -127,8 +127,8 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
   }
 
   /**
-   * Initializes the module each time its actor starts or restarts. Called after the protocol
-   * handler has started.
+   * Initializes the module each time its actor starts or restarts. Called after the carrier has
+   * started.
    */
   protected void began(Life<C, M> incarnation) {}
 

@@ -9,9 +9,9 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
  * The adapter between a state machine and its actor. The adapter holds the protocol's code that has
- * side effects. It supplies the state machine and its protocol handler to a {@link MachineActor},
- * translates the messages of local callers into commands, and acts on the state machine's events.
- * Implement it only if {@link MachineModule} is not flexible enough.
+ * side effects. It supplies the state machine and its carrier to a {@link MachineActor}, translates
+ * the messages of local callers into commands, and acts on the state machine's events. Implement it
+ * only if {@link MachineModule} is not flexible enough.
  *
  * <p>A new instance is created each time the actor starts or restarts. All methods are called in
  * the actor and must not block. An exception restarts the actor.
@@ -52,8 +52,8 @@ public interface MachineShell<X, C, M, T, E> {
   }
 
   /**
-   * Reports that the protocol handler has moved a peer's messages to a new substream without a
-   * {@code PeerDown}. The peer may have discarded the state that it received on the old substream.
+   * Reports that the carrier has moved a peer's messages to a new substream without a {@code
+   * PeerDown}. The peer may have discarded the state that it received on the old substream.
    */
   default void rerouted(PeerId peer) {}
 
@@ -96,10 +96,7 @@ public interface MachineShell<X, C, M, T, E> {
    */
   default void carried(PeerId peer, CarrierEvent event) {}
 
-  /**
-   * Reports a malformed message from a peer. The protocol handler has already dealt with the
-   * substream.
-   */
+  /** Reports a malformed message from a peer. The carrier has already dealt with the substream. */
   default void violated(PeerId peer, MalformedException cause) {}
 
   /** Returns whether the actor should stop. Checked after each message that the actor handles. */
@@ -115,10 +112,7 @@ public interface MachineShell<X, C, M, T, E> {
     return Observer.none();
   }
 
-  /**
-   * Releases resources. Called when the actor stops or restarts, after the protocol handler has
-   * stopped.
-   */
+  /** Releases resources. Called when the actor stops or restarts, after the carrier has stopped. */
   default void stopped() {}
 
   /**

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  * when the actor fails or stops.
  *
  * <p>A subclass registers its listeners in its constructor, and implements {@link #machine} and
- * {@link #emitted}. By default it has no protocol handler and no protocol ids, so its state machine
+ * {@link #emitted}. By default it has no carrier and no protocol ids, so its state machine
  * exchanges no messages and receives no {@code PeerUp}. Methods must be called in the actor unless
  * noted otherwise.
  *
@@ -47,8 +47,8 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
   }
 
   /**
-   * Registers an action that runs once the state machine exists and the protocol handler has
-   * started. Call it in the constructor.
+   * Registers an action that runs once the state machine exists and the carrier has started. Call
+   * it in the constructor.
    */
   protected final void onStart(Runnable action) {
     startActions.add(action);
@@ -56,7 +56,7 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
 
   /**
    * Registers a resource that is closed when the actor stops or restarts. Resources are closed in
-   * the order of registration, after the protocol handler has stopped.
+   * the order of registration, after the carrier has stopped.
    */
   protected final void onStop(Registration resource) {
     resources.add(resource);

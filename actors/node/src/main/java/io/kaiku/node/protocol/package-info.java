@@ -8,8 +8,8 @@
  * protocol, start with {@link io.kaiku.node.protocol.MachineModule}.
  *
  * <p>An <em>incarnation</em> is one run of an actor, from its start or restart until it fails or
- * stops. State machines and protocol handlers are created for each incarnation. Modules, and
- * everything in the {@link io.kaiku.node.protocol.ProtocolContext}, live as long as the peer.
+ * stops. State machines and carriers are created for each incarnation. Modules, and everything in
+ * the {@link io.kaiku.node.protocol.ProtocolContext}, live as long as the peer.
  *
  * <p><b>Partly API:</b> {@code Alarms}, {@code Carrier}, {@code CarrierEvent}, {@code Children},
  * {@code MachineActor}, {@code MachineModule}, {@code MachineShell}, {@code Notes}, {@code

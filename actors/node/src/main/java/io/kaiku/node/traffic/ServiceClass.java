@@ -17,7 +17,7 @@ public final class ServiceClass {
   /** The bytes of a relay circuit, in both directions. */
   public static final ServiceClass RELAYED = new ServiceClass("relayed");
 
-  /** The copies of a device's messages that an uplink relay sends to subscribers. */
+  /** The copies of a device's messages that an uplink server sends to subscribers. */
   public static final ServiceClass REBROADCAST = new ServiceClass("rebroadcast");
 
   private final String name;

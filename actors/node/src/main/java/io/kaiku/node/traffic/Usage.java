@@ -26,8 +26,8 @@ public interface Usage {
   long bytes();
 
   /**
-   * Returns the number of copies that an uplink relay has delivered to its neighbours, or 0 for the
-   * other classes.
+   * Returns the number of copies that an uplink server has delivered to its neighbours, or 0 for
+   * the other classes.
    */
   long copies();
 

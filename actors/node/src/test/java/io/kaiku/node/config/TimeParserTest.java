@@ -3,7 +3,6 @@ package io.kaiku.node.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.kaiku.streams.bus.Start;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -65,7 +64,12 @@ class TimeParserTest {
     "2026-03-01T08:30+01:00[Europe/Paris], 2026-03-01T07:30:00Z"
   })
   void parsesStarts(String text, String expected) {
-    assertThat(Start.at(TimeParser.start(text, NOW, HELSINKI))).hasToString(expected);
+    Instant start = TimeParser.start(text, NOW, HELSINKI);
+    switch (expected) {
+      case "beginning" -> assertThat(start).isBefore(Instant.EPOCH);
+      case "now" -> assertThat(start).isEqualTo(Instant.MAX);
+      default -> assertThat(start).hasToString(expected);
+    }
   }
 
   @ParameterizedTest
@@ -131,7 +135,7 @@ class TimeParserTest {
       try {
         var unused =
             random.nextBoolean()
-                ? Start.at(TimeParser.start(text.toString(), NOW, HELSINKI))
+                ? TimeParser.start(text.toString(), NOW, HELSINKI)
                 : TimeParser.duration(text.toString(), ChronoUnit.DAYS);
       } catch (IllegalArgumentException e) {
         assertThat(e.getMessage()).startsWith("'").contains(text.toString().strip());

@@ -7,8 +7,6 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.TestSwarm;
 import io.kaiku.node.testing.TestTools;
-import io.kaiku.resume.PeerResumption;
-import io.kaiku.resume.ResumeSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -66,16 +64,9 @@ class LocalPeerTest {
     self.watchInterfaces(moves::incrementAndGet);
     List<Multiaddr> announced = new ArrayList<>();
     self.onChange(() -> announced.addAll(self.advertisedAddresses()));
-    var resumption =
-        new PeerResumption(
-            new ResumeSettings(60_000, 64 << 20),
-            swarm.state.swarmFor("test"),
-            swarm.tools.tools(),
-            swarm.tools.tools().counters(),
-            CompletableFuture::completedFuture);
 
     listener.addresses.add(Multiaddr.of("/ip4/10.1.0.1/tcp/4001"));
-    resumption.networkChanged();
+    swarm.state.swarmFor("test").checkConnections();
     assertThat(announced).isEqualTo(listener.addresses);
 
     swarm.tools.advanceMs(LocalPeer.INTERFACE_POLL_MS);

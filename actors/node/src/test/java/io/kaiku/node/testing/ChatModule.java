@@ -42,13 +42,13 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
   /** Starts a timer, which is logged when it fires. */
   public record StartTimer(long delayMs, String timer) implements Command {}
 
-  /** Logs whether the protocol handler considers a peer slow. */
+  /** Logs whether the carrier considers a peer slow. */
   public record IsSlow(PeerId peer) implements Command {}
 
   /** Makes the state machine throw. */
   public record Crash() implements Command {}
 
-  /** Flushes the protocol handler. */
+  /** Flushes the carrier. */
   public record Flush(Runnable flushed) implements Command {}
 
   /** The logged events in order, across all restarts of the actor. */

@@ -91,7 +91,7 @@ final class ReadinessCheck {
       return Optional.of("no relay or other peer is connected");
     }
     if (!settings.getList("kaiku.uplink.relays").isEmpty()) {
-      return Optional.of("no uplink relay or other peer is connected");
+      return Optional.of("no uplink server or other peer is connected");
     }
     if (!settings.getList("kaiku.gossipsub.direct").isEmpty()) {
       return Optional.of("no direct peer or other peer is connected");

@@ -25,7 +25,7 @@ public final class TopicOptions {
     return EventBus.of(peer.peer()).topic(name, Codec.bytes(), rules());
   }
 
-  /** Throws a usage error if the signature policy does not allow ordered streams. */
+  /** Throws a usage error if the signature policy does not allow event streams. */
   public void requireOrdered() {
     if (policy.equalsIgnoreCase("nosign")) {
       throw new CommandException(

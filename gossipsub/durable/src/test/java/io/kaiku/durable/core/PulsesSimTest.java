@@ -66,7 +66,7 @@ class PulsesSimTest {
         pulse.barrier(),
         pulse.verdict(),
         new Pulse.Topics(
-            topics.seen(), topics.cursor(), topics.changed(), topics.unordered(), catalogue),
+            topics.seen(), topics.cursor(), topics.changed(), topics.byPublisher(), catalogue),
         servesListeners);
   }
 }

@@ -87,7 +87,7 @@ public record MemberStatus(
   /**
    * The publication or arrival of a traced event at the member.
    *
-   * @param metadata present only in the publisher's report of an ordered event
+   * @param metadata present only in the publisher's report of a numbered event
    */
   public record TraceEvent(
       String event,

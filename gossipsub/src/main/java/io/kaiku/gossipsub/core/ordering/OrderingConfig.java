@@ -1,7 +1,7 @@
 package io.kaiku.gossipsub.core.ordering;
 
 /**
- * The limits of ordered streams.
+ * The limits of event streams.
  *
  * @param retentionMs how long batches are cached, and how long a gap may see no progress before its
  *     events are reported as missed

@@ -55,7 +55,7 @@ public sealed interface OrderingEvent {
   /** Adds to a metric of a topic. */
   record Counted(String topic, Counter counter, long count) implements OrderingEvent {}
 
-  /** The metrics of ordered streams. Their names are exported and must not change. */
+  /** The metrics of event streams. Their names are exported and must not change. */
   enum Counter {
     /** Gaps for which a repair was requested. */
     GAPS,

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** What ordered streams need from the gossipsub router, during one of its steps. */
+/** What event streams need from the gossipsub router, during one of its steps. */
 public interface RouterView {
 
   /** Returns the time of the current step. */

@@ -13,7 +13,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Consecutive events of one ordered stream, decoded from the payload of a {@linkplain
+ * Consecutive events of one event stream, decoded from the payload of a {@linkplain
  * GossipMessage#isBatch batch message}. Immutable.
  *
  * <p>The payload is a protobuf message with the fields of {@link Header} and one field for all

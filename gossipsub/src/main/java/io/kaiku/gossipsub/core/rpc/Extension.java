@@ -23,7 +23,7 @@ public sealed interface Extension
    * Announces the sender's extensions, in the first RPC of a substream.
    *
    * @param dataCentre null if the sender lacks the Kaiku extension; empty if it has no label
-   * @param streams whether the sender supports ordered streams
+   * @param streams whether the sender supports event streams
    * @param digests whether it also supports {@link StreamControl.Digests}
    */
   record Hello(
@@ -34,7 +34,7 @@ public sealed interface Extension
       boolean digests)
       implements Extension {
 
-    /** Creates the announcement of a peer that supports all of ordered streams, or nothing. */
+    /** Creates the announcement of a peer that supports all of event streams, or nothing. */
     public Hello(
         boolean partialMessages, boolean test, @Nullable String dataCentre, boolean streams) {
       this(partialMessages, test, dataCentre, streams, streams);

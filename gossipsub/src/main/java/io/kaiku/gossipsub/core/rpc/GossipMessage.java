@@ -251,7 +251,7 @@ public final class GossipMessage {
 
   /**
    * Returns whether the payload is a {@link Batch}. Such a message travels in an RPC field of its
-   * own, and only between peers that support ordered streams.
+   * own, and only between peers that support event streams.
    */
   public boolean isBatch() {
     return isBatch;

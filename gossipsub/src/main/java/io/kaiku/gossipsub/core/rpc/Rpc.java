@@ -27,7 +27,7 @@ public final class Rpc {
     URGENT(1, 1_000),
     /** Locally published messages. */
     PUBLISH(1, 10_000),
-    /** Repairs of ordered streams. The new messages of their topic wait for them. */
+    /** Repairs of event streams. The new messages of their topic wait for them. */
     REPAIR(1, 10_000),
     /** Forwarded messages. */
     FORWARD(2, 5_000),

@@ -44,14 +44,12 @@ public final class RpcCodec {
   private static final int FEED = KAIKU + 1;
   private static final int REACHED = KAIKU + 2;
 
-  /**
-   * Announces ordered streams in ControlExtensions, and holds their control messages in the RPC.
-   */
+  /** Announces event streams in ControlExtensions, and holds their control messages in the RPC. */
   private static final int STREAMS = KAIKU + 3;
 
   private static final int BATCH = KAIKU + 4;
 
-  /** Announces the digests of ordered streams in ControlExtensions. */
+  /** Announces the digests of event streams in ControlExtensions. */
   private static final int DIGESTS = KAIKU + 5;
 
   private static final ProtoLimits SUBSCRIPTION =

@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 
-/** The control messages of ordered streams. They are sent only to peers that support streams. */
+/** The control messages of event streams. They are sent only to peers that support streams. */
 public sealed interface StreamControl extends Extension {
 
   String topic();

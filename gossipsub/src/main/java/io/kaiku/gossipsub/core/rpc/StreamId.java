@@ -4,7 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 
 /**
- * Identifies an ordered stream: the events that one process publishes to one topic.
+ * Identifies an event stream: the events that one process publishes to one topic.
  *
  * @param epoch distinguishes the processes that use the author's key. Its first eight bytes are a
  *     gossipsub sequence number below those of all messages of the stream, and the other eight are

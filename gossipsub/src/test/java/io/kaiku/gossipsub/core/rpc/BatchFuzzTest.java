@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The wire format of ordered streams: round trips, signatures and malformed input. */
+/** The wire format of event streams: round trips, signatures and malformed input. */
 class BatchFuzzTest {
 
   private static final Identity ALICE = Identity.ed25519(Bytes.wrap(new byte[32]));

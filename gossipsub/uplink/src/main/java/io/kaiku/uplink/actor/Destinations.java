@@ -5,7 +5,7 @@ import io.kaiku.node.protocol.Notes;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** Tells a relay how the messages of devices reach the consumers of each topic. Thread-safe. */
+/** Tells a server how the messages of devices reach the consumers of each topic. Thread-safe. */
 public interface Destinations {
   /** The way that a message takes. */
   sealed interface Route {}
@@ -14,16 +14,16 @@ public interface Destinations {
   enum Way implements Route {
     /** It is published unchanged. */
     PLAIN,
-    /** It becomes an event of the relay's ordered stream. */
+    /** It becomes an event of the server's event stream. */
     CARRIED,
-    /** It becomes an event that the relay passes to {@link Destinations#store}. */
+    /** It becomes an event that the server passes to {@link Destinations#store}. */
     STORED
   }
 
   /** No way would reach the consumers. The reason includes the remedy. */
   record Declined(String reason) implements Route {}
 
-  /** Provides the relay's datastore, before the first message. */
+  /** Provides the server's datastore, before the first message. */
   void storeIn(Notes notes);
 
   /** Returns the route of a message, by what is known now. It does not block. */

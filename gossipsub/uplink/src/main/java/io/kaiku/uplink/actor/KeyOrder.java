@@ -26,7 +26,7 @@ final class KeyOrder {
   /** Whether an event of an unknown key may have failed. */
   private boolean isBroken;
 
-  /** Records the start of a message. The relay skips those that have waited too long. */
+  /** Records the start of a message. The server skips those that have waited too long. */
   synchronized void onStarted(long number) {
     isBroken |= number != lastNumber + 1;
     lastNumber = number;

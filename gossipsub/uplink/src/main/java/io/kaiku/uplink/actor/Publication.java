@@ -56,7 +56,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
       Destinations destinations,
       Lease lease,
       KeyOrder keys,
-      Consumer<Command> relay,
+      Consumer<Command> server,
       BiConsumer<String, String> onRefused) {}
 
   Publication(Context context, long number, Bytes encoded) {
@@ -113,7 +113,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
       throw new MalformedException(
           "it has "
               + event.size()
-              + " bytes with its key and the relay's headers, but the topic allows "
+              + " bytes with its key and the uplink server's headers, but the topic allows "
               + maxBytes);
     }
     return event;
@@ -132,7 +132,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
               .thenAccept(
                   isPlain -> {
                     if (isPlain) {
-                      context.relay.accept(
+                      context.server.accept(
                           new UplinkServer.Copied(context.uplink, number, acknowledged));
                     }
                   });
@@ -141,7 +141,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
     anyAcknowledged |= acknowledged;
   }
 
-  /** A relay can learn of a subscriber before it learns of a keeper or a queue group. */
+  /** A server can learn of a subscriber before it learns of a keeper or a queue group. */
   private CompletionStage<Boolean> isStill(Way way) {
     return context
         .destinations
@@ -157,8 +157,8 @@ final class Publication implements Rebroadcaster.CopyObserver {
                     ? completed(status, "")
                     : refuse(
                         Status.UNCONFIRMED,
-                        "the relay has only just learnt of a keeper or a queue group of the topic;"
-                            + " send it again"));
+                        "the uplink server has only just learnt of a keeper or a queue group of the"
+                            + " topic; send it again"));
   }
 
   private CompletionStage<Command> onPublished(PublishResult result) {

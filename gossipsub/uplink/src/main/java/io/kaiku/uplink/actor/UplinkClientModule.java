@@ -44,7 +44,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
   /**
    * Creates the module.
    *
-   * @param addresses the alternative addresses of each relay in the settings
+   * @param addresses the alternative addresses of each server in the settings
    * @param gossipsub a module without a router
    */
   public UplinkClientModule(
@@ -69,7 +69,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 
-  /** The connection and the substream to one relay. */
+  /** The connection and the substream to one server. */
   private static final class Link {
     /** Identifies the latest attempt to open, so that the inputs of earlier ones are dropped. */
     int attempt;
@@ -83,10 +83,10 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     @Nullable UplinkStream stream;
     Registration protection = () -> {};
 
-    /** The relay's ID, while it serves the uplink. */
+    /** The server's ID, while it serves the uplink. */
     @Nullable PeerId accepted;
 
-    /** Whether a failure has been logged since the relay last accepted the uplink. */
+    /** Whether a failure has been logged since the server last accepted the uplink. */
     boolean logged;
 
     void close() {
@@ -103,10 +103,10 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
   private final class ActorAdapter
       extends StateMachineAdapter<Command, Void, UplinkClient.Timer, UplinkClient.Event> {
     private final Outlet outlet = gossipsub.pubSub(context).outlet().orElseThrow();
-    private final List<Link> links = addresses.stream().map(relay -> new Link()).toList();
+    private final List<Link> links = addresses.stream().map(server -> new Link()).toList();
     private final UplinkClient machine =
         new UplinkClient(
-            settings.relays(),
+            settings.servers(),
             settings.client(),
             new SplittableRandom(context.tools().random().nextLong()));
 
@@ -114,7 +114,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
       super(incarnation);
       onStart(
           () -> {
-            updateRelays();
+            updateServers();
             command(new UplinkClient.Start());
             publish(outlet.attach(() -> execute(() -> publish(outlet.poll()))));
           });
@@ -141,14 +141,14 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     @Override
     public void emitted(UplinkClient.Event event) {
       switch (event) {
-        case UplinkClient.Open(int relay) -> dial(relay);
-        case UplinkClient.Send(int relay, long token, UplinkFrame frame) -> {
+        case UplinkClient.Open(int server) -> dial(server);
+        case UplinkClient.Send(int server, long token, UplinkFrame frame) -> {
           Bytes message = frame.encode();
           context.tools().counters().count("uplink.sent_bytes", message.size());
-          Objects.requireNonNull(links.get(relay).stream).write(message, () -> {});
+          Objects.requireNonNull(links.get(server).stream).write(message, () -> {});
         }
-        case UplinkClient.Accepted(int relay) -> onAccepted(links.get(relay));
-        case UplinkClient.Closed(int relay, String reason) -> onClosed(relay, reason);
+        case UplinkClient.Accepted(int server) -> onAccepted(links.get(server));
+        case UplinkClient.Closed(int server, String reason) -> onClosed(server, reason);
         case UplinkClient.FailedOver(int from, int to) -> {
           context.tools().counters().count("uplink.failed_over");
           context
@@ -157,7 +157,9 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
               .note(
                   "uplink.failed_over",
                   peerOf(to),
-                  () -> "the uplink has moved to this relay from " + settings.relays().get(from));
+                  () ->
+                      "the uplink has moved to this uplink server from "
+                          + settings.servers().get(from));
         }
         case UplinkClient.Finished finished -> onFinished(finished);
       }
@@ -172,12 +174,12 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
       }
     }
 
-    private void dial(int relay) {
-      Link link = links.get(relay);
+    private void dial(int server) {
+      Link link = links.get(server);
       Connection existing = link.connection;
       CompletionStage<Connection> connected =
           existing == null || existing.isClosed()
-              ? context.swarm().dial(addresses.get(relay))
+              ? context.swarm().dial(addresses.get(server))
               : CompletableFuture.completedFuture(existing);
       int attempt = link.attempt;
       var unused =
@@ -188,15 +190,15 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
                       attempt,
                       () -> {
                         if (failure == null) {
-                          open(relay, connection);
+                          open(server, connection);
                         } else {
-                          onFailure(relay, failure);
+                          onFailure(server, failure);
                         }
                       }));
     }
 
-    private void open(int relay, Connection connection) {
-      Link link = links.get(relay);
+    private void open(int server, Connection connection) {
+      Link link = links.get(server);
       int attempt = link.attempt;
       link.connection = connection;
       var unused =
@@ -208,52 +210,52 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
                       execute(
                           () -> {
                             if (link.attempt == attempt && failure == null) {
-                              onOpened(relay, substream);
+                              onOpened(server, substream);
                             } else if (link.attempt == attempt) {
-                              onFailure(relay, failure);
+                              onFailure(server, failure);
                             } else if (failure == null) {
                               substream.reset(ErrorCode.NO_ERROR);
                             }
                           }));
     }
 
-    private void onOpened(int relay, Substream substream) {
-      Link link = links.get(relay);
+    private void onOpened(int server, Substream substream) {
+      Link link = links.get(server);
       int attempt = link.attempt;
       link.stream =
           new UplinkStream(
               substream,
               UplinkResponse.MAX_BYTES,
-              frame -> during(link, attempt, () -> onFrame(relay, frame)),
+              frame -> during(link, attempt, () -> onFrame(server, frame)),
               reason ->
                   during(
-                      link, attempt, () -> command(new UplinkClient.Ended(relay, false, reason))));
+                      link, attempt, () -> command(new UplinkClient.Ended(server, false, reason))));
       link.stream.startReading();
     }
 
-    private void onFrame(int relay, Bytes frame) {
-      Objects.requireNonNull(links.get(relay).stream).release(frame.size());
+    private void onFrame(int server, Bytes frame) {
+      Objects.requireNonNull(links.get(server).stream).release(frame.size());
       try {
         UplinkResponse response = UplinkResponse.decode(frame);
         if (response != null) {
-          command(new UplinkClient.Responded(relay, response));
+          command(new UplinkClient.Responded(server, response));
         }
       } catch (MalformedException e) {
-        command(new UplinkClient.Ended(relay, false, "it sent a malformed response"));
+        command(new UplinkClient.Ended(server, false, "it sent a malformed response"));
       }
     }
 
-    private void onFailure(int relay, Throwable failure) {
+    private void onFailure(int server, Throwable failure) {
       Throwable cause = SwarmException.causeOf(failure);
       command(
           cause instanceof TransportException.NegotiationFailed failed
                   && failed.code().equals(ErrorCode.PROTOCOL_NEGOTIATION_FAILED)
               ? new UplinkClient.Ended(
-                  relay,
+                  server,
                   true,
                   "it does not serve uplinks; set kaiku.uplink.serve.enabled there, or start it"
                       + " with --uplink-service")
-              : new UplinkClient.Ended(relay, false, Causes.describe(cause)));
+              : new UplinkClient.Ended(server, false, Causes.describe(cause)));
     }
 
     /** Runs a task in the actor, unless an attempt is over by then. */
@@ -270,13 +272,13 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
       link.accepted = Objects.requireNonNull(link.connection).remotePeer();
       link.protection = context.swarm().protect(link.accepted);
       link.logged = false;
-      updateRelays();
+      updateServers();
     }
 
-    private void onClosed(int relay, String reason) {
-      Link link = links.get(relay);
+    private void onClosed(int server, String reason) {
+      Link link = links.get(server);
       link.close();
-      updateRelays();
+      updateServers();
       context.tools().counters().count("uplink.closed");
       if (!link.logged && !outlet.isDraining()) {
         link.logged = true;
@@ -285,27 +287,27 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
             .log()
             .warn(
                 "uplink.closed",
-                addresses.get(relay).getFirst(),
-                () -> "no uplink to " + settings.relays().get(relay) + ", retrying: " + reason);
+                addresses.get(server).getFirst(),
+                () -> "no uplink to " + settings.servers().get(server) + ", retrying: " + reason);
       }
     }
 
     private void onFinished(UplinkClient.Finished result) {
       context.tools().counters().count("uplink." + result.status().name().toLowerCase(Locale.ROOT));
       switch (result.status()) {
-        case CONFIRMED -> outlet.complete(result.token(), List.of(peerOf(result.relay())));
+        case CONFIRMED -> outlet.complete(result.token(), List.of(peerOf(result.server())));
         case NO_SUBSCRIBERS -> outlet.complete(result.token(), List.of());
         case REJECTED, DECLINED -> outlet.reject(result.token(), result.reason());
         case UNCONFIRMED -> outlet.giveUp(result.token(), result.reason());
       }
     }
 
-    private PeerId peerOf(int relay) {
-      return Objects.requireNonNull(links.get(relay).connection).remotePeer();
+    private PeerId peerOf(int server) {
+      return Objects.requireNonNull(links.get(server).connection).remotePeer();
     }
 
-    private void updateRelays() {
-      outlet.setRelays(
+    private void updateServers() {
+      outlet.setServers(
           links.stream().flatMap(link -> Stream.ofNullable(link.accepted)).toList(),
           machine.status());
     }

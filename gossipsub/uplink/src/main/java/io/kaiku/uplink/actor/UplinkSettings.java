@@ -8,16 +8,16 @@ import java.util.Set;
 /**
  * The settings below {@code kaiku.uplink}, which {@code reference.conf} explains.
  *
- * @param relays the addresses as the user has written them; empty unless the peer is a device
+ * @param servers the addresses as the user has written them; empty unless the peer is a device
  */
 public record UplinkSettings(
-    List<String> relays,
+    List<String> servers,
     UplinkClient.Config client,
     boolean serviceEnabled,
     int maxUplinks,
     int maxMessageBytes,
     Set<String> liveTopics) {
-  private static final int MAX_RELAYS = 8;
+  private static final int MAX_SERVERS = 8;
 
   /**
    * Parses the section {@code kaiku.uplink}.
@@ -25,19 +25,19 @@ public record UplinkSettings(
    * @throws IllegalArgumentException if a value is invalid
    */
   public static UplinkSettings parse(Config uplink) {
-    List<String> relays = uplink.getStringList("relays").stream().distinct().toList();
+    List<String> servers = uplink.getStringList("relays").stream().distinct().toList();
     boolean serviceEnabled = uplink.getBoolean("serve.enabled");
-    if (serviceEnabled && !relays.isEmpty()) {
+    if (serviceEnabled && !servers.isEmpty()) {
       throw new IllegalArgumentException(
           "kaiku.uplink.relays and kaiku.uplink.serve.enabled exclude each other, because a device"
               + " joins no mesh");
     }
-    if (relays.size() > MAX_RELAYS) {
+    if (servers.size() > MAX_SERVERS) {
       throw new IllegalArgumentException(
           "kaiku.uplink.relays must have at most "
-              + MAX_RELAYS
+              + MAX_SERVERS
               + " addresses, not "
-              + relays.size());
+              + servers.size());
     }
     var client =
         new UplinkClient.Config(
@@ -46,7 +46,7 @@ public record UplinkSettings(
             inRange("timeout", uplink.getDuration("timeout").toMillis(), 60_000, " ms"),
             inRange("window", uplink.getBytes("window"), 64 << 20, " bytes"));
     return new UplinkSettings(
-        relays,
+        servers,
         client,
         serviceEnabled,
         inRange("serve.max-uplinks", uplink.getLong("serve.max-uplinks"), 1 << 20, ""),
@@ -60,7 +60,7 @@ public record UplinkSettings(
 
   /** Returns whether the peer publishes through an uplink. */
   public boolean isDevice() {
-    return !relays.isEmpty();
+    return !servers.isEmpty();
   }
 
   private static int inRange(String key, long value, int max, String unit) {

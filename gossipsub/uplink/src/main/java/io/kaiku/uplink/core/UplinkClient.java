@@ -19,13 +19,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The device side of the uplink protocol. It keeps an uplink open to each relay, sends each message
- * to the active one, and takes each publish to exactly one {@link Finished}. The caller does the
- * I/O, identifies relays by their index, and bounds the number of publishes.
+ * The device side of the uplink protocol. It keeps an uplink open to each server, sends each
+ * message to the active one, and takes each publish to exactly one {@link Finished}. The caller
+ * does the I/O, identifies servers by their index, and bounds the number of publishes.
  *
- * <p>A relay stays active until its uplink ends or <em>stalls</em>, that is, returns no result for
- * a while. Its unanswered messages then go to another relay, and the first confirmation counts. A
- * stalled uplink stays open, so a slow link never carries a message twice to one relay.
+ * <p>A server stays active until its uplink ends or <em>stalls</em>, that is, returns no result for
+ * a while. Its unanswered messages then go to another server, and the first confirmation counts. A
+ * stalled uplink stays open, so a slow link never carries a message twice to one server.
  */
 public final class UplinkClient
     implements Machine<UplinkClient.Command, Void, UplinkClient.Timer, UplinkClient.Event> {
@@ -44,7 +44,7 @@ public final class UplinkClient
    * @param minRate the lowest expected speed of the link, in bytes per second
    * @param timeoutMs how long a message may wait for its confirmation, or for any progress while it
    *     is unsent
-   * @param windowBytes the most unanswered bytes per relay, which a single message may exceed
+   * @param windowBytes the most unanswered bytes per server, which a single message may exceed
    */
   public record Config(long failoverMs, long minRate, long timeoutMs, long windowBytes) {}
 
@@ -58,39 +58,39 @@ public final class UplinkClient
   public record Publish(long token, UplinkFrame frame) implements Command {}
 
   /** A response has arrived on the substream of the latest {@link Open}. */
-  public record Responded(int relay, UplinkResponse response) implements Command {}
+  public record Responded(int server, UplinkResponse response) implements Command {}
 
   /**
    * The substream of the latest {@link Open} has ended, or could not be opened.
    *
-   * @param refused whether the relay does not serve the protocol
+   * @param refused whether the server does not serve the protocol
    */
-  public record Ended(int relay, boolean refused, String reason) implements Command {}
+  public record Ended(int server, boolean refused, String reason) implements Command {}
 
   /** An output for the local peer. */
   public sealed interface Event {}
 
-  /** Requests a new substream to a relay. */
-  public record Open(int relay) implements Event {}
+  /** Requests a new substream to a server. */
+  public record Open(int server) implements Event {}
 
   /** Requests that a message is written as one frame. */
-  public record Send(int relay, long token, UplinkFrame frame) implements Event {}
+  public record Send(int server, long token, UplinkFrame frame) implements Event {}
 
-  /** A relay has accepted the uplink. */
-  public record Accepted(int relay) implements Event {}
+  /** A server has accepted the uplink. */
+  public record Accepted(int server) implements Event {}
 
   /** An uplink is over. Its substream must be reset, and no more of its inputs passed on. */
-  public record Closed(int relay, String reason) implements Event {}
+  public record Closed(int server, String reason) implements Event {}
 
-  /** Another relay has become the active one. */
+  /** Another server has become the active one. */
   public record FailedOver(int from, int to) implements Event {}
 
   /**
    * The result of a publish.
    *
-   * @param relay the relay that has confirmed the message; meaningless for another status
+   * @param server the server that has confirmed the message; meaningless for another status
    */
-  public record Finished(long token, Status status, int relay, String reason) implements Event {}
+  public record Finished(long token, Status status, int server, String reason) implements Event {}
 
   /** The next deadline. */
   public record Timer(long dueMs) {}
@@ -107,10 +107,10 @@ public final class UplinkClient
     final Bytes message;
     final long addedMs;
 
-    /** The relays whose current uplink carries the message. */
+    /** The servers whose current uplink carries the message. */
     final BitSet sentTo = new BitSet();
 
-    /** The relays that have failed to deliver the message. */
+    /** The servers that have failed to deliver the message. */
     final BitSet declinedBy = new BitSet();
 
     Status declinedAs = Status.NO_SUBSCRIBERS;
@@ -125,7 +125,7 @@ public final class UplinkClient
     }
   }
 
-  private static final class Relay {
+  private static final class Server {
     final int index;
     final String name;
     final Map<Long, Publication> unanswered = new LinkedHashMap<>();
@@ -145,12 +145,12 @@ public final class UplinkClient
     boolean refused;
     String problem = "connecting";
 
-    Relay(int index, String name) {
+    Server(int index, String name) {
       this.index = index;
       this.name = name;
     }
 
-    /** Returns whether messages should go to this relay, or wait for its first attempt to open. */
+    /** Returns whether messages should go to this server, or wait for its first attempt to open. */
     boolean isCandidate() {
       return state != State.CLOSED && !stalled;
     }
@@ -158,13 +158,13 @@ public final class UplinkClient
 
   private final Config config;
   private final RandomGenerator random;
-  private final List<Relay> relays = new ArrayList<>();
+  private final List<Server> servers = new ArrayList<>();
   private final LinkedHashMap<Long, Publication> unfinished = new LinkedHashMap<>();
 
-  /** The unfinished publishes that need a relay, by token. */
+  /** The unfinished publishes that need a server, by token. */
   private final TreeMap<Long, Publication> waiting = new TreeMap<>();
 
-  private Relay active;
+  private Server active;
 
   /**
    * Grows with each stall until nothing is unfinished, so that a link below {@code minRate} is not
@@ -176,26 +176,26 @@ public final class UplinkClient
   private long timerDueMs = Long.MAX_VALUE;
 
   /**
-   * Creates a client for at least one relay, in order of preference. The names appear in error
+   * Creates a client for at least one server, in order of preference. The names appear in error
    * messages.
    */
-  public UplinkClient(List<String> relayNames, Config config, RandomGenerator random) {
+  public UplinkClient(List<String> serverNames, Config config, RandomGenerator random) {
     this.config = config;
     this.random = random;
-    relayNames.forEach(name -> relays.add(new Relay(relays.size(), name)));
-    this.active = relays.getFirst();
+    serverNames.forEach(name -> servers.add(new Server(servers.size(), name)));
+    this.active = servers.getFirst();
   }
 
-  /** Describes the state of each relay. */
+  /** Describes the state of each server. */
   public String status() {
-    return relays.stream()
+    return servers.stream()
         .map(
-            relay ->
-                relay.name
+            server ->
+                server.name
                     + ": "
-                    + (relay.state != State.OPEN
-                        ? relay.problem
-                        : relay.stalled ? "not responding" : "connected"))
+                    + (server.state != State.OPEN
+                        ? server.problem
+                        : server.stalled ? "not responding" : "connected"))
         .collect(Collectors.joining(", "));
   }
 
@@ -207,9 +207,9 @@ public final class UplinkClient
           timerDueMs = dueMs == timerDueMs ? Long.MAX_VALUE : timerDueMs;
       default -> throw in.unexpected();
     }
-    for (Relay relay : relays) {
-      if (deadlineMs(relay) <= nowMs) {
-        onDeadline(relay, nowMs, out);
+    for (Server server : servers) {
+      if (deadlineMs(server) <= nowMs) {
+        onDeadline(server, nowMs, out);
       }
     }
     failHopeless(nowMs, out);
@@ -225,125 +225,125 @@ public final class UplinkClient
         unfinished.put(token, publication);
         waiting.put(token, publication);
       }
-      case Responded(int relay, var response) ->
-          onResponse(relays.get(relay), response, nowMs, out);
-      case Ended(int relay, boolean refused, String reason) ->
-          close(relays.get(relay), refused, reason, nowMs, out);
+      case Responded(int server, var response) ->
+          onResponse(servers.get(server), response, nowMs, out);
+      case Ended(int server, boolean refused, String reason) ->
+          close(servers.get(server), refused, reason, nowMs, out);
     }
   }
 
   private void onResponse(
-      Relay relay, UplinkResponse response, long nowMs, Outbox<Void, Timer, Event> out) {
+      Server server, UplinkResponse response, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (response) {
       case UplinkResponse.Accept(int maxMessageBytes, boolean takesHeaders)
-          when relay.state == State.OPENING -> {
-        relay.takesHeaders = takesHeaders;
-        relay.state = State.OPEN;
-        relay.stateMs = nowMs;
-        relay.maxMessageBytes = maxMessageBytes;
-        relay.stalled = false;
-        relay.refused = false;
-        out.emit(new Accepted(relay.index));
+          when server.state == State.OPENING -> {
+        server.takesHeaders = takesHeaders;
+        server.state = State.OPEN;
+        server.stateMs = nowMs;
+        server.maxMessageBytes = maxMessageBytes;
+        server.stalled = false;
+        server.refused = false;
+        out.emit(new Accepted(server.index));
       }
-      case UplinkResponse.Result result when relay.unanswered.containsKey(result.number()) ->
-          onResult(relay, result, nowMs, out);
+      case UplinkResponse.Result result when server.unanswered.containsKey(result.number()) ->
+          onResult(server, result, nowMs, out);
       case UplinkResponse.Close(boolean denied, String reason) ->
-          close(relay, denied, (denied ? "denied: " : "") + reason, nowMs, out);
-      default -> close(relay, false, "it sent an unexpected response", nowMs, out);
+          close(server, denied, (denied ? "denied: " : "") + reason, nowMs, out);
+      default -> close(server, false, "it sent an unexpected response", nowMs, out);
     }
   }
 
   private void onResult(
-      Relay relay, UplinkResponse.Result result, long nowMs, Outbox<Void, Timer, Event> out) {
-    Publication publication = Objects.requireNonNull(relay.unanswered.remove(result.number()));
-    publication.sentTo.clear(relay.index);
-    relay.unansweredBytes -= publication.message.size();
-    relay.progressMs = nowMs;
-    relay.stalled = false;
-    relay.failures = 0;
+      Server server, UplinkResponse.Result result, long nowMs, Outbox<Void, Timer, Event> out) {
+    Publication publication = Objects.requireNonNull(server.unanswered.remove(result.number()));
+    publication.sentTo.clear(server.index);
+    server.unansweredBytes -= publication.message.size();
+    server.progressMs = nowMs;
+    server.stalled = false;
+    server.failures = 0;
     lastResultMs = nowMs;
     if (!unfinished.containsKey(publication.token)) {
       return;
     }
-    String reason = relay.name + ": " + result.reason();
+    String reason = server.name + ": " + result.reason();
     switch (result.status()) {
       case CONFIRMED -> {
         if (publication.declinedBy.get(active.index)) {
-          activate(relay, out);
+          activate(server, out);
         }
-        finish(publication, Status.CONFIRMED, relay, "", out);
+        finish(publication, Status.CONFIRMED, server, "", out);
       }
-      case REJECTED -> finish(publication, Status.REJECTED, relay, reason, out);
+      case REJECTED -> finish(publication, Status.REJECTED, server, reason, out);
       case NO_SUBSCRIBERS, UNCONFIRMED, DECLINED ->
-          decline(publication, relay, result.status(), reason);
+          decline(publication, server, result.status(), reason);
     }
   }
 
-  /** A message that may still arrive through one relay stays unconfirmed. */
-  private void decline(Publication publication, Relay relay, Status status, String reason) {
+  /** A message that may still arrive through one server stays unconfirmed. */
+  private void decline(Publication publication, Server server, Status status, String reason) {
     if (status == Status.UNCONFIRMED
         || (status == Status.DECLINED && publication.declinedAs != Status.UNCONFIRMED)) {
       publication.declinedAs = status;
       publication.reason = reason;
     }
-    publication.declinedBy.set(relay.index);
+    publication.declinedBy.set(server.index);
     waiting.put(publication.token, publication);
   }
 
-  private long deadlineMs(Relay relay) {
-    return switch (relay.state) {
-      case CLOSED -> relay.stateMs;
-      case OPENING -> relay.stateMs + (relay.stalled ? OPEN_TIMEOUT_MS : config.failoverMs);
+  private long deadlineMs(Server server) {
+    return switch (server.state) {
+      case CLOSED -> server.stateMs;
+      case OPENING -> server.stateMs + (server.stalled ? OPEN_TIMEOUT_MS : config.failoverMs);
       case OPEN -> {
         long stallMs =
-            (config.failoverMs + transmissionMs(relay.unansweredBytes)) << stallDoublings;
-        yield relay.unanswered.isEmpty()
+            (config.failoverMs + transmissionMs(server.unansweredBytes)) << stallDoublings;
+        yield server.unanswered.isEmpty()
             ? Long.MAX_VALUE
-            : relay.progressMs + stallMs + (relay.stalled ? config.timeoutMs : 0);
+            : server.progressMs + stallMs + (server.stalled ? config.timeoutMs : 0);
       }
     };
   }
 
-  private void onDeadline(Relay relay, long nowMs, Outbox<Void, Timer, Event> out) {
-    if (relay.state == State.CLOSED) {
-      relay.state = State.OPENING;
-      relay.stateMs = nowMs;
-      out.emit(new Open(relay.index));
-    } else if (relay.stalled) {
-      close(relay, false, "it did not respond in time", nowMs, out);
+  private void onDeadline(Server server, long nowMs, Outbox<Void, Timer, Event> out) {
+    if (server.state == State.CLOSED) {
+      server.state = State.OPENING;
+      server.stateMs = nowMs;
+      out.emit(new Open(server.index));
+    } else if (server.stalled) {
+      close(server, false, "it did not respond in time", nowMs, out);
     } else {
-      relay.stalled = true;
-      if (requeue(relay)) {
+      server.stalled = true;
+      if (requeue(server)) {
         stallDoublings = Math.min(stallDoublings + 1, MAX_STALL_DOUBLINGS);
       }
     }
   }
 
   private void close(
-      Relay relay, boolean refused, String reason, long nowMs, Outbox<Void, Timer, Event> out) {
-    if (relay.state == State.OPEN && nowMs - relay.stateMs >= BACKOFF.maxMs()) {
-      relay.failures = 0;
+      Server server, boolean refused, String reason, long nowMs, Outbox<Void, Timer, Event> out) {
+    if (server.state == State.OPEN && nowMs - server.stateMs >= BACKOFF.maxMs()) {
+      server.failures = 0;
     }
-    long backoffMs = BACKOFF.delayMs(relay.failures++);
-    var unused = requeue(relay);
-    relay.unanswered.values().forEach(publication -> publication.sentTo.clear(relay.index));
-    relay.unanswered.clear();
-    relay.unansweredBytes = 0;
-    relay.lastNumber = 0;
-    relay.state = State.CLOSED;
-    relay.stateMs = nowMs + backoffMs - random.nextLong(backoffMs / 2);
-    relay.stalled = true; // no message waits for the next attempt if another relay is open
-    relay.refused = refused;
-    relay.problem = reason;
-    out.emit(new Closed(relay.index, reason));
+    long backoffMs = BACKOFF.delayMs(server.failures++);
+    var unused = requeue(server);
+    server.unanswered.values().forEach(publication -> publication.sentTo.clear(server.index));
+    server.unanswered.clear();
+    server.unansweredBytes = 0;
+    server.lastNumber = 0;
+    server.state = State.CLOSED;
+    server.stateMs = nowMs + backoffMs - random.nextLong(backoffMs / 2);
+    server.stalled = true; // no message waits for the next attempt if another server is open
+    server.refused = refused;
+    server.problem = reason;
+    out.emit(new Closed(server.index, reason));
   }
 
   /**
-   * Lets the unanswered messages of a relay wait for another one. Returns whether there are any.
+   * Lets the unanswered messages of a server wait for another one. Returns whether there are any.
    */
-  private boolean requeue(Relay relay) {
+  private boolean requeue(Server server) {
     int before = waiting.size();
-    for (Publication publication : relay.unanswered.values()) {
+    for (Publication publication : server.unanswered.values()) {
       if (unfinished.containsKey(publication.token)) {
         waiting.put(publication.token, publication);
       }
@@ -352,21 +352,25 @@ public final class UplinkClient
   }
 
   /**
-   * Fails the publishes that have timed out, and all of them while every relay refuses the uplink.
+   * Fails the publishes that have timed out, and all of them while every server refuses the uplink.
    */
   private void failHopeless(long nowMs, Outbox<Void, Timer, Event> out) {
-    boolean refused = relays.stream().allMatch(relay -> relay.refused);
+    boolean refused = servers.stream().allMatch(server -> server.refused);
     while (!unfinished.isEmpty() && (refused || oldestDeadlineMs() <= nowMs)) {
       Publication oldest = unfinished.firstEntry().getValue();
       if (refused && oldest.deadlineMs == Long.MAX_VALUE) {
         finish(
-            oldest, Status.REJECTED, active, "no relay accepts the uplink (" + status() + ")", out);
+            oldest,
+            Status.REJECTED,
+            active,
+            "no uplink server accepts the uplink (" + status() + ")",
+            out);
       } else {
         finish(
             oldest,
             Status.UNCONFIRMED,
             active,
-            "no relay has confirmed it (" + status() + ")",
+            "no uplink server has confirmed it (" + status() + ")",
             out);
       }
     }
@@ -383,62 +387,62 @@ public final class UplinkClient
         : Math.max(oldest.addedMs, lastResultMs) + config.timeoutMs;
   }
 
-  /** Sends the waiting messages in order, until one has no relay or no room. */
+  /** Sends the waiting messages in order, until one has no server or no room. */
   private void dispatch(long nowMs, Outbox<Void, Timer, Event> out) {
     while (!waiting.isEmpty()) {
       Publication next = waiting.firstEntry().getValue();
       int size = next.message.size();
-      Relay relay = relayFor(next, out);
-      if (relay == null && !next.declinedBy.isEmpty() && next.sentTo.isEmpty()) {
+      Server server = serverFor(next, out);
+      if (server == null && !next.declinedBy.isEmpty() && next.sentTo.isEmpty()) {
         finish(next, next.declinedAs, active, next.reason, out);
-      } else if (relay == null ? !next.declinedBy.isEmpty() : next.sentTo.get(relay.index)) {
+      } else if (server == null ? !next.declinedBy.isEmpty() : next.sentTo.get(server.index)) {
         waiting.remove(next.token); // a result or the end of an uplink brings it back
-      } else if (relay == null || relay.state != State.OPEN) {
+      } else if (server == null || server.state != State.OPEN) {
         return;
-      } else if (next.frame.hasAttributes() && !relay.takesHeaders) {
+      } else if (next.frame.hasAttributes() && !server.takesHeaders) {
         decline(
             next,
-            relay,
+            server,
             Status.DECLINED,
-            relay.name
+            server.name
                 + " runs release 1.0, which carries no keys, subjects or headers; upgrade it");
-      } else if (size + next.frame.headerBytes() > relay.maxMessageBytes) {
+      } else if (size + next.frame.headerBytes() > server.maxMessageBytes) {
         finish(
             next,
             Status.REJECTED,
-            relay,
+            server,
             "it has "
                 + size
                 + " bytes with its signature, but "
-                + relay.name
+                + server.name
                 + " allows "
-                + relay.maxMessageBytes
+                + server.maxMessageBytes
                 + ": split it, or raise kaiku.uplink.serve.max-message-bytes there",
             out);
-      } else if (hasRoom(relay, size)) {
-        send(relay, next, nowMs, out);
+      } else if (hasRoom(server, size)) {
+        send(server, next, nowMs, out);
       } else {
         return;
       }
     }
   }
 
-  private @Nullable Relay relayFor(Publication publication, Outbox<Void, Timer, Event> out) {
+  private @Nullable Server serverFor(Publication publication, Outbox<Void, Timer, Event> out) {
     if (!active.isCandidate()) {
-      relays.stream()
-          .filter(relay -> relay.isCandidate() && relay.state == State.OPEN)
+      servers.stream()
+          .filter(server -> server.isCandidate() && server.state == State.OPEN)
           .findFirst()
-          .ifPresent(relay -> activate(relay, out));
+          .ifPresent(server -> activate(server, out));
     }
-    return Stream.concat(Stream.of(active), relays.stream())
-        .filter(relay -> relay.isCandidate() && !publication.declinedBy.get(relay.index))
+    return Stream.concat(Stream.of(active), servers.stream())
+        .filter(server -> server.isCandidate() && !publication.declinedBy.get(server.index))
         .findFirst()
         .orElse(null);
   }
 
-  private void activate(Relay relay, Outbox<Void, Timer, Event> out) {
-    out.emit(new FailedOver(active.index, relay.index));
-    active = relay;
+  private void activate(Server server, Outbox<Void, Timer, Event> out) {
+    out.emit(new FailedOver(active.index, server.index));
+    active = server;
   }
 
   /**
@@ -446,42 +450,42 @@ public final class UplinkClient
    * empty, as in TCP's avoidance of the silly window syndrome, so that a backlog of small messages
    * shares its packets.
    */
-  private boolean hasRoom(Relay relay, int size) {
-    int count = relay.unanswered.size();
+  private boolean hasRoom(Server server, int size) {
+    int count = server.unanswered.size();
     boolean halfEmpty =
         2 * count <= UplinkResponse.MAX_UNANSWERED
-            && 2 * relay.unansweredBytes <= config.windowBytes;
+            && 2 * server.unansweredBytes <= config.windowBytes;
     boolean fits =
         count == 0
             || (count < UplinkResponse.MAX_UNANSWERED
-                && relay.unansweredBytes + size <= config.windowBytes);
-    relay.full = !fits || (relay.full && !halfEmpty);
-    return !relay.full;
+                && server.unansweredBytes + size <= config.windowBytes);
+    server.full = !fits || (server.full && !halfEmpty);
+    return !server.full;
   }
 
   private void send(
-      Relay relay, Publication publication, long nowMs, Outbox<Void, Timer, Event> out) {
+      Server server, Publication publication, long nowMs, Outbox<Void, Timer, Event> out) {
     int size = publication.message.size();
-    if (relay.unanswered.isEmpty()) {
-      relay.progressMs = nowMs;
+    if (server.unanswered.isEmpty()) {
+      server.progressMs = nowMs;
     }
-    relay.unanswered.put(++relay.lastNumber, publication);
-    relay.unansweredBytes += size;
-    publication.sentTo.set(relay.index);
+    server.unanswered.put(++server.lastNumber, publication);
+    server.unansweredBytes += size;
+    publication.sentTo.set(server.index);
     publication.deadlineMs =
         Math.min(publication.deadlineMs, nowMs + config.timeoutMs + transmissionMs(size));
     waiting.remove(publication.token);
     out.emit(
         new Send(
-            relay.index,
+            server.index,
             publication.token,
-            relay.takesHeaders ? publication.frame : UplinkFrame.of(publication.message)));
+            server.takesHeaders ? publication.frame : UplinkFrame.of(publication.message)));
   }
 
   private void finish(
       Publication publication,
       Status status,
-      Relay relay,
+      Server server,
       String reason,
       Outbox<Void, Timer, Event> out) {
     unfinished.remove(publication.token);
@@ -489,7 +493,7 @@ public final class UplinkClient
     if (unfinished.isEmpty()) {
       stallDoublings = 0;
     }
-    out.emit(new Finished(publication.token, status, relay.index, reason));
+    out.emit(new Finished(publication.token, status, server.index, reason));
   }
 
   private long transmissionMs(long bytes) {
@@ -498,8 +502,8 @@ public final class UplinkClient
 
   private void setTimer(long nowMs, Outbox<Void, Timer, Event> out) {
     long dueMs = unfinished.isEmpty() ? Long.MAX_VALUE : oldestDeadlineMs();
-    for (Relay relay : relays) {
-      dueMs = Math.min(dueMs, deadlineMs(relay));
+    for (Server server : servers) {
+      dueMs = Math.min(dueMs, deadlineMs(server));
     }
     if (dueMs < timerDueMs) {
       timerDueMs = dueMs;

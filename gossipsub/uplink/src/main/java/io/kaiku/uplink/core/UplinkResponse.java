@@ -8,8 +8,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A frame from a relay to a device. In the other direction, each {@link UplinkFrame} has one signed
- * pubsub message, and both sides number these from 1.
+ * A frame from a server to a device. In the other direction, each {@link UplinkFrame} has one
+ * signed pubsub message, and both sides number these from 1.
  */
 public sealed interface UplinkResponse {
   String PROTOCOL = "/kaiku/uplink/1.0.0";
@@ -17,14 +17,14 @@ public sealed interface UplinkResponse {
   /** The maximum size of a response. */
   int MAX_BYTES = 1_024;
 
-  /** The most messages that a relay reads ahead of its results. */
+  /** The most messages that a server reads ahead of its results. */
   int MAX_UNANSWERED = 64;
 
   /** Reasons are truncated to this length, so that they fit into a response. */
   int MAX_REASON_CHARS = 300;
 
   /**
-   * The relay has admitted the device, which may now send messages of up to this size.
+   * The server has admitted the device, which may now send messages of up to this size.
    *
    * @param takesHeaders whether it understands the header of an {@link UplinkFrame}
    */
@@ -36,15 +36,15 @@ public sealed interface UplinkResponse {
   /**
    * The last response. Messages without a result were not published.
    *
-   * @param denied whether the relay would refuse a new uplink too
+   * @param denied whether the server would refuse a new uplink too
    */
   record Close(boolean denied, String reason) implements UplinkResponse {}
 
   /** What became of a message. */
   enum Status {
     /**
-     * The keepers of a durable topic have stored it. Otherwise a neighbour of the relay has it, or
-     * the relay is the only subscriber.
+     * The keepers of a durable topic have stored it. Otherwise a neighbour of the server has it, or
+     * the server is the only subscriber.
      */
     CONFIRMED(0),
     /** It is invalid, or its topic does not allow it. */

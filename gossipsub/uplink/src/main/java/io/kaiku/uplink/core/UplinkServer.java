@@ -15,7 +15,7 @@ import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The relay side of the uplink protocol. It passes the messages of each uplink one at a time
+ * The server side of the uplink protocol. It passes the messages of each uplink one at a time
  * through the rate limit and into the router, which keeps their order, and returns one result for
  * each. The caller does the I/O, and bounds the uplinks and their unanswered messages.
  *
@@ -132,7 +132,7 @@ public final class UplinkServer
   private final int maxMessageBytes;
   private final Map<Long, Uplink> uplinks = new HashMap<>();
 
-  /** Creates a relay that announces this size limit. */
+  /** Creates a server that announces this size limit. */
   public UplinkServer(int maxMessageBytes) {
     this.maxMessageBytes = maxMessageBytes;
   }
@@ -231,7 +231,7 @@ public final class UplinkServer
       Pending late = uplink.unanswered.firstEntry().getValue();
       String reason =
           uplink.unpublished.remove(late)
-              ? "it waited too long for the relay's rate limit or validator"
+              ? "it waited too long for the uplink server's rate limit or validator"
               : "no subscriber or keeper has received it in time";
       answer(uplink, late, Status.UNCONFIRMED, reason, out);
     }

@@ -28,7 +28,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Relays that answer at random, out of order, wrongly or not at all. */
+/** Servers that answer at random, out of order, wrongly or not at all. */
 class UplinkClientFuzzTest {
   private static final int WINDOW_BYTES = 300;
 
@@ -58,23 +58,23 @@ class UplinkClientFuzzTest {
     final Map<Integer, Uplink> open = new HashMap<>();
     final Map<Long, Bytes> unfinished = new HashMap<>();
     final Set<Bytes> confirmed = new HashSet<>();
-    final int relays;
+    final int servers;
     long lastToken;
 
     Chaos(long seed) {
       this.random = new SplittableRandom(seed);
-      this.relays = 1 + random.nextInt(3);
+      this.servers = 1 + random.nextInt(3);
       this.client =
           new Driver<>(
               new UplinkClient(
-                  Collections.nCopies(relays, "relay"),
+                  Collections.nCopies(servers, "relay"),
                   new UplinkClient.Config(2_000, 4_000, 30_000, WINDOW_BYTES),
                   random.split()));
     }
 
     void step() {
-      int relay = random.nextInt(relays);
-      Uplink uplink = open.get(relay);
+      int server = random.nextInt(servers);
+      Uplink uplink = open.get(server);
       int choice = random.nextInt(100);
       if (choice < 30) {
         Bytes message = Bytes.utf8(++lastToken + " ".repeat(random.nextInt(400)));
@@ -86,16 +86,16 @@ class UplinkClientFuzzTest {
       } else if (choice < 45 || uplink == null) {
         observe(client.advance(random.nextLong(choice == 30 ? 40_000 : 1_500)));
       } else if (choice < 48) {
-        observe(client.command(new Ended(relay, choice == 45, "")));
+        observe(client.command(new Ended(server, choice == 45, "")));
       } else if (choice == 48) {
         respond(
-            relay,
+            server,
             random.nextBoolean()
                 ? new UplinkResponse.Close(random.nextBoolean(), "")
                 : new UplinkResponse.Result(0, Status.CONFIRMED, ""));
       } else if (!uplink.accepted) {
         uplink.accepted = true;
-        respond(relay, new UplinkResponse.Accept(390, relay != 1));
+        respond(server, new UplinkResponse.Accept(390, server != 1));
       } else if (!uplink.unanswered.isEmpty()) {
         var answered =
             random.nextBoolean()
@@ -108,22 +108,22 @@ class UplinkClientFuzzTest {
         if (status == Status.CONFIRMED) {
           confirmed.add(answered.getValue());
         }
-        respond(relay, new UplinkResponse.Result(answered.getKey(), status, ""));
+        respond(server, new UplinkResponse.Result(answered.getKey(), status, ""));
       }
     }
 
-    void respond(int relay, UplinkResponse response) {
-      observe(client.command(new Responded(relay, response)));
+    void respond(int server, UplinkResponse response) {
+      observe(client.command(new Responded(server, response)));
     }
 
     void observe(List<Event> events) {
       for (Event event : events) {
         switch (event) {
-          case Open(int relay) -> assertThat(open.put(relay, new Uplink())).isNull();
-          case Closed(int relay, String reason) -> assertThat(open.remove(relay)).isNotNull();
-          case Send(int relay, long token, UplinkFrame frame) -> {
+          case Open(int server) -> assertThat(open.put(server, new Uplink())).isNull();
+          case Closed(int server, String reason) -> assertThat(open.remove(server)).isNotNull();
+          case Send(int server, long token, UplinkFrame frame) -> {
             assertThat(frame.hasAttributes()).isEqualTo(token % 5 == 0);
-            onSend(Objects.requireNonNull(open.get(relay)), frame.message());
+            onSend(Objects.requireNonNull(open.get(server)), frame.message());
           }
           case Finished finished -> {
             Bytes message =

@@ -32,7 +32,7 @@ class UplinkClientTest {
       new Driver<>(new UplinkClient(List.of("relay", "standby"), CONFIG, new SplittableRandom(1)));
 
   @Test
-  void waitsForThePreferredRelayButNotLongerThanTheFailoverTime() {
+  void waitsForThePreferredServerButNotLongerThanTheFailoverTime() {
     assertThat(publish(1)).containsExactly(new Open(0), new Open(1));
     assertThat(accept(1)).containsExactly(new Accepted(1));
     assertThat(client.advance(1_999)).isEmpty();
@@ -69,7 +69,7 @@ class UplinkClientTest {
   }
 
   @Test
-  void aStalledRelayMayStillConfirm() {
+  void aStalledServerMayStillConfirm() {
     connect();
     publish(1);
     assertThat(client.advance(2_249)).isEmpty();
@@ -81,7 +81,7 @@ class UplinkClientTest {
   }
 
   @Test
-  void movesToTheRelayThatHasSubscribers() {
+  void movesToTheServerThatHasSubscribers() {
     connect();
     publish(1);
     assertThat(result(0, 1, Status.NO_SUBSCRIBERS)).containsExactly(sent(1, 1));
@@ -90,7 +90,7 @@ class UplinkClientTest {
   }
 
   @Test
-  void reportsNoSubscribersOnlyIfNoRelayHasAny() {
+  void reportsNoSubscribersOnlyIfNoServerHasAny() {
     connect();
     publish(1);
     result(0, 1, Status.NO_SUBSCRIBERS);
@@ -107,7 +107,7 @@ class UplinkClientTest {
     publish(1);
     result(0, 1, Status.DECLINED);
     assertThat(result(1, 1, Status.NO_SUBSCRIBERS))
-        .containsExactly(new Finished(1, Status.DECLINED, 0, "relay: because"));
+        .containsExactly(new Finished(1, Status.DECLINED, 0, "uplink server: because"));
     publish(2);
     result(0, 2, Status.UNCONFIRMED);
     assertThat(statuses(result(1, 2, Status.DECLINED))).containsExactly(Status.UNCONFIRMED);
@@ -118,7 +118,7 @@ class UplinkClientTest {
     connect();
     publish(1);
     assertThat(result(0, 1, Status.REJECTED))
-        .containsExactly(new Finished(1, Status.REJECTED, 0, "relay: because"));
+        .containsExactly(new Finished(1, Status.REJECTED, 0, "uplink server: because"));
     assertThat(client.command(new Publish(2, UplinkFrame.of(Bytes.wrap(new byte[5_001])))))
         .singleElement()
         .asString()
@@ -126,13 +126,13 @@ class UplinkClientTest {
   }
 
   @Test
-  void failsAtOnceWhileEveryRelayRefuses() {
+  void failsAtOnceWhileEveryServerRefuses() {
     publish(1);
     assertThat(statuses(client.command(new Ended(0, true, "not served")))).isEmpty();
     assertThat(client.command(new Responded(1, new UplinkResponse.Close(true, "unpaid"))))
         .last()
         .asString()
-        .contains("REJECTED", "relay: not served, standby: denied: unpaid");
+        .contains("REJECTED", "uplink server: not served, standby: denied: unpaid");
     assertThat(client.advance(250)).containsExactlyInAnyOrder(new Open(0), new Open(1));
     accept(1);
     assertThat(publish(2)).contains(sent(1, 2));
@@ -151,7 +151,7 @@ class UplinkClientTest {
   }
 
   @Test
-  void muteRelaysFailThePublishAndAreReopened() {
+  void muteServersFailThePublishAndAreReopened() {
     connect();
     publish(1);
     assertThat(statuses(client.advance(30_249))).isEmpty();
@@ -172,17 +172,17 @@ class UplinkClientTest {
     accept(1);
   }
 
-  private List<Event> accept(int relay) {
-    return client.command(new Responded(relay, new UplinkResponse.Accept(5_000, relay > 0)));
+  private List<Event> accept(int server) {
+    return client.command(new Responded(server, new UplinkResponse.Accept(5_000, server > 0)));
   }
 
   private List<Event> publish(long token) {
     return client.command(new Publish(token, UplinkFrame.of(MESSAGE)));
   }
 
-  private List<Event> result(int relay, long number, Status status) {
+  private List<Event> result(int server, long number, Status status) {
     return client.command(
-        new Responded(relay, new UplinkResponse.Result(number, status, "because")));
+        new Responded(server, new UplinkResponse.Result(number, status, "because")));
   }
 
   private static List<Status> statuses(List<Event> events) {
@@ -193,7 +193,7 @@ class UplinkClientTest {
   }
 
   @Test
-  void aRelayOfTheFirstReleaseGetsNoHeaderAndNoEventWithAKey() {
+  void aServerOfTheFirstReleaseGetsNoHeaderAndNoEventWithAKey() {
     connect();
     var identified = new UplinkFrame(MESSAGE, false, Bytes.utf8("id"), 3);
     var keyed = new UplinkFrame(MESSAGE, true, Bytes.EMPTY, 0);
@@ -206,7 +206,7 @@ class UplinkClientTest {
         .contains("DECLINED", "release 1.0");
   }
 
-  private static Send sent(int relay, long token) {
-    return new Send(relay, token, UplinkFrame.of(MESSAGE));
+  private static Send sent(int server, long token) {
+    return new Send(server, token, UplinkFrame.of(MESSAGE));
   }
 }

@@ -33,28 +33,28 @@ import org.junit.jupiter.api.Test;
 class UplinkServerTest {
   private static final Bytes MESSAGE = Bytes.utf8("message");
 
-  private final Driver<Command, Timer, Event> relay = new Driver<>(new UplinkServer(100));
+  private final Driver<Command, Timer, Event> server = new Driver<>(new UplinkServer(100));
 
   @Test
   void theFirstAcknowledgementConfirms() {
     publishOne();
-    assertThat(relay.command(new Copied(1, 1, true))).containsExactly(result(Status.CONFIRMED));
-    assertThat(relay.command(new Completed(1, 1, Status.CONFIRMED, ""))).isEmpty();
+    assertThat(server.command(new Copied(1, 1, true))).containsExactly(result(Status.CONFIRMED));
+    assertThat(server.command(new Completed(1, 1, Status.CONFIRMED, ""))).isEmpty();
   }
 
   @Test
   void aWrittenCopyConfirmsOnlyWhenNoAcknowledgementIsAwaited() {
     publishOne();
-    assertThat(relay.command(new Copied(1, 1, false))).isEmpty();
-    assertThat(relay.command(new Completed(1, 1, null, "")))
+    assertThat(server.command(new Copied(1, 1, false))).isEmpty();
+    assertThat(server.command(new Completed(1, 1, null, "")))
         .containsExactly(result(Status.CONFIRMED));
   }
 
   @Test
   void aMessageInASendQueueIsNotConfirmed() {
     publishOne();
-    assertThat(relay.command(new Completed(1, 1, null, ""))).isEmpty();
-    assertThat(relay.advance(UplinkServer.RESULT_TIMEOUT_MS))
+    assertThat(server.command(new Completed(1, 1, null, ""))).isEmpty();
+    assertThat(server.advance(UplinkServer.RESULT_TIMEOUT_MS))
         .singleElement()
         .asString()
         .contains("UNCONFIRMED");
@@ -63,20 +63,20 @@ class UplinkServerTest {
   @Test
   void aMessageThatTimedOutIsNotPublished() {
     open();
-    relay.command(new Received(1, MESSAGE));
-    assertThat(relay.advance(UplinkServer.RESULT_TIMEOUT_MS))
+    server.command(new Received(1, MESSAGE));
+    assertThat(server.advance(UplinkServer.RESULT_TIMEOUT_MS))
         .singleElement()
         .asString()
         .contains("rate limit");
-    assertThat(relay.command(new Paced(1))).isEmpty();
+    assertThat(server.command(new Paced(1))).isEmpty();
   }
 
   @Test
   void anExpiredGrantEndsTheUplinkAfterThePublishedMessages() {
     publishOne();
-    relay.command(new Received(1, MESSAGE));
-    assertThat(relay.command(new Terminate(1, "used up"))).isEmpty();
-    assertThat(relay.command(new Completed(1, 1, Status.CONFIRMED, "")))
+    server.command(new Received(1, MESSAGE));
+    assertThat(server.command(new Terminate(1, "used up"))).isEmpty();
+    assertThat(server.command(new Completed(1, 1, Status.CONFIRMED, "")))
         .containsExactly(
             result(Status.CONFIRMED),
             new Respond(1, new Close(false, "used up"), 0),
@@ -85,9 +85,9 @@ class UplinkServerTest {
 
   @Test
   void anUplinkIsHeldUntilItsAdmissionHasEnded() {
-    relay.command(new Opened(1));
-    assertThat(relay.command(new Ended(1))).isEmpty();
-    assertThat(relay.command(new Decided(1, null))).containsExactly(new Released(1));
+    server.command(new Opened(1));
+    assertThat(server.command(new Ended(1))).isEmpty();
+    assertThat(server.command(new Decided(1, null))).containsExactly(new Released(1));
   }
 
   @Test
@@ -95,10 +95,10 @@ class UplinkServerTest {
     SeedRunner.each(300, seed -> new Chaos(seed).run());
   }
 
-  /** Performs the relay's requests in random order, and after random delays. */
+  /** Performs the server's requests in random order, and after random delays. */
   private static final class Chaos {
     final SplittableRandom random;
-    final Driver<Command, Timer, Event> relay = new Driver<>(new UplinkServer(100));
+    final Driver<Command, Timer, Event> server = new Driver<>(new UplinkServer(100));
     final List<Command> due = new ArrayList<>();
     final Set<Long> answered = new HashSet<>();
     long lastPublished;
@@ -119,20 +119,20 @@ class UplinkServerTest {
           received++;
           apply(new Received(1, MESSAGE));
         } else if (choice == 2) {
-          observe(relay.advance(random.nextLong(4_000)));
+          observe(server.advance(random.nextLong(4_000)));
         } else {
           performOne();
         }
       }
       if (random.nextBoolean()) {
-        observe(relay.advance(UplinkServer.RESULT_TIMEOUT_MS));
+        observe(server.advance(UplinkServer.RESULT_TIMEOUT_MS));
         assertThat(answered).hasSize(received);
       }
       apply(random.nextBoolean() ? new Ended(1) : new Terminate(1, ""));
       while (!due.isEmpty()) {
         performOne();
       }
-      observe(relay.advance(UplinkServer.RESULT_TIMEOUT_MS));
+      observe(server.advance(UplinkServer.RESULT_TIMEOUT_MS));
       assertThat(released).isTrue();
     }
 
@@ -144,7 +144,7 @@ class UplinkServerTest {
 
     void apply(Command command) {
       publishing -= command instanceof Completed ? 1 : 0;
-      observe(relay.command(command));
+      observe(server.command(command));
     }
 
     void observe(List<Event> events) {
@@ -177,16 +177,16 @@ class UplinkServerTest {
   }
 
   private void open() {
-    relay.command(new Opened(1));
-    relay.command(new Decided(1, null));
+    server.command(new Opened(1));
+    server.command(new Decided(1, null));
   }
 
   private void publishOne() {
     open();
-    assertThat(relay.command(new Received(1, MESSAGE)))
+    assertThat(server.command(new Received(1, MESSAGE)))
         .containsExactly(new Pace(1, MESSAGE.size()));
-    assertThat(relay.command(new Paced(1))).containsExactly(new Publish(1, 1, MESSAGE));
-    relay.command(new Queued(1));
+    assertThat(server.command(new Paced(1))).containsExactly(new Publish(1, 1, MESSAGE));
+    server.command(new Queued(1));
   }
 
   private static Respond result(Status status) {

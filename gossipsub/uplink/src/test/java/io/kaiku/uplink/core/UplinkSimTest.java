@@ -34,17 +34,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A device on a slow link, two relays and their subscribers, with the real routers. */
+/** A device on a slow link, two servers and their subscribers, with the real routers. */
 class UplinkSimTest {
   private static final String TOPIC = "readings";
-  private static final int RELAYS = 2;
+  private static final int SERVERS = 2;
   private static final int LATENCY_MS = 40;
   private static final int BYTES_PER_SECOND_AT_64_KBIT = 8_000;
   private static final GossipsubConfig ROUTER = GossipsubSettings.load().router();
 
   @ParameterizedTest
   @ValueSource(longs = {0, 30_000})
-  void aDeviceOn64KbitFeeds100SubscribersAlthoughItsRelayIsKilled(long detectionMs) {
+  void aDeviceOn64KbitFeeds100SubscribersAlthoughItsServerIsKilled(long detectionMs) {
     SeedRunner.each(
         1,
         seed -> {
@@ -86,20 +86,20 @@ class UplinkSimTest {
         });
   }
 
-  /** Peers 0 and 1 are the relays. Each subscriber is connected to both, and to four others. */
+  /** Peers 0 and 1 are the servers. Each subscriber is connected to both, and to four others. */
   private static final class World implements NetworkStatus {
     final SimNetwork<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> net;
     final List<List<Bytes>> delivered = new ArrayList<>();
-    final int[] confirmedBy = new int[RELAYS];
+    final int[] confirmedBy = new int[SERVERS];
     long signedBytes;
     long sentBytes;
-    private final List<Consumer<UplinkServer.Command>> relays = new ArrayList<>();
+    private final List<Consumer<UplinkServer.Command>> servers = new ArrayList<>();
     private final Consumer<UplinkClient.Command> client;
     private final PeerId device;
     private final int subscribers;
     private final int bytesPerSecond;
 
-    /** The number of each message at each relay, which is also the token of its publish. */
+    /** The number of each message at each server, which is also the token of its publish. */
     private final List<Map<Bytes, Long>> numbers = List.of(new HashMap<>(), new HashMap<>());
 
     private long linkFreeMs;
@@ -109,7 +109,7 @@ class UplinkSimTest {
       this.bytesPerSecond = bytesPerSecond;
       this.net =
           SimNetwork.seeded(seed, (self, random) -> new Gossipsub(self, ROUTER, this, random));
-      net.latency(Latency.uniform(5, 60)).protocol("/meshsub/1.1.0").add(RELAYS + subscribers);
+      net.latency(Latency.uniform(5, 60)).protocol("/meshsub/1.1.0").add(SERVERS + subscribers);
       net.told((peer, event) -> onRouterEvent(peer.index(), event));
       net.watch(
           (peer, in, out, nowMs) -> {
@@ -119,21 +119,21 @@ class UplinkSimTest {
             }
           });
       for (int i = 0; i < subscribers; i++) {
-        var peer = net.peer(RELAYS + i);
+        var peer = net.peer(SERVERS + i);
         net.command(peer, new GossipsubCommand.Subscribe(List.of(TOPIC)));
         for (int other :
-            List.of(0, 1, RELAYS + ((i + 1) % subscribers), RELAYS + ((i + 7) % subscribers))) {
+            List.of(0, 1, SERVERS + ((i + 1) % subscribers), SERVERS + ((i + 7) % subscribers))) {
           net.connect(peer, net.peer(other));
         }
       }
       net.peers().forEach(peer -> delivered.add(new ArrayList<>()));
-      for (int relay = 0; relay < RELAYS; relay++) {
-        int index = relay;
-        relays.add(
+      for (int server = 0; server < SERVERS; server++) {
+        int index = server;
+        servers.add(
             net.child(
                 net.peer(index),
                 silent(new UplinkServer(64 << 10)),
-                event -> onRelayEvent(index, event)));
+                event -> onServerEvent(index, event)));
       }
       var devicePeer = net.add();
       this.device = devicePeer.id();
@@ -169,55 +169,55 @@ class UplinkSimTest {
       }
       assertThat(net.runUntil(() -> confirmedBy[0] + confirmedBy[1] == count, 600_000)).isTrue();
       net.runForMs(5_000);
-      assertThat(delivered.subList(RELAYS, RELAYS + subscribers))
+      assertThat(delivered.subList(SERVERS, SERVERS + subscribers))
           .allSatisfy(ids -> assertThat(ids).hasSize(count).doesNotHaveDuplicates());
     }
 
-    void kill(int relay, long detectionMs) {
-      net.kill(net.peer(relay));
+    void kill(int server, long detectionMs) {
+      net.kill(net.peer(server));
       net.after(
           detectionMs + LATENCY_MS,
-          () -> client.accept(new UplinkClient.Ended(relay, false, "lost")));
+          () -> client.accept(new UplinkClient.Ended(server, false, "lost")));
     }
 
     private boolean onClientEvent(UplinkClient.Event event) {
       switch (event) {
-        case UplinkClient.Open(int relay) -> {
-          relays.get(relay).accept(new UplinkServer.Opened(1));
-          relays.get(relay).accept(new UplinkServer.Decided(1, null));
+        case UplinkClient.Open(int server) -> {
+          servers.get(server).accept(new UplinkServer.Opened(1));
+          servers.get(server).accept(new UplinkServer.Decided(1, null));
         }
-        case UplinkClient.Send(int relay, long token, UplinkFrame frame) -> {
+        case UplinkClient.Send(int server, long token, UplinkFrame frame) -> {
           Bytes message = frame.encode();
           sentBytes += message.size();
           linkFreeMs = Math.max(linkFreeMs, net.nowMs()) + 1_000L * message.size() / bytesPerSecond;
           net.after(
               linkFreeMs - net.nowMs() + LATENCY_MS,
-              () -> relays.get(relay).accept(new UplinkServer.Received(1, message)));
+              () -> servers.get(server).accept(new UplinkServer.Received(1, message)));
         }
         case UplinkClient.Finished finished -> {
           assertThat(finished.status()).as(finished.reason()).isEqualTo(Status.CONFIRMED);
-          confirmedBy[finished.relay()]++;
+          confirmedBy[finished.server()]++;
         }
         default -> {}
       }
       return true;
     }
 
-    private boolean onRelayEvent(int relay, UplinkServer.Event event) {
+    private boolean onServerEvent(int server, UplinkServer.Event event) {
       switch (event) {
-        case UplinkServer.Pace pace -> relays.get(relay).accept(new UplinkServer.Paced(1));
+        case UplinkServer.Pace pace -> servers.get(server).accept(new UplinkServer.Paced(1));
         case UplinkServer.Publish(long uplink, long number, Bytes encoded) -> {
           GossipMessage message = decode(encoded);
-          numbers.get(relay).put(message.id(MessageIdFunction.ORIGIN), number);
-          net.command(net.peer(relay), new GossipsubCommand.Publish(number, message));
-          relays.get(relay).accept(new UplinkServer.Queued(1));
+          numbers.get(server).put(message.id(MessageIdFunction.ORIGIN), number);
+          net.command(net.peer(server), new GossipsubCommand.Publish(number, message));
+          servers.get(server).accept(new UplinkServer.Queued(1));
         }
         case UplinkServer.Respond respond ->
             net.after(
                 LATENCY_MS,
                 () -> {
-                  if (net.peer(relay).alive()) {
-                    client.accept(new UplinkClient.Responded(relay, respond.response()));
+                  if (net.peer(server).alive()) {
+                    client.accept(new UplinkClient.Responded(server, respond.response()));
                   }
                 });
         case UplinkServer.Released released -> throw new AssertionError(released);
@@ -234,25 +234,25 @@ class UplinkSimTest {
                     request.ticket(), GossipsubCommand.ValidationResult.ACCEPT));
         case GossipsubEvent.Delivered message -> delivered.get(peer).add(message.id());
         case GossipsubEvent.Published(long token, var result) ->
-            relays.get(peer).accept(new UplinkServer.Completed(1, token, null, ""));
+            servers.get(peer).accept(new UplinkServer.Completed(1, token, null, ""));
         case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
         default -> {}
       }
     }
 
     private void acknowledge(PeerId subscriber, PeerId sender, Rpc rpc) {
-      int relay = sender.equals(net.peer(0).id()) ? 0 : 1;
+      int server = sender.equals(net.peer(0).id()) ? 0 : 1;
       Bytes id = Objects.requireNonNull(rpc.messageId());
       net.after(
           LATENCY_MS,
           () -> {
-            relays
-                .get(relay)
+            servers
+                .get(server)
                 .accept(
                     new UplinkServer.Copied(
-                        1, Objects.requireNonNull(numbers.get(relay).get(id)), true));
+                        1, Objects.requireNonNull(numbers.get(server).get(id)), true));
             net.command(
-                net.peer(relay),
+                net.peer(server),
                 new GossipsubCommand.SendCompleted(
                     subscriber, id, GossipsubCommand.SendOutcome.ACKNOWLEDGED));
           });

@@ -26,9 +26,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The substreams of one connection to a gateway, as frames. A leaf opens at most one for the uplink
- * and one for durable topics, and accepts only the one on which a keeper responds. Frames can be
- * sent before the handshake has ended, and then travel with its last message. Not thread-safe.
+ * The substreams of one connection to an uplink server, as frames. A leaf opens at most one for the
+ * uplink and one for durable topics, and accepts only the one on which a keeper responds. Frames
+ * can be sent before the handshake has ended, and then travel with its last message. Not
+ * thread-safe.
  *
  * <p>Input is decoded only as far as {@link #poll} needs, so one read cannot grow into many
  * objects.
@@ -37,7 +38,9 @@ public final class LeafSession {
   /** The most plaintext in one {@link #transmit}. */
   private static final int MAX_TRANSMIT_BYTES = 16 << 10;
 
-  /** Windows do not grow. A gateway opens a few substreams to find out what a leaf supports. */
+  /**
+   * Windows do not grow. An uplink server opens a few substreams to find out what a leaf supports.
+   */
   private static final YamuxConfig YAMUX =
       new YamuxConfig(
           YamuxConfig.Sending.defaults(),
@@ -63,10 +66,10 @@ public final class LeafSession {
   /** A frame, without its length prefix. */
   public record Frame(String protocol, Bytes content) implements Input {}
 
-  /** The gateway does not serve the protocol. */
+  /** The uplink server does not serve the protocol. */
   public record Unsupported(String protocol) implements Input {}
 
-  /** The gateway has ended the leaf's substream. The next frame to send opens another. */
+  /** The uplink server has ended the leaf's substream. The next frame to send opens another. */
   public record Reset(String protocol, String reason) implements Input {}
 
   /** One substream, with its negotiation and then its framing. */
@@ -111,7 +114,7 @@ public final class LeafSession {
     this.transport = transport;
   }
 
-  /** Returns whether the gateway has been authenticated. */
+  /** Returns whether the uplink server has been authenticated. */
   public boolean isEstablished() {
     return transport.isEstablished();
   }
@@ -168,7 +171,7 @@ public final class LeafSession {
   /**
    * Returns the next input, or null if more bytes are needed.
    *
-   * @throws IOException if the session has ended, or the gateway has violated a protocol
+   * @throws IOException if the session has ended, or the uplink server has violated a protocol
    */
   public @Nullable Input poll(long nowMs) throws IOException {
     Input input = nextFrame();
@@ -205,7 +208,8 @@ public final class LeafSession {
         return onEnded(substreams.get(stream), "it closed the substream");
       }
       case YamuxEvent.Ended(YamuxStream stream, End end, boolean lost) when !lost -> {
-        // A gateway that cannot parse the early data as a proposal resets instead of sending "na".
+        // An uplink server that cannot parse the early data as a proposal resets instead of sending
+        // "na".
         Input input = onEnded(substreams.get(stream), end.sentence());
         return input != null && end.code().equals(ErrorCode.PROTOCOL_NEGOTIATION_FAILED)
             ? new Unsupported(input.protocol())

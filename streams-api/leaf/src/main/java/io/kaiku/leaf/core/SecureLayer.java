@@ -38,7 +38,7 @@ public final class SecureLayer {
   private @Nullable SecureChannel channel;
 
   /**
-   * What a leaf proves to its gateways.
+   * What a leaf proves to its uplink servers.
    *
    * @param network the name that {@code noise} declares, or empty
    * @param keys the keys of a private network, or none
@@ -47,7 +47,7 @@ public final class SecureLayer {
       NoiseProtocol noise, String network, List<NetworkKey> keys, RandomGenerator random) {}
 
   /** Starts a handshake that only one peer can complete. */
-  public SecureLayer(Credentials credentials, PeerId gateway) {
+  public SecureLayer(Credentials credentials, PeerId server) {
     network = credentials.network;
     psk =
         credentials.keys.isEmpty()
@@ -58,7 +58,7 @@ public final class SecureLayer {
         new ConnectionUpgrade(
             new ConnectionUpgrade.Offer(List.of(credentials.noise), List.of(MUXER)),
             Role.INITIATOR,
-            Optional.of(gateway));
+            Optional.of(server));
     upgrade.start(unsent);
   }
 

@@ -84,18 +84,18 @@ class LeafSessionFuzzTest {
       throws IOException, WireException {
     var credentials = new SecureLayer.Credentials(NOISE, "", List.of(), random);
     var session = new LeafSession(new SecureLayer(credentials, ServerEnd.IDENTITY.peerId()));
-    var gateway = new ServerEnd();
+    var server = new ServerEnd();
     session.open(UPLINK, 0);
     session.open(LOG, 0);
     List<Bytes> replies = new ArrayList<>();
-    gateway.receive(session.transmit(0), replies, new ArrayList<>());
+    server.receive(session.transmit(0), replies, new ArrayList<>());
     List<LeafSession.Input> inputs = new ArrayList<>();
     feed(session, Bytes.join(replies.toArray(Bytes[]::new)), random, inputs);
-    gateway.receive(session.transmit(0), replies, new ArrayList<>());
+    server.receive(session.transmit(0), replies, new ArrayList<>());
     int split = random.nextInt(plaintext.size());
-    feed(session, gateway.seal(plaintext.slice(0, split)), random, inputs);
-    gateway.receive(session.transmit(0), replies, new ArrayList<>());
-    feed(session, gateway.seal(plaintext.slice(split)), random, inputs);
+    feed(session, server.seal(plaintext.slice(0, split)), random, inputs);
+    server.receive(session.transmit(0), replies, new ArrayList<>());
+    feed(session, server.seal(plaintext.slice(split)), random, inputs);
     return inputs;
   }
 

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 
-/** The gateway's side of Noise, above which a test writes any bytes that it likes. */
+/** The uplink server's side of Noise, above which a test writes any bytes that it likes. */
 public final class ServerEnd {
   public static final Identity IDENTITY = Identity.ed25519(Bytes.utf8("g".repeat(32)));
   public static final int SYN = 1;

@@ -57,7 +57,7 @@ final class ApiError extends RuntimeException {
     return new ApiError(404, CONSUMER_NOT_FOUND, "consumer not found");
   }
 
-  static ApiError unordered(String topic) {
+  static ApiError needsTopicOrder(String topic) {
     return invalid(
         "the topic "
             + topic

@@ -55,7 +55,7 @@ final class StreamChanges {
                     topic,
                     defaults -> StreamLimits.created(config, defaults).with(options),
                     List.of()))
-            .orElseThrow(() -> ApiError.unordered(topic));
+            .orElseThrow(() -> ApiError.needsTopicOrder(topic));
     StreamConfig stream = announce(entry);
     if (!stream.isConfigured() && !options.sources().isEmpty()) {
       throw notStored(name);

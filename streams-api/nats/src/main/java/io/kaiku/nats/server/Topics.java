@@ -193,16 +193,17 @@ final class Topics {
    */
   Optional<StreamConfig> find(String name) {
     if (module.isExternal(name)) {
-      throw ApiError.unordered(name);
+      throw ApiError.needsTopicOrder(name);
     } else if (!module.catalogue().knowsCatalogue() && !ordered.containsKey(name)) {
       throw gateway.bus.isDurable(name)
-          ? ApiError.unordered(name)
+          ? ApiError.needsTopicOrder(name)
           : ApiError.unavailable("no keeper of ordered topics is known");
     }
     long startNanos = System.nanoTime();
     try {
       TopicEntry entry =
-          Gateway.await(module.catalogue().find(name)).orElseThrow(() -> ApiError.unordered(name));
+          Gateway.await(module.catalogue().find(name))
+              .orElseThrow(() -> ApiError.needsTopicOrder(name));
       return Optional.of(record(entry, startNanos));
     } catch (DurableFailure e) {
       if (e.kind() != DurableFailure.Kind.NOT_FOUND) {

@@ -5,7 +5,7 @@ import java.sql.SQLException;
 
 /**
  * Identifies the outbox table that a connection leads to. A routing data source or a changed search
- * path can lead a transaction to another table than the one that the relay reads.
+ * path can lead a transaction to another table than the one that the outbox publisher reads.
  *
  * @param table the names of the database, the schema and the table
  * @param cluster the system identifier, which a standby shares; empty if the server withholds it

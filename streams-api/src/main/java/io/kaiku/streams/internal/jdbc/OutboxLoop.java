@@ -13,28 +13,32 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /**
- * Runs all relays that a peer has on one table, with one thread and one connection. It never waits
- * for a single topic, so a topic without keepers delays no other. It ends with its last relay.
+ * Runs all outbox publishers that a peer has on one table, with one thread and one connection. It
+ * never waits for a single topic, so a topic without keepers delays no other. It ends with its last
+ * outbox publisher.
  */
 public final class OutboxLoop {
   private static final int SESSION_TIMEOUT_MS = 60_000;
 
-  /** The pause after a failure. It is long enough for another relay to take over. */
+  /** The pause after a failure. It is long enough for another outbox publisher to take over. */
   private static final int RETRY_MS = 2_000;
 
-  /** How often the relays that stand by try to take over. */
+  /** How often the outbox publishers that stand by try to take over. */
   private static final int STANDBY_MS = 1_000;
 
   /** How often the table is checked for rows that no notification has announced. */
   private static final int POLL_MS = 5_000;
 
-  /** How often an idle loop checks for stopped relays. Without notifications it also polls. */
+  /**
+   * How often an idle loop checks for stopped outbox publishers. Without notifications it also
+   * polls.
+   */
   private static final int TICK_MS = 250;
 
   /** How often notifications are read during a publish. One thread cannot wait for both. */
   private static final int BUSY_TICK_MS = 10;
 
-  /** The running loops. Its monitor also guards the addition of their relays. */
+  /** The running loops. Its monitor also guards the addition of their outbox publishers. */
   private static final List<OutboxLoop> LOOPS = new ArrayList<>();
 
   private final Object peer;
@@ -51,7 +55,7 @@ public final class OutboxLoop {
     this.firstTable = firstTable;
   }
 
-  /** Runs a relay until it is stopped. */
+  /** Runs an outbox publisher until it is stopped. */
   public static void start(Object peer, OutboxTopic relay) {
     synchronized (LOOPS) {
       for (OutboxLoop loop : LOOPS) {
@@ -73,14 +77,14 @@ public final class OutboxLoop {
     var unused = relay.ended().thenRun(this::interruptIfAbandoned);
   }
 
-  /** Frees the thread from a database that does not respond, once no relay needs it. */
+  /** Frees the thread from a database that does not respond, once no outbox publisher needs it. */
   private void interruptIfAbandoned() {
     if (!thread.equals(Thread.currentThread()) && retireIfAll(relay -> relay.ended().isDone())) {
       thread.interrupt();
     }
   }
 
-  /** Returns whether the loop must end. It then accepts no further relay. */
+  /** Returns whether the loop must end. It then accepts no further outbox publisher. */
   private boolean retireIfAll(Predicate<OutboxTopic> done) {
     synchronized (LOOPS) {
       if (relays.stream().allMatch(done)) {
@@ -104,14 +108,15 @@ public final class OutboxLoop {
         }
       }
     } catch (InterruptedException e) {
-      // The stop has timed out. The next relay publishes the unacknowledged events again.
+      // The stop has timed out. The next outbox publisher publishes the unacknowledged events
+      // again.
     } finally {
       retireIfAll(relay -> true);
       remove(List.copyOf(relays));
     }
   }
 
-  /** Works until all relays have stopped, or the database fails. */
+  /** Works until all outbox publishers have stopped, or the database fails. */
   private void runSession() throws InterruptedException {
     try (var session = new OutboxSession(firstTable.source)) {
       Location location = session.configure(SESSION_TIMEOUT_MS);
@@ -208,7 +213,7 @@ public final class OutboxLoop {
     for (OutboxTopic relay : relays) {
       Throwable failure = relay.failure();
       if (failure != null) {
-        // The relay of another replica may be able to reach the keepers.
+        // The outbox publisher of another replica may be able to reach the keepers.
         session.unlock(List.of(relay.table.hash));
         fail(relay, failure);
       }
@@ -221,8 +226,8 @@ public final class OutboxLoop {
     long count = failureLog.record(1, nowMs());
     if (count > 0) {
       OutboxTopic.LOG.warn(
-          "the outbox relay of topic {} has failed, and retries; relays have failed {} times since"
-              + " the last warning",
+          "the outbox publisher of topic {} has failed, and retries; outbox publishers have failed"
+              + " {} times since the last warning",
           relay.table.topic,
           count,
           cause);

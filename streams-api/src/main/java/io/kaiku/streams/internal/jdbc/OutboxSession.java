@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The database connection that the outbox relays of a peer share. An advisory lock for each topic
- * makes one of its relays the active one. A relay that has lost the lock unnoticed only publishes
- * copies. Not thread-safe.
+ * The database connection that the outbox publishers of a peer share. An advisory lock for each
+ * topic makes one of its outbox publishers the active one. An outbox publisher that has lost the
+ * lock unnoticed only publishes copies. Not thread-safe.
  */
 final class OutboxSession implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OutboxSession.class);
@@ -56,7 +56,8 @@ final class OutboxSession implements AutoCloseable {
   Location configure(int timeoutMs) throws SQLException {
     connection.setAutoCommit(true);
     connection.setNetworkTimeout(Runnable::run, timeoutMs);
-    // The second timeout ends a server process that is blocked in sending to a frozen relay.
+    // The second timeout ends a server process that is blocked in sending to a frozen outbox
+    // publisher.
     Sql.execute(
         connection,
         "SET idle_session_timeout = " + timeoutMs + "; SET tcp_user_timeout = " + timeoutMs);
@@ -72,8 +73,9 @@ final class OutboxSession implements AutoCloseable {
   }
 
   /**
-   * Locks the topics that have no active relay, and returns their hashes. It does not wait for the
-   * others, because a waiting statement would hold back the vacuuming of the whole database.
+   * Locks the topics that have no active outbox publisher, and returns their hashes. It does not
+   * wait for the others, because a waiting statement would hold back the vacuuming of the whole
+   * database.
    */
   Set<Long> tryLock(Collection<OutboxTable> tables) throws SQLException {
     // PostgreSQL would grant a lock again to the session that holds it.
@@ -100,7 +102,7 @@ final class OutboxSession implements AutoCloseable {
     return locked;
   }
 
-  /** Lets other relays take over the topics with these hashes. */
+  /** Lets other outbox publishers take over the topics with these hashes. */
   void unlock(Collection<Long> hashes) throws SQLException {
     Sql.execute(
         connection,
@@ -115,8 +117,8 @@ final class OutboxSession implements AutoCloseable {
   void ping(long nowMs) throws SQLException {
     if (number("SELECT pg_backend_pid()") != serverProcess && proxyLog.record(1, nowMs) > 0) {
       LOG.warn(
-          "the connection of the outbox relays has moved to another server process, so events can"
-              + " be delayed or reordered; make the proxy, such as PgBouncer, pool by session");
+          "the connection of the outbox publishers has moved to another server process, so events"
+              + " can be delayed or reordered; make the proxy, such as PgBouncer, pool by session");
     }
   }
 

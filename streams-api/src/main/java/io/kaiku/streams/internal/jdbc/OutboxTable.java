@@ -67,7 +67,7 @@ public final class OutboxTable {
 
   private final AtomicBoolean relocating = new AtomicBoolean();
 
-  /** The table that a relay on the data source reads. */
+  /** The table that an outbox publisher on the data source reads. */
   private volatile Location location;
 
   /** A stored event, which has not been checked against any limit. */
@@ -116,7 +116,7 @@ public final class OutboxTable {
     location = current;
   }
 
-  /** Adds an event in the caller's transaction, unless no relay would find it there. */
+  /** Adds an event in the caller's transaction, unless no outbox publisher would find it there. */
   public void add(Connection connection, EventAttributes attributes, Bytes payload)
       throws SQLException {
     Location expected = location;
@@ -140,9 +140,9 @@ public final class OutboxTable {
             + topic
             + " is added to "
             + actual
-            + ", but its relay reads "
+            + ", but its outbox publisher reads "
             + expected,
-        "open a JdbcOutbox and start a relay for each database and schema");
+        "open a JdbcOutbox and start an outbox publisher for each database and schema");
   }
 
   /**

@@ -44,7 +44,7 @@ public final class OutboxTopic {
   private record InFlight(OutboxTable.Row row, CompletableFuture<@Nullable Throwable> result) {}
 
   /**
-   * Creates a relay that stands by.
+   * Creates an outbox publisher that stands by.
    *
    * @param publisher publishes a row without blocking
    */
@@ -57,14 +57,14 @@ public final class OutboxTopic {
     this.counters = counters;
   }
 
-  /** Ends the relay after its current round. */
+  /** Ends the outbox publisher after its current round. */
   public void stop() {
     stopping = true;
   }
 
   /**
-   * Returns a future that completes when the relay has ended. Completing it after {@link #stop}
-   * abandons the round, whose events the next relay publishes again.
+   * Returns a future that completes when the outbox publisher has ended. Completing it after {@link
+   * #stop} abandons the round, whose events the next outbox publisher publishes again.
    */
   public CompletableFuture<Void> ended() {
     return ended;
@@ -100,7 +100,7 @@ public final class OutboxTopic {
     unread = true;
   }
 
-  /** Forgets all rows, because another relay may publish them. */
+  /** Forgets all rows, because another outbox publisher may publish them. */
   void standBy(long untilMs) {
     active = false;
     standbyUntilMs = untilMs;
@@ -175,8 +175,8 @@ public final class OutboxTopic {
     counters.count("outbox.refused");
     if (refusalLog.record(1, nowMs) > 0) {
       LOG.error(
-          "the outbox relay of topic {} cannot publish the row {} of kaiku_outbox, and later events"
-              + " of its key wait; see the column refusal of all rows",
+          "the outbox publisher of topic {} cannot publish the row {} of kaiku_outbox, and later"
+              + " events of its key wait; see the column refusal of all rows",
           table.topic,
           row.id());
     }

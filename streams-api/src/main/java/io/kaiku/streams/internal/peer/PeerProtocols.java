@@ -226,7 +226,7 @@ public record PeerProtocols(
       all.add(
           new UplinkClientModule(
               uplink,
-              uplink.relays().stream()
+              uplink.servers().stream()
                   .map(relay -> AddressParser.dialAddresses("kaiku.uplink.relays", relay))
                   .toList(),
               gossipsub));

@@ -238,7 +238,8 @@ class OutboxTableTest {
       }
       execute(connection, "SET search_path = " + other.direct().getCurrentSchema());
 
-      assertThatThrownBy(() -> add(connection, -1)).hasMessageContaining("its relay reads");
+      assertThatThrownBy(() -> add(connection, -1))
+          .hasMessageContaining("its outbox publisher reads");
 
       connection.commit();
       assertThat(other.count("kaiku_outbox")).isZero();
@@ -255,7 +256,8 @@ class OutboxTableTest {
     try (Connection connection = begin(moved)) {
       execute(connection, "CREATE SCHEMA " + schema);
       Layout.run(connection, "kaiku_outbox");
-      assertThatThrownBy(() -> add(connection, 1)).hasMessageContaining("its relay reads");
+      assertThatThrownBy(() -> add(connection, 1))
+          .hasMessageContaining("its outbox publisher reads");
       connection.commit();
 
       database.direct().setPortNumbers(moved.getPortNumbers());

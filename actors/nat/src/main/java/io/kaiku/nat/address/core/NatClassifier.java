@@ -20,7 +20,7 @@ import java.util.Optional;
  * <p>The mapping follows from the addresses that observers in different networks report. The
  * filtering follows from AutoNAT, whose dial-backs come from a contacted host and a new port.
  *
- * @param forwarded the announced or mapped addresses that a gateway forwards to this peer
+ * @param forwarded the announced or mapped addresses that a router forwards to this peer
  * @param reachability the results of AutoNAT
  */
 record NatClassifier(List<Multiaddr> forwarded, Map<Multiaddr, Boolean> reachability) {

@@ -65,7 +65,7 @@ public final class NatDetector
   /**
    * The addresses of the local peer have changed.
    *
-   * @param forwarded the announced or mapped addresses that a gateway forwards to this peer
+   * @param forwarded the announced or mapped addresses that a router forwards to this peer
    * @param reachability the results of AutoNAT
    */
   public record SelfChanged(

@@ -36,7 +36,7 @@ public final class PortMappingModule
   private final boolean allowPrivate;
   private final RouterClient gateway = new RouterClient();
 
-  /** Confines the gateway client to one virtual thread, which exits when it is idle. */
+  /** Confines the router client to one virtual thread, which exits when it is idle. */
   private final ExecutorService executor =
       new ThreadPoolExecutor(
           0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), Thread.ofVirtual().factory());

@@ -59,7 +59,7 @@ final class RouterClient {
   private static final String ERROR_CONFLICT = "718";
   private static final String ERROR_ONLY_PERMANENT = "725";
 
-  /** How many entries of the gateway's table are searched for stale mappings. */
+  /** How many entries of the router's table are searched for stale mappings. */
   private static final int MAX_ENTRIES = 128;
 
   private enum MappingProtocol {
@@ -88,7 +88,7 @@ final class RouterClient {
   private final BiPredicate<InetAddress, Inside> isFree;
   private @Nullable Upnp service;
 
-  /** Whether the gateway has refused a UPnP lease, so that its mappings never expire. */
+  /** Whether the router has refused a UPnP lease, so that its mappings never expire. */
   private boolean isPermanent;
 
   private boolean hasRemovedStale;
@@ -101,7 +101,7 @@ final class RouterClient {
   }
 
   /**
-   * Uses only UPnP, with the gateway that responds to SSDP searches at this address.
+   * Uses only UPnP, with the router that responds to SSDP searches at this address.
    *
    * @param isFree replaces {@link #isFree(InetAddress, Inside)}
    */
@@ -218,7 +218,7 @@ final class RouterClient {
     return exchange(gateway, new InetSocketAddress(gateway, Pcp.PORT), request);
   }
 
-  /** Sends a request and returns the gateway's response. Packets from other hosts are ignored. */
+  /** Sends a request and returns the router's response. Packets from other hosts are ignored. */
   private static Bytes exchange(InetAddress gateway, InetSocketAddress to, Bytes request)
       throws IOException {
     try (DatagramSocket socket = new DatagramSocket(0, UdpClient.sourceAddressFor(gateway))) {
@@ -308,7 +308,7 @@ final class RouterClient {
 
   /**
    * Returns the default gateway. Java has no API for routes, so this reads the routing table on
-   * Linux, and elsewhere assumes that the gateway is x.y.z.1.
+   * Linux, and elsewhere assumes that the router is x.y.z.1.
    */
   private InetAddress gateway() throws IOException {
     if (fixedGateway != null) {

@@ -1,5 +1,5 @@
 /**
- * The port mapping actor and its blocking gateway client.
+ * The port mapping actor and its blocking router client.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

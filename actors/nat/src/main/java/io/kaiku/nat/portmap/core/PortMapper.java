@@ -20,14 +20,14 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Keeps the private IPv4 listening ports mapped on the gateway. It repeats the same request
- * periodically, which renews the leases, recreates them after a restart of the gateway, and detects
+ * Keeps the private IPv4 listening ports mapped on the router. It repeats the same request
+ * periodically, which renews the leases, recreates them after a restart of the router, and detects
  * a new external address.
  */
 public final class PortMapper
     implements Machine<PortMapper.Command, Void, PortMapper.Refresh, Event> {
   /**
-   * The requested lease. A mapping outlives a crash by at most this long, except on UPnP gateways
+   * The requested lease. A mapping outlives a crash by at most this long, except on UPnP routers
    * that support only permanent mappings.
    */
   public static final int LEASE_SECONDS = 1_200;
@@ -36,7 +36,7 @@ public final class PortMapper
   private static final long MAX_REFRESH_MS = 30_000;
   private static final Backoff BACKOFF = new Backoff(MIN_DELAY_MS, 120_000);
 
-  /** A mapping that the gateway has granted. The external address is an IP address and a port. */
+  /** A mapping that the router has granted. The external address is an IP address and a port. */
   public record Lease(Multiaddr external, long seconds) {}
 
   /** An input from the actor. */

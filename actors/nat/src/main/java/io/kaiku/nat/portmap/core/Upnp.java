@@ -12,7 +12,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A port mapping service of a UPnP gateway, and the codec of its messages (UPnP Device Architecture
+ * A port mapping service of a UPnP router, and the codec of its messages (UPnP Device Architecture
  * 1.1, sections 1.3 and 3.2; WANIPConnection:1, section 2.4). Any device on the local network can
  * forge these messages, so they are never passed to an XML parser, and URLs that point to another
  * host are ignored.
@@ -21,7 +21,7 @@ import java.util.regex.Pattern;
  * @param control the URL to which SOAP actions are posted
  */
 public record Upnp(String type, URI control) {
-  /** The SSDP search for gateways. Gateways of IGD version 2 respond to it too. */
+  /** The SSDP search for routers. Routers of IGD version 2 respond to it too. */
   public static final Bytes SEARCH =
       Bytes.utf8(
           String.join(
@@ -34,7 +34,7 @@ public record Upnp(String type, URI control) {
               "",
               ""));
 
-  /** A mapping in the table of a gateway. */
+  /** A mapping in the table of a router. */
   public record Entry(Inside port, int externalPort) {}
 
   private static final String DESCRIPTION = "Kaiku";

@@ -98,7 +98,7 @@ final class Participant implements AutoCloseable {
         .thenRun(() -> history.accept(HistoryEntry.of(name, Kind.JOINED)));
   }
 
-  /** Completes with the first ordered event. */
+  /** Completes with the first numbered event. */
   CompletionStage<?> firstEvent() {
     return received;
   }

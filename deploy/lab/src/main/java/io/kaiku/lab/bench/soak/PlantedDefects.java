@@ -24,7 +24,7 @@ final class PlantedDefects {
   private int rounds;
   private boolean repeated;
 
-  /** Returns a history that records the first ordered event twice. */
+  /** Returns a history that records the first numbered event twice. */
   Consumer<HistoryEntry> repeatingOnce(Consumer<HistoryEntry> history) {
     return entry -> {
       history.accept(entry);

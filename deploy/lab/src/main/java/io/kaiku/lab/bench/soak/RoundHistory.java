@@ -96,7 +96,7 @@ final class RoundHistory {
   List<String> violations() {
     List<String> found = new ArrayList<>();
     for (HistoryChecker.Verdict verdict : ordered.verdicts()) {
-      String where = "ordered events at " + verdict.subscriber();
+      String where = "numbered events at " + verdict.subscriber();
       int before = found.size();
       add(found, where, "lost", ordered.outstanding(verdict));
       add(found, where, "delivered after an unreported gap", verdict.unannounced());

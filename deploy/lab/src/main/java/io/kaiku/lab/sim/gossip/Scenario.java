@@ -136,13 +136,13 @@ final class Scenario {
     require(detectionMs < downtimeMs, "detection must be shorter than downtime");
     require(
         !ordered || protocol.equals(Gossipsub.PROTOCOLS.getFirst()),
-        "ordered streams need the protocol " + Gossipsub.PROTOCOLS.getFirst());
+        "event streams need the protocol " + Gossipsub.PROTOCOLS.getFirst());
     require(
         !ordered || router.topicDefaults().publishesBatches(),
-        "gossipsub.topic does not allow ordered streams; set ordered = false");
+        "gossipsub.topic does not allow event streams; set ordered = false");
     require(
         !ordered || attack.sybils() == 0,
-        "the sybils do not attack ordered streams; set ordered = false or attack.sybils = 0");
+        "the sybils do not attack event streams; set ordered = false or attack.sybils = 0");
     this.ids = new PeerId[honest + attack.sybils()];
     this.hellos =
         IntStream.range(0, Math.max(1, dataCentres))

@@ -71,7 +71,7 @@ final class ScenarioPeer implements NetworkStatus {
   private @Nullable StreamWriter writer;
   private @Nullable PeerExchangeBudget budget;
 
-  /** What the current router has delivered; null without ordered streams, and after a crash. */
+  /** What the current router has delivered; null without event streams, and after a crash. */
   private HistoryChecker.@Nullable Subscriber history;
 
   private Bytes lastId = Bytes.EMPTY;
@@ -383,7 +383,7 @@ final class ScenarioPeer implements NetworkStatus {
     switch (event) {
       case OrderingEvent.Deliver events -> {
         for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
-          deliverOrdered(events.batch().entry(i).payload());
+          deliverNumbered(events.batch().entry(i).payload());
         }
       }
       case OrderingEvent.Missed missed -> Objects.requireNonNull(history).missed(missed.count());
@@ -396,7 +396,7 @@ final class ScenarioPeer implements NetworkStatus {
     }
   }
 
-  private void deliverOrdered(Bytes payload) {
+  private void deliverNumbered(Bytes payload) {
     shard.audit.onDelivered(Objects.requireNonNull(history), payload);
     int number = payload.beInt(0);
     if (scenario.publishedMicros(number) < outageEndMicros && nowMicros > outageEndMicros) {

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
   /**
    * Returns whether all expected deliveries were made with a p99 of at most 6 s, the criterion of
-   * the gossipsub v1.1 evaluation report, and every ordered stream is complete.
+   * the gossipsub v1.1 evaluation report, and every event stream is complete.
    */
   boolean passed() {
     return counters.total(Counter.LATENCY) == counters.total(Counter.EXPECTED)
@@ -33,7 +33,7 @@ record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
     return ratio(counters.total(Counter.LAST_DELIVERY), scenario.messages);
   }
 
-  /** Returns the number of ordered events with each kind of fault, summed over all subscribers. */
+  /** Returns the number of numbered events with each kind of fault, summed over all subscribers. */
   Map<String, Long> streamFaults() {
     Map<String, Long> faults = new LinkedHashMap<>();
     Stream.of(Counter.LOST, Counter.MISSED, Counter.DUPLICATED, Counter.REORDERED, Counter.INVENTED)

@@ -8,7 +8,7 @@ import io.kaiku.simkit.HistoryChecker.Verdict;
 import java.util.stream.IntStream;
 
 /**
- * Checks the ordered streams of a shard's subscribers with a {@link HistoryChecker}. Events are
+ * Checks the event streams of a shard's subscribers with a {@link HistoryChecker}. Events are
  * identified by the number in their payload, so the check does not rely on the protocol's own
  * sequence numbers.
  */

@@ -69,7 +69,7 @@ class SoakCheckerTest {
       delimiter = '|',
       textBlock =
           """
-          HANDLED ORDERED publisher-a # 2 | ordered events at subscriber-a: 1 lost
+          HANDLED ORDERED publisher-a # 2 | numbered events at subscriber-a: 1 lost
           HANDLED ORDERED publisher-a # 1 | after an unreported gap
           HANDLED GROUP publisher-a # 2   | group: 1 acknowledged but never handled
           HANDLED BILLING                 | billing: 1 acknowledged but never handled
@@ -91,7 +91,7 @@ class SoakCheckerTest {
       delimiter = '|',
       textBlock =
           """
-          subscriber-a HANDLED ORDERED publisher-a # 1 0 | ordered events at subscriber-a: 1 repeated
+          subscriber-a HANDLED ORDERED publisher-a # 1 0 | numbered events at subscriber-a: 1 repeated
           subscriber-a HANDLED ORDERED publisher-a # 3 0 | 1 never published
           subscriber-a HANDLED ORDERED - 0 0 0           | 1 altered
           subscriber-a HANDLED PLAIN publisher-a # 1 0   | plain events at subscriber-a: 1 repeated

@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Runs ordered streams among services in five sites that only their border nodes connect. */
+/** Runs event streams among services in five sites that only their border nodes connect. */
 class ClosedSitesSimTest {
   private static final int SITES = 5;
 

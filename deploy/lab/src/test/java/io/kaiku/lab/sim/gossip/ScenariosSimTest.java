@@ -93,8 +93,8 @@ class ScenariosSimTest {
 
   @ParameterizedTest
   @CsvSource({
-    "attack.sybils = 1, do not attack ordered streams",
-    "gossipsub.topic.ordered = off, does not allow ordered streams",
+    "attack.sybils = 1, do not attack event streams",
+    "gossipsub.topic.ordered = off, does not allow event streams",
     "detection = 3s, shorter than downtime"
   })
   void anImpossibleScenarioIsRejected(String override, String error) {

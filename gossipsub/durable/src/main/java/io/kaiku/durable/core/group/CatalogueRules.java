@@ -110,17 +110,17 @@ final class CatalogueRules {
   }
 
   /** Returns whether a member has a topic of this name that is ordered by publisher. */
-  boolean isUnordered(String name) {
+  boolean hasPublisherOrder(String name) {
     return context.host.takenNames().contains(name)
         || context.contacts.entrySet().stream()
             .anyMatch(
                 other ->
                     context.isFellow(other.getKey())
-                        && other.getValue().unordered().contains(name));
+                        && other.getValue().byPublisher().contains(name));
   }
 
   Decision absent(String name) {
-    return isUnordered(name)
+    return hasPublisherOrder(name)
         ? Decision.of(
             CatalogueReply.Outcome.UNORDERED,
             "the topic "
@@ -142,7 +142,7 @@ final class CatalogueRules {
   Decision declare(String name, TopicSpec spec, TopicSite site, Sequencer sequencer) {
     CatalogueConfig.Configured configured = context.config.configured().get(name);
     List<String> prefixes = context.config.prefixes();
-    if (configured != null || isUnordered(name)) {
+    if (configured != null || hasPublisherOrder(name)) {
       return create(name, configured == null ? spec : configured.spec(), site, sequencer);
     }
     if (!prefixes.isEmpty() && prefixes.stream().noneMatch(name::startsWith)) {
@@ -178,7 +178,7 @@ final class CatalogueRules {
     if (objection != null) {
       return Decision.refused(objection);
     }
-    if (isUnordered(name)) {
+    if (hasPublisherOrder(name)) {
       return absent(name);
     }
     if (!sequencer.roster().isFormed()) {
@@ -254,7 +254,7 @@ final class CatalogueRules {
 
   private Decision delete(@Nullable TopicEntry entry, CatalogueRequest request, Roster roster) {
     if (entry == null) {
-      return isUnordered(request.name()) ? absent(request.name()) : Decision.done(List.of());
+      return hasPublisherOrder(request.name()) ? absent(request.name()) : Decision.done(List.of());
     }
     if (entry.site().isReplicated() && !request.isForced()) {
       return Decision.refused(
@@ -301,7 +301,7 @@ final class CatalogueRules {
     }
     CatalogueConfig.Configured configured = context.config.configured().get(name);
     if (configured == null || !context.host.publisherTopics().contains(name)) {
-      return isUnordered(name)
+      return hasPublisherOrder(name)
           ? Decision.refused(
               "all members of the group must keep the topic "
                   + name

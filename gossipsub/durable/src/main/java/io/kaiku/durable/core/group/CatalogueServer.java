@@ -86,7 +86,7 @@ final class CatalogueServer {
       context.send(leader, Envelope.GROUP, new Forwarded(from, message));
     } else if (request.kind() != CatalogueRequest.Kind.CONVERT
         && !context.membership.isMember()
-        && rules.isUnordered(request.name())) {
+        && rules.hasPublisherOrder(request.name())) {
       reply(caller, rules.absent(request.name()).reply());
     } else {
       reply(caller, unavailable());
@@ -137,7 +137,7 @@ final class CatalogueServer {
           case FIND, LIST -> true;
           case DECLARE ->
               sequencer.entries().containsKey(request.name())
-                  || rules.isUnordered(request.name())
+                  || rules.hasPublisherOrder(request.name())
                   || context.config.configured().containsKey(request.name());
           default -> false;
         };

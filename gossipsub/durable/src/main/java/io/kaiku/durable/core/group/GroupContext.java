@@ -75,7 +75,7 @@ final class GroupContext implements GroupView {
   private KeeperRole role = new KeeperRole.Waiting();
 
   /** The last pulse of another keeper, and the topics that it has said are ordered by publisher. */
-  record Contact(Pulse pulse, long heardMs, List<String> unordered) {}
+  record Contact(Pulse pulse, long heardMs, List<String> byPublisher) {}
 
   /**
    * Opens all topics of a store. A stored topic keeps its kind of order, even if the settings
@@ -111,7 +111,9 @@ final class GroupContext implements GroupView {
         new KeeperHost(
             configured.stream()
                 .filter(
-                    topic -> isUnordered(DeadLetterRecord.originOf(topic.topic()), stored, present))
+                    topic ->
+                        hasPublisherOrder(
+                            DeadLetterRecord.originOf(topic.topic()), stored, present))
                 .toList(),
             store,
             random,
@@ -127,7 +129,8 @@ final class GroupContext implements GroupView {
                 membership.roster, new Roster(0, alone.keepers(), alone, true)));
   }
 
-  private boolean isUnordered(String name, Map<String, TopicEntry> stored, Set<String> present) {
+  private boolean hasPublisherOrder(
+      String name, Map<String, TopicEntry> stored, Set<String> present) {
     TopicEntry entry = stored.get(name);
     if (entry != null) {
       return !entry.isOrdered();

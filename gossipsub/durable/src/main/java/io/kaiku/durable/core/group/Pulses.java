@@ -247,17 +247,17 @@ final class Pulses {
             && before.pulse().topics().cursor().incarnation()
                 == pulse.topics().cursor().incarnation();
     boolean continues = isSameRun && context.hears(from);
-    List<String> unordered =
-        before != null && isSameRun && pulse.topics().unordered().isEmpty()
-            ? before.unordered()
-            : pulse.topics().unordered();
+    List<String> byPublisher =
+        before != null && isSameRun && pulse.topics().byPublisher().isEmpty()
+            ? before.byPublisher()
+            : pulse.topics().byPublisher();
     context.contacts.put(
         from,
         new GroupContext.Contact(
             pulse,
             context.nowMs,
-            unordered.stream().filter(name -> !context.topics.has(name)).toList()));
-    for (String name : unordered) {
+            byPublisher.stream().filter(name -> !context.topics.has(name)).toList()));
+    for (String name : byPublisher) {
       if (context.config.configured().containsKey(name)
           && !context.topics.has(name)
           && !context.host.publisherTopics().contains(name)) {

@@ -83,7 +83,7 @@ final class SiteRules {
     if (Mailbox.isPostbox(name)) {
       return "it is a postbox, whose recipients each read from one place";
     }
-    if (entry == null ? rules.isUnordered(name) : !entry.isOrdered()) {
+    if (entry == null ? rules.hasPublisherOrder(name) : !entry.isOrdered()) {
       return "it is ordered by publisher; convert it first";
     }
     Roster roster = sequencer.roster();

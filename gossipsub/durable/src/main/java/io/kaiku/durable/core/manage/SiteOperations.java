@@ -54,7 +54,7 @@ public final class SiteOperations {
             session,
             (member, found) -> {
               if (found.outcome() == Outcome.UNORDERED) {
-                refuseUnordered(session);
+                refusePublisherOrder(session);
               } else {
                 session.require(
                     found, found.topics().stream().findFirst(), entry -> complete(session, entry));
@@ -114,7 +114,7 @@ public final class SiteOperations {
         });
   }
 
-  private static void refuseUnordered(CatalogueSession<?> session) {
+  private static void refusePublisherOrder(CatalogueSession<?> session) {
     session.fail(
         Outcome.REFUSED,
         "the topic "
@@ -373,7 +373,7 @@ public final class SiteOperations {
           if (reply.outcome() == Outcome.NOT_FOUND) {
             session.defaults = found.map(TopicEntry::spec);
           } else if (reply.outcome() == Outcome.UNORDERED) {
-            refuseUnordered(session);
+            refusePublisherOrder(session);
             return;
           } else if (!session.requireDone(reply)) {
             return;

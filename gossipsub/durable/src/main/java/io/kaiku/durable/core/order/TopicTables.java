@@ -149,7 +149,7 @@ public final class TopicTables {
   public Ruling rule(Batch batch, long stable, long timeMs) {
     StreamEnd adopted = ends.get(batch.stream());
     if (adopted != null && batch.last() <= adopted.last()) {
-      return new Ruling.Stored(Receipt.unordered(batch));
+      return new Ruling.Stored(Receipt.withoutOffsets(batch));
     }
     return producers.rule(batch, Math.max(stable, adopted == null ? 0 : adopted.last()), timeMs);
   }

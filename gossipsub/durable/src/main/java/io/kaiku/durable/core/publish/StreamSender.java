@@ -252,7 +252,7 @@ final class StreamSender {
           new Stored(
               done.batch,
               done.tokens,
-              done.receipt == null ? Receipt.unordered(done.batch) : done.receipt));
+              done.receipt == null ? Receipt.withoutOffsets(done.batch) : done.receipt));
     }
     Map<PeerId, Refusal> refusals =
         pending.isEmpty() ? Collections.emptyMap() : pending.getFirst().refusals;

@@ -62,7 +62,7 @@ public record Pulse(
    *
    * @param seen the receiver's last cursor that the sender has received
    * @param changed the topics that have changed between what the receiver has seen and the cursor
-   * @param unordered the topics that the sender keeps in the order of their publishers, until the
+   * @param byPublisher the topics that the sender keeps in the order of their publishers, until the
    *     receiver has seen its incarnation
    * @param catalogue the IDs of all topics in the revision of the sender's status, or null. A
    *     leader sends them to a member that cannot follow the log.
@@ -71,7 +71,7 @@ public record Pulse(
       DurableMessage.Cursor seen,
       DurableMessage.Cursor cursor,
       List<String> changed,
-      List<String> unordered,
+      List<String> byPublisher,
       @Nullable List<Long> catalogue) {}
 
   Wire.Pulse toWire() {
@@ -93,7 +93,7 @@ public record Pulse(
         .setIncarnation(topics.cursor.incarnation())
         .setChange(topics.cursor.change())
         .addAllChanged(topics.changed)
-        .addAllUnordered(topics.unordered)
+        .addAllByPublisher(topics.byPublisher)
         .setServesListeners(servesListeners)
         .build();
   }
@@ -115,7 +115,7 @@ public record Pulse(
                 wire.getSeenIncarnation(), ValueDecoder.number(wire.getSeenChange())),
             new DurableMessage.Cursor(wire.getIncarnation(), ValueDecoder.number(wire.getChange())),
             List.copyOf(wire.getChangedList()),
-            List.copyOf(wire.getUnorderedList()),
+            List.copyOf(wire.getByPublisherList()),
             wire.hasCatalogue() ? wire.getCatalogue().getIdsList() : null),
         wire.getServesListeners());
   }

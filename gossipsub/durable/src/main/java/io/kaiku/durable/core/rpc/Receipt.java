@@ -19,7 +19,7 @@ public record Receipt(long first, long offset, long timeMs, Bytes duplicates) {
   public static final int MAX_OPEN = 1_024;
 
   /** Returns the receipt of a batch that is kept in the stream of its publisher. */
-  public static Receipt unordered(Batch batch) {
+  public static Receipt withoutOffsets(Batch batch) {
     return new Receipt(batch.first(), 0, batch.header().timeMs(), Bytes.EMPTY);
   }
 
