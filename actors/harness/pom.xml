@@ -11,7 +11,7 @@
   <artifactId>kaiku-harness</artifactId>
 
   <name>Kaiku harness</name>
-  <description>Runs and observes real processes for the tests, the labs and the demo. It is not published.</description>
+  <description>Child processes, waits and captured logs for the tests, the labs and the demo. It is not published.</description>
 
   <properties>
     <module.name>io.kaiku.harness</module.name>
@@ -19,4 +19,13 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.source.skip>true</maven.source.skip>
   </properties>
+
+  <dependencies>
+    <!-- Only CapturedLog needs it. -->
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <optional>true</optional>
+    </dependency>
+  </dependencies>
 </project>

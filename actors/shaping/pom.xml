@@ -27,5 +27,11 @@
       <artifactId>kaiku-simkit</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-harness</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

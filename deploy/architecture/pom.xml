@@ -197,6 +197,28 @@
     </dependency>
   </dependencies>
 
+  <profiles>
+    <!-- With -DskipTests there is no test jar. -->
+    <profile>
+      <id>checks</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>!true</value>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-streams-api</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
+
   <build>
     <!-- This module has only tests. Without a main output, the compiler and the jar plugin would warn. -->
     <resources>

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.discovery.mdns.actor.MdnsModule;
 import io.kaiku.discovery.mdns.actor.MdnsSettings;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerProtocols;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Validator;
 import io.kaiku.streams.topic.Verdict;
@@ -107,18 +107,18 @@ class ActorTreeTest {
             return validated;
           };
       peer.topic("orders", TopicRules.signed().withValidator(validator)).join();
-      Poll.done(remote.topic("orders").ready(1, Duration.ofMinutes(1)));
-      Poll.done(remote.topic("orders").publish(Bytes.EMPTY));
-      Poll.done(validated);
-      Poll.done(EventBus.of(peer).topic("invoices", Codec.utf8()).durable().publish("42"));
-      Poll.done(
+      Wait.value(remote.topic("orders").ready(1, Duration.ofMinutes(1)));
+      Wait.value(remote.topic("orders").publish(Bytes.EMPTY));
+      Wait.value(validated);
+      Wait.value(EventBus.of(peer).topic("invoices", Codec.utf8()).durable().publish("42"));
+      Wait.value(
           EventBus.of(peer)
               .topic("jobs", Codec.utf8())
               .consumer()
               .group("workers")
               .start(message -> {})
               .ready());
-      Poll.until(
+      Wait.until(
           "the remote peer has an actor",
           () -> pathsBelow(supervisorOf(peer), "").contains("swarm/remote-" + remote.id()));
 
@@ -128,11 +128,11 @@ class ActorTreeTest {
               .watchedBy(
                   step -> {
                     lookupStarted.complete(null);
-                    Poll.done(listed);
+                    Wait.value(listed);
                   });
       var unused = paused.nearest(Bytes.utf8("key"));
       try {
-        Poll.done(lookupStarted);
+        Wait.value(lookupStarted);
         return pathsBelow(supervisorOf(peer), "");
       } finally {
         listed.complete(null);

@@ -3,6 +3,7 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -10,7 +11,6 @@ import io.kaiku.node.traffic.Grant;
 import io.kaiku.node.traffic.ServiceClass;
 import io.kaiku.node.traffic.ServiceRequest;
 import io.kaiku.node.traffic.Usage;
-import io.kaiku.streams.testing.Poll;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -66,7 +66,7 @@ class ClassesOfServiceTest {
                 });
     try (Peer server = echoing(builder);
         Peer client = peer().startBlocking()) {
-      assertThat(Poll.done(echo(client, server.addresses().getFirst()))).isEqualTo(BYTES);
+      assertThat(Wait.value(echo(client, server.addresses().getFirst()))).isEqualTo(BYTES);
       assertThat(finalReport())
           .extracting(
               usage -> usage.request().serviceClass(),
@@ -91,7 +91,7 @@ class ClassesOfServiceTest {
               ErrorCode.GATED,
               ErrorCode.RESOURCE_LIMIT_EXCEEDED,
               ErrorCode.RESOURCE_LIMIT_EXCEEDED)) {
-        assertThatThrownBy(() -> Poll.done(echo(client, server.addresses().getFirst())))
+        assertThatThrownBy(() -> Wait.value(echo(client, server.addresses().getFirst())))
             .hasMessageContaining(code.name());
       }
     }
@@ -105,9 +105,10 @@ class ClassesOfServiceTest {
           server.acceptResumable(
               substream -> substream.publisher().subscribe(substream.subscriber()), ECHO);
       PeerSubstream substream =
-          Poll.done(
-              client.openResumable(Poll.done(client.connect(server.addresses().getFirst())), ECHO));
-      Poll.done(
+          Wait.value(
+              client.openResumable(
+                  Wait.value(client.connect(server.addresses().getFirst())), ECHO));
+      Wait.value(
           Source.single(ByteString.fromArray(new byte[BYTES])).via(substream.flow()).run(system));
       assertThat(finalReport().bytes()).isEqualTo(BYTES);
     }
@@ -133,13 +134,13 @@ class ClassesOfServiceTest {
         Peer client = peer().listen().startBlocking();
         Peer stranger = peer().listen().startBlocking()) {
       allowed.complete(client.id());
-      Poll.until("the server has a reservation", () -> !server.addresses().isEmpty());
+      Wait.until("the server has a reservation", () -> !server.addresses().isEmpty());
       Multiaddr circuit = server.addresses().getFirst();
 
-      assertThatThrownBy(() -> Poll.done(stranger.connect(circuit)))
+      assertThatThrownBy(() -> Wait.value(stranger.connect(circuit)))
           .hasMessageContaining("does not permit");
-      assertThat(Poll.done(echo(client, circuit))).isEqualTo(BYTES);
-      Poll.done(relay.stop());
+      assertThat(Wait.value(echo(client, circuit))).isEqualTo(BYTES);
+      Wait.value(relay.stop());
 
       Usage usage =
           reports.stream()
@@ -155,7 +156,7 @@ class ClassesOfServiceTest {
   }
 
   private Usage finalReport() {
-    Poll.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
+    Wait.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
     return reports.getLast();
   }
 
@@ -174,7 +175,7 @@ class ClassesOfServiceTest {
 
   private static CompletionStage<Integer> echo(Peer client, Multiaddr server) {
     return Source.single(ByteString.fromArray(new byte[BYTES]))
-        .via(client.flow(Poll.done(client.connect(server)), ECHO))
+        .via(client.flow(Wait.value(client.connect(server)), ECHO))
         .runFold(0, (sum, chunk) -> sum + chunk.size(), system);
   }
 }

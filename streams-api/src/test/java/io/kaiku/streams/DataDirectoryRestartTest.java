@@ -3,10 +3,10 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.testing.FixedPorts;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,8 +63,8 @@ class DataDirectoryRestartTest {
         PeerBuilder builder = peer(i).listen("127.0.0.1:" + FixedPorts.reserved());
         peers.add(i == 0 ? builder.startBlocking() : builder.seeds(seeds(peers)).startBlocking());
       }
-      Poll.until("all peers form one network", () -> reachableCount(peers) == size);
-      Poll.until(
+      Wait.until("all peers form one network", () -> reachableCount(peers) == size);
+      Wait.until(
           "every peer is connected to more than the seeds",
           () -> peers.stream().allMatch(this::hasNonSeedPeers));
 
@@ -80,7 +80,7 @@ class DataDirectoryRestartTest {
         peers.set(i, after);
       }
 
-      Poll.until(
+      Wait.until(
           "the remaining peers form one network again",
           () -> reachableCount(peers) == peers.size());
     } finally {
@@ -119,7 +119,7 @@ class DataDirectoryRestartTest {
   }
 
   private static List<PeerId> connected(Peer peer) {
-    return Poll.done(peer.peers()).stream()
+    return Wait.value(peer.peers()).stream()
         .filter(RemotePeer::connected)
         .map(RemotePeer::id)
         .toList();
@@ -132,13 +132,13 @@ class DataDirectoryRestartTest {
     try (Peer other = server("other").startBlocking()) {
       String seed = other.addresses().getFirst().toString();
       try (Peer first = server("server").seeds(seed).startBlocking()) {
-        assertThat(Poll.done(other.dht().put(key, Bytes.utf8("good morning")))).isEqualTo(1);
-        assertThat(Poll.done(other.dht().provide(song))).isEqualTo(1);
-        Poll.until("the server knows the other", () -> knows(first, other));
+        assertThat(Wait.value(other.dht().put(key, Bytes.utf8("good morning")))).isEqualTo(1);
+        assertThat(Wait.value(other.dht().provide(song))).isEqualTo(1);
+        Wait.until("the server knows the other", () -> knows(first, other));
       }
       try (Peer again = server("server").startBlocking()) {
-        Poll.until("the restarted server reconnects", () -> connected(other).contains(again.id()));
-        Poll.until("the restarted server has the value", () -> has(other, key, "good morning"));
+        Wait.until("the restarted server reconnects", () -> connected(other).contains(again.id()));
+        Wait.until("the restarted server has the value", () -> has(other, key, "good morning"));
       }
     }
   }
@@ -153,7 +153,7 @@ class DataDirectoryRestartTest {
   }
 
   private static boolean has(Peer peer, Bytes key, String value) {
-    return Poll.done(
+    return Wait.value(
         peer.dht()
             .get(key)
             .handle(
@@ -162,7 +162,7 @@ class DataDirectoryRestartTest {
   }
 
   private static boolean knows(Peer server, Peer other) {
-    return Poll.done(server.dht().table()).stream().anyMatch(all -> all.contains(other.id()));
+    return Wait.value(server.dht().table()).stream().anyMatch(all -> all.contains(other.id()));
   }
 
   @Test

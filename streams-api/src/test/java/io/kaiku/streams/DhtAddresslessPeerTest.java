@@ -2,7 +2,7 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
@@ -13,10 +13,10 @@ class DhtAddresslessPeerTest {
     try (Peer server = Peer.builder().listen("127.0.0.1:0").dhtServer().startBlocking();
         Peer hidden = client(server);
         Peer seeker = client(server)) {
-      Poll.done(hidden.seeded());
+      Wait.value(hidden.seeded());
       List<Dht.Step> steps = new CopyOnWriteArrayList<>();
 
-      Poll.done(seeker.dht().watchedBy(steps::add).nearest(hidden.id().bytes()));
+      Wait.value(seeker.dht().watchedBy(steps::add).nearest(hidden.id().bytes()));
 
       assertThat(steps).contains(new Dht.Step(server.id(), Dht.Step.What.ANSWERED, 0));
     }

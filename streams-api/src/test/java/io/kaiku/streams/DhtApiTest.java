@@ -3,12 +3,12 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.testing.Poll;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,7 +43,7 @@ class DhtApiTest {
     }
     publisher = peer(false, SERVERS.getFirst().addresses().getFirst().toString());
     reader = peer(false, SERVERS.getLast().addresses().getFirst().toString());
-    Poll.until("the routing table contains all servers", () -> servers(SERVERS.getFirst()) == 7);
+    Wait.until("the routing table contains all servers", () -> servers(SERVERS.getFirst()) == 7);
   }
 
   private static Peer peer(boolean server, String seed) {
@@ -53,12 +53,12 @@ class DhtApiTest {
   }
 
   private static int servers(Peer peer) {
-    return Poll.done(peer.dht().table()).stream().mapToInt(List::size).sum();
+    return Wait.value(peer.dht().table()).stream().mapToInt(List::size).sum();
   }
 
   /** Retries, because a lookup skips a server that responds slowly. */
   private static void awaitStoredOnAllServers(Supplier<CompletionStage<Integer>> store) {
-    Poll.until("all servers store the record", () -> Poll.done(store.get()) == SERVERS.size());
+    Wait.until("all servers store the record", () -> Wait.value(store.get()) == SERVERS.size());
   }
 
   @AfterAll
@@ -70,14 +70,14 @@ class DhtApiTest {
   @Test
   void storedValueIsFoundByItsKey() {
     Bytes key = Bytes.utf8("/text/greeting");
-    assertThat(Poll.done(reader.dht().get(key))).isEmpty();
+    assertThat(Wait.value(reader.dht().get(key))).isEmpty();
 
     awaitStoredOnAllServers(() -> publisher.dht().put(key, Bytes.utf8("good morning")));
 
-    assertThat(Poll.done(reader.dht().get(key))).contains(Bytes.utf8("good morning"));
+    assertThat(Wait.value(reader.dht().get(key))).contains(Bytes.utf8("good morning"));
     assertThatThrownBy(
             () ->
-                Poll.done(publisher.dht().put(Bytes.utf8("/other/greeting"), Bytes.utf8("hello"))))
+                Wait.value(publisher.dht().put(Bytes.utf8("/other/greeting"), Bytes.utf8("hello"))))
         .hasRootCauseMessage(
             "the key must have the form /namespace/name, in one of the namespaces text, pk,"
                 + " peer, ipns");
@@ -90,19 +90,20 @@ class DhtApiTest {
 
     awaitStoredOnAllServers(() -> publisher.dht().put(name, key.publicKey().encoded()));
 
-    assertThat(Poll.done(reader.dht().get(name))).isEqualTo(Optional.of(key.publicKey().encoded()));
+    assertThat(Wait.value(reader.dht().get(name)))
+        .isEqualTo(Optional.of(key.publicKey().encoded()));
   }
 
   @Test
   void providersAreStreamedAsTheyAreFound() {
     Bytes song = Dht.keyOf("a song");
     awaitStoredOnAllServers(() -> publisher.dht().provide(song));
-    assertThat(Poll.done(SERVERS.get(3).dht().provide(song))).isPositive();
+    assertThat(Wait.value(SERVERS.get(3).dht().provide(song))).isPositive();
 
-    assertThat(Poll.done(reader.dht().findProviders(song, 5).runWith(Sink.seq(), system)))
+    assertThat(Wait.value(reader.dht().findProviders(song, 5).runWith(Sink.seq(), system)))
         .extracting(Located::peer)
         .containsExactlyInAnyOrder(publisher.id(), SERVERS.get(3).id());
-    assertThat(Poll.done(reader.dht().findProviders(song, 5).runWith(Sink.head(), system)).peer())
+    assertThat(Wait.value(reader.dht().findProviders(song, 5).runWith(Sink.head(), system)).peer())
         .as("the search ends with the stream")
         .isIn(publisher.id(), SERVERS.get(3).id());
   }
@@ -111,9 +112,9 @@ class DhtApiTest {
   void providersOfACidAreFoundByItsMultihashAndByItsText() {
     String cid = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku";
     awaitStoredOnAllServers(() -> publisher.dht().provide(Dht.contentKey(cid)));
-    assertThat(Poll.done(SERVERS.get(3).dht().provide(Dht.keyOf(cid)))).isPositive();
+    assertThat(Wait.value(SERVERS.get(3).dht().provide(Dht.keyOf(cid)))).isPositive();
 
-    assertThat(Poll.done(reader.find(cid).runWith(Sink.seq(), system)))
+    assertThat(Wait.value(reader.find(cid).runWith(Sink.seq(), system)))
         .extracting(Located::peer)
         .containsExactlyInAnyOrder(publisher.id(), SERVERS.get(3).id());
   }
@@ -122,12 +123,12 @@ class DhtApiTest {
   void connectFindsAnUnknownAddressInTheDht() {
     Queue<Dht.Step> steps = new ConcurrentLinkedQueue<>();
     var found = publisher.dht().watchedBy(steps::add).findPeer(reader.id());
-    assertThat(Poll.done(found.runWith(Sink.head(), system)).addresses())
+    assertThat(Wait.value(found.runWith(Sink.head(), system)).addresses())
         .as("a client, which is connected to some server")
         .containsExactly(reader.addresses().getFirst().withoutPeerId());
     assertThat(steps).anyMatch(step -> step.what() == Dht.Step.What.ANSWERED);
 
-    assertThat(Poll.done(publisher.connect(reader.id()))).isEqualTo(reader.id());
+    assertThat(Wait.value(publisher.connect(reader.id()))).isEqualTo(reader.id());
   }
 
   @Test
@@ -138,18 +139,18 @@ class DhtApiTest {
       departed = client.id();
       address = client.addresses().getFirst().withoutPeerId().bytes();
       Bytes record = Bytes.utf8("/peer/").concat(departed.bytes());
-      Poll.until(
+      Wait.until(
           "the client has published its peer record",
-          () -> Poll.done(reader.dht().get(record)).isPresent());
+          () -> Wait.value(reader.dht().get(record)).isPresent());
     }
-    Poll.until(
+    Wait.until(
         "no server is connected to the client",
         () ->
             SERVERS.stream()
-                .flatMap(server -> Poll.done(server.peers()).stream())
+                .flatMap(server -> Wait.value(server.peers()).stream())
                 .noneMatch(peer -> peer.id().equals(departed) && peer.connected()));
 
-    Located found = Poll.done(publisher.dht().findPeer(departed).runWith(Sink.head(), system));
+    Located found = Wait.value(publisher.dht().findPeer(departed).runWith(Sink.head(), system));
     assertThat(found.addresses()).extracting(Multiaddr::bytes).containsExactly(address);
   }
 
@@ -160,7 +161,7 @@ class DhtApiTest {
 
     var many = Stream.generate(() -> publisher.dht().get(key)).limit(3_000).toList();
 
-    assertThat(many).allSatisfy(answer -> assertThat(Poll.done(answer)).isPresent());
+    assertThat(many).allSatisfy(answer -> assertThat(Wait.value(answer)).isPresent());
   }
 
   @Test
@@ -171,7 +172,7 @@ class DhtApiTest {
             .toList();
 
     assertThat(many)
-        .allSatisfy(first -> assertThat(Poll.done(first).peer()).isEqualTo(reader.id()));
+        .allSatisfy(first -> assertThat(Wait.value(first).peer()).isEqualTo(reader.id()));
   }
 
   @Test
@@ -190,13 +191,13 @@ class DhtApiTest {
         Peer inOne =
             Peer.builder().system(system).config(extraDht).listen("127.0.0.1:0").startBlocking()) {
       Bytes key = Bytes.utf8("/text/lan");
-      assertThat(Poll.done(inBoth.connect(inOne.addresses().getFirst()))).isEqualTo(inOne.id());
-      Poll.until(
+      assertThat(Wait.value(inBoth.connect(inOne.addresses().getFirst()))).isEqualTo(inOne.id());
+      Wait.until(
           "the value is stored in the lan DHT",
-          () -> Poll.done(inBoth.dht("lan").put(key, Bytes.utf8("value"))) == 1);
+          () -> Wait.value(inBoth.dht("lan").put(key, Bytes.utf8("value"))) == 1);
 
-      assertThat(Poll.done(inOne.dht("lan").get(key))).contains(Bytes.utf8("value"));
-      assertThat(Poll.done(reader.dht().get(key))).as("in the default DHT").isEmpty();
+      assertThat(Wait.value(inOne.dht("lan").get(key))).contains(Bytes.utf8("value"));
+      assertThat(Wait.value(reader.dht().get(key))).as("in the default DHT").isEmpty();
       assertThatThrownBy(inOne::dht).hasMessageContaining("takes part in no DHT");
     }
     assertThatThrownBy(

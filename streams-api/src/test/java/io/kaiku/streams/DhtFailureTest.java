@@ -3,9 +3,9 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,13 +54,13 @@ class DhtFailureTest {
   @Test
   void aValueThatMakesTheValidatorOfAServerThrowIsRejected() {
     Bytes key = Bytes.utf8("/server/count");
-    Poll.until("the value is stored", () -> put(key, "7") == 1);
+    Wait.until("the value is stored", () -> put(key, "7") == 1);
 
     assertThat(put(key, "x")).as("check throws").isZero();
     assertThat(put(key, "9999999999")).as("isBetter throws").isZero();
 
-    Poll.until("the value is still there", () -> Poll.done(client.dht().get(key)).isPresent());
-    assertThat(Poll.done(client.dht().get(key))).contains(Bytes.utf8("7"));
+    Wait.until("the value is still there", () -> Wait.value(client.dht().get(key)).isPresent());
+    assertThat(Wait.value(client.dht().get(key))).contains(Bytes.utf8("7"));
   }
 
   @Test
@@ -68,18 +68,18 @@ class DhtFailureTest {
     Bytes key = Bytes.utf8("/client/count");
     String seed = server.addresses().getFirst().toString();
     try (Peer writer = peer("server", "client").dhtClient().seeds(seed).startBlocking()) {
-      Poll.until(
-          "the value is stored", () -> Poll.done(writer.dht().put(key, Bytes.utf8("x"))) == 1);
+      Wait.until(
+          "the value is stored", () -> Wait.value(writer.dht().put(key, Bytes.utf8("x"))) == 1);
     }
 
-    assertThat(Poll.done(client.dht().get(key))).isEmpty();
+    assertThat(Wait.value(client.dht().get(key))).isEmpty();
   }
 
   @Test
   void putReportsTheExceptionOfTheLocalValidatorThroughItsStage() {
     var stored = client.dht().put(Bytes.utf8("/client/local"), Bytes.utf8("x"));
 
-    assertThatThrownBy(() -> Poll.done(stored))
+    assertThatThrownBy(() -> Wait.value(stored))
         .hasMessageContaining("the validator of /client/ threw")
         .hasRootCauseInstanceOf(NumberFormatException.class);
   }
@@ -94,14 +94,14 @@ class DhtFailureTest {
                   throw new IllegalStateException("the watcher is broken");
                 });
 
-    assertThatThrownBy(() -> Poll.done(crashing.nearest(Bytes.utf8("key"))))
+    assertThatThrownBy(() -> Wait.value(crashing.nearest(Bytes.utf8("key"))))
         .hasMessageContaining("the watcher is broken");
-    Poll.until(
+    Wait.until(
         "other lookups work",
-        () -> Poll.done(client.dht().nearest(Bytes.utf8("key"))).contains(server.id()));
+        () -> Wait.value(client.dht().nearest(Bytes.utf8("key"))).contains(server.id()));
   }
 
   private static int put(Bytes key, String value) {
-    return Poll.done(client.dht().put(key, Bytes.utf8(value)));
+    return Wait.value(client.dht().put(key, Bytes.utf8(value)));
   }
 }

@@ -3,10 +3,10 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
-import io.kaiku.streams.testing.Poll;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -52,15 +52,15 @@ class ErrorCodePropagationTest {
     try (Peer server = peer(address);
         Peer client = peer(address)) {
       server.accept(accepted::complete, "/test");
-      Poll.done(client.connect(server.addresses().getFirst()));
-      PeerSubstream local = Poll.done(client.open(server.id(), "/test"));
-      PeerSubstream remote = Poll.done(accepted);
+      Wait.value(client.connect(server.addresses().getFirst()));
+      PeerSubstream local = Wait.value(client.open(server.id(), "/test"));
+      PeerSubstream remote = Wait.value(accepted);
       var read = Source.<ByteString>maybe().via(remote.flow()).runWith(Sink.ignore(), system);
 
       local.reset(APPLICATION_CODE);
 
-      assertThat(Poll.done(remote.closed())).isEqualTo(new End(End.By.PEER, APPLICATION_CODE, ""));
-      assertThatThrownBy(() -> Poll.done(read))
+      assertThat(Wait.value(remote.closed())).isEqualTo(new End(End.By.PEER, APPLICATION_CODE, ""));
+      assertThatThrownBy(() -> Wait.value(read))
           .hasCauseInstanceOf(SubstreamResetException.class)
           .hasMessageContaining("closed by the remote peer with 0x10007");
     }
@@ -86,7 +86,7 @@ class ErrorCodePropagationTest {
                         throw new SubstreamResetException(APPLICATION_CODE, "on purpose");
                       })
                   .concat(Source.maybe()));
-      Poll.done(client.connect(server.addresses().getFirst()));
+      Wait.value(client.connect(server.addresses().getFirst()));
       for (String protocol : new String[] {"/writes", "/reads"}) {
         CompletionStage<PeerSubstream> opened =
             Source.single(ByteString.fromString("x"))
@@ -95,7 +95,7 @@ class ErrorCodePropagationTest {
                 .to(Sink.ignore())
                 .run(system);
 
-        End end = Poll.done(Poll.done(opened).closed());
+        End end = Wait.value(Wait.value(opened).closed());
 
         assertThat(end.by()).isEqualTo(End.By.PEER);
         assertThat(end.code()).isEqualTo(APPLICATION_CODE);
@@ -110,25 +110,25 @@ class ErrorCodePropagationTest {
         Peer client = peer(address)) {
       FirstChanges atClient = FirstChanges.of(client);
       FirstChanges atServer = FirstChanges.of(server);
-      Poll.done(client.connect(server.addresses().getFirst()));
-      Poll.done(atClient.onConnected);
-      Poll.done(atServer.onConnected);
+      Wait.value(client.connect(server.addresses().getFirst()));
+      Wait.value(atClient.onConnected);
+      Wait.value(atServer.onConnected);
       server.disconnect(client.id(), APPLICATION_CODE);
 
-      assertThat(Poll.done(atServer.onDisconnected).by()).isEqualTo(End.By.US);
-      assertThat(Poll.done(atClient.onDisconnected))
+      assertThat(Wait.value(atServer.onDisconnected).by()).isEqualTo(End.By.US);
+      assertThat(Wait.value(atClient.onDisconnected))
           .isEqualTo(new End(End.By.PEER, APPLICATION_CODE, ""));
 
       FirstChanges clientAgain = FirstChanges.of(client);
       FirstChanges serverAgain = FirstChanges.of(server);
-      Poll.done(client.connect(server.addresses().getFirst()));
-      Poll.done(clientAgain.onConnected);
-      Poll.done(
+      Wait.value(client.connect(server.addresses().getFirst()));
+      Wait.value(clientAgain.onConnected);
+      Wait.value(
           serverAgain
               .onConnected); // Before this, a stopping server would reject the connection instead.
-      Poll.done(server.stop());
+      Wait.value(server.stop());
 
-      assertThat(Poll.done(clientAgain.onDisconnected).sentence())
+      assertThat(Wait.value(clientAgain.onDisconnected).sentence())
           .isEqualTo("closed by the remote peer with SHUTDOWN");
     }
   }
@@ -143,7 +143,7 @@ class ErrorCodePropagationTest {
                 .listen(address)
                 .config("kaiku.swarm.gater.deny-peers = [\"" + client.id() + "\"]")
                 .startBlocking()) {
-      assertThatThrownBy(() -> Poll.done(client.connect(server.addresses().getFirst())))
+      assertThatThrownBy(() -> Wait.value(client.connect(server.addresses().getFirst())))
           .hasCauseInstanceOf(KaikuException.Unreachable.class)
           .hasMessageContaining("closed by the remote peer with GATED")
           .hasMessageContaining("its log names the rule");

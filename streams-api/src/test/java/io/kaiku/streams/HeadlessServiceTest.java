@@ -1,6 +1,6 @@
 package io.kaiku.streams;
 
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -37,12 +37,12 @@ class HeadlessServiceTest {
         Peer other = peers.get(first + 1);
         one.seeds("shop.test:" + port);
         other.seeds("shop.test:" + port);
-        Poll.until("the pair is connected", () -> connected(one) == 1 && connected(other) == 1);
+        Wait.until("the pair is connected", () -> connected(one) == 1 && connected(other) == 1);
       }
 
       dns.resolveTo("127.0.7.1", "127.0.7.2", "127.0.7.3", "127.0.7.4");
 
-      Poll.until(
+      Wait.until(
           "all peers are connected", () -> peers.stream().allMatch(peer -> connected(peer) == 3));
     } finally {
       peers.forEach(Peer::close);
@@ -50,7 +50,7 @@ class HeadlessServiceTest {
   }
 
   private static long connected(Peer peer) {
-    return Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count();
+    return Wait.value(peer.peers()).stream().filter(RemotePeer::connected).count();
   }
 
   /** A DNS server that resolves every name to the same IPv4 addresses. */

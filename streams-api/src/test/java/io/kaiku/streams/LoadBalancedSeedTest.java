@@ -2,8 +2,8 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.testing.LoadBalancer;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.util.List;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -29,12 +29,12 @@ class LoadBalancedSeedTest {
         Peer d = start()) {
       balancer.routeTo(a);
       b.seeds(balancer.address());
-      Poll.until("b is connected to a", () -> connected(b) == 1);
+      Wait.until("b is connected to a", () -> connected(b) == 1);
 
       balancer.routeTo(c);
       d.seeds(balancer.address());
 
-      Poll.until(
+      Wait.until(
           "all peers are connected",
           () -> List.of(a, b, c, d).stream().allMatch(peer -> connected(peer) == 3));
     }
@@ -48,7 +48,7 @@ class LoadBalancedSeedTest {
       balancer.routeTo(seed);
       peer.seeds(balancer.address());
 
-      Poll.until(
+      Wait.until(
           "only the first connection is left after three probes",
           () -> balancer.accepted.get() > 3 && balancer.open.get() == 1);
 
@@ -65,6 +65,6 @@ class LoadBalancedSeedTest {
   }
 
   private static long connected(Peer peer) {
-    return Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count();
+    return Wait.value(peer.peers()).stream().filter(RemotePeer::connected).count();
   }
 }

@@ -3,8 +3,8 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
@@ -38,7 +38,7 @@ class NetworkIsolationTest {
         Peer staging = peer(listen).network("staging").startBlocking()) {
       var address = production.addresses().getFirst().withoutPeerId();
 
-      assertThatThrownBy(() -> Poll.done(staging.connect(address)))
+      assertThatThrownBy(() -> Wait.value(staging.connect(address)))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class)
           .hasMessageContaining(
@@ -47,7 +47,7 @@ class NetworkIsolationTest {
       logged.awaitLine(
           staging.id().toString(),
           "belongs to network staging, but this peer belongs to production");
-      assertThat(Poll.done(production.peers())).noneMatch(RemotePeer::connected);
+      assertThat(Wait.value(production.peers())).noneMatch(RemotePeer::connected);
     }
   }
 
@@ -62,7 +62,7 @@ class NetworkIsolationTest {
                 .startBlocking()) {
       logged.awaitLine(
           "seed " + production.addresses().getFirst(), "belongs to network production");
-      assertThatThrownBy(() -> Poll.done(staging.seeded()))
+      assertThatThrownBy(() -> Wait.value(staging.seeded()))
           .cause()
           .hasMessageContaining("belongs to network production, but this peer belongs to staging");
     }
@@ -74,9 +74,9 @@ class NetworkIsolationTest {
         Peer member = peer("127.0.0.1:0").network("production").startBlocking();
         Peer nameless = peer("127.0.0.1:0").startBlocking()) {
       var address = production.addresses().getFirst();
-      assertThat(Poll.done(member.connect(address))).isNotNull();
-      assertThat(Poll.done(nameless.connect(address))).isNotNull();
-      assertThat(Poll.done(production.connect(nameless.addresses().getFirst()))).isNotNull();
+      assertThat(Wait.value(member.connect(address))).isNotNull();
+      assertThat(Wait.value(nameless.connect(address))).isNotNull();
+      assertThat(Wait.value(production.connect(nameless.addresses().getFirst()))).isNotNull();
     }
   }
 

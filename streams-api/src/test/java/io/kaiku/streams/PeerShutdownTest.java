@@ -2,8 +2,8 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
-import io.kaiku.streams.testing.Poll;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
@@ -57,23 +57,23 @@ class PeerShutdownTest {
                         return response;
                       }));
       server.handle("/new", peer -> Flow.fromSinkAndSource(Sink.cancelled(), Source.empty()));
-      Poll.done(client.connect(server.addresses().getFirst()));
+      Wait.value(client.connect(server.addresses().getFirst()));
       CompletionStage<ByteString> responded =
           Source.single(ByteString.fromString("?"))
               .via(client.flow(server.id(), "/ask"))
               .runFold(ByteString.emptyByteString(), ByteString::concat, system);
-      Poll.done(requested);
+      Wait.value(requested);
 
       CompletionStage<Done> stopped = server.stop();
-      Poll.until(
+      Wait.until(
           "new substreams are rejected",
           () -> closeCodeOf(client, server, "/new").equals(ErrorCode.SHUTDOWN));
       assertThat(stopped.toCompletableFuture()).isNotDone();
       byte[] large = new byte[8 << 20];
       response.complete(ByteString.fromArray(large));
 
-      assertThat(Poll.done(responded).size()).isEqualTo(large.length);
-      Poll.done(stopped);
+      assertThat(Wait.value(responded).size()).isEqualTo(large.length);
+      Wait.value(stopped);
     }
   }
 
@@ -84,20 +84,20 @@ class PeerShutdownTest {
         Peer server = peer(address, "kaiku.node.shutdown.flush-timeout = 100ms")) {
       CompletableFuture<PeerSubstream> accepted = new CompletableFuture<>();
       server.accept(accepted::complete, "/endless");
-      Poll.done(client.connect(server.addresses().getFirst()));
-      PeerSubstream endless = Poll.done(client.open(server.id(), "/endless"));
-      Poll.done(accepted);
+      Wait.value(client.connect(server.addresses().getFirst()));
+      PeerSubstream endless = Wait.value(client.open(server.id(), "/endless"));
+      Wait.value(accepted);
 
-      Poll.done(server.stop());
+      Wait.value(server.stop());
 
-      assertThat(Poll.done(endless.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+      assertThat(Wait.value(endless.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
     }
   }
 
   /** Opens a substream, closes its write side, and returns the code with which it ends. */
   private static ErrorCode closeCodeOf(Peer client, Peer server, String protocol) {
-    PeerSubstream opened = Poll.done(client.open(server.id(), protocol));
+    PeerSubstream opened = Wait.value(client.open(server.id(), protocol));
     Source.<ByteString>empty().via(opened.flow()).runWith(Sink.ignore(), system);
-    return Poll.done(opened.closed()).code();
+    return Wait.value(opened.closed()).code();
   }
 }

@@ -3,13 +3,13 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.SubstreamResetException;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
 import java.lang.ref.WeakReference;
 import java.net.ServerSocket;
@@ -57,7 +57,7 @@ class PeerTest {
     system = ActorSystem.create(Behaviors.empty(), "peers");
     alice = peer();
     bob = peer();
-    await(alice.connect(bob.addresses().getFirst()));
+    Wait.value(alice.connect(bob.addresses().getFirst()));
   }
 
   @AfterAll
@@ -71,10 +71,6 @@ class PeerTest {
     return Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
   }
 
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(30, TimeUnit.SECONDS).join();
-  }
-
   @Test
   void flowEchoesSeveralMegabytes() {
     bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
@@ -82,7 +78,7 @@ class PeerTest {
     new SplittableRandom(7).nextBytes(sent);
 
     ByteString echoed =
-        await(
+        Wait.value(
             Source.single(ByteString.fromArray(sent))
                 .via(alice.flow(bob.id(), "/test/echo"))
                 .runFold(ByteString.emptyByteString(), ByteString::concat, system));
@@ -105,12 +101,12 @@ class PeerTest {
                         released.await();
                         return chunk;
                       }));
-      await(alice.connect(server.addresses().getFirst()));
+      Wait.value(alice.connect(server.addresses().getFirst()));
       List<CompletionStage<ByteString>> blocked =
           IntStream.range(0, 100).mapToObj(i -> call(server, "/test/blocks")).toList();
-      assertThat(await(call(server, "/test/echo")).utf8String()).isEqualTo("hello");
+      assertThat(Wait.value(call(server, "/test/echo")).utf8String()).isEqualTo("hello");
       released.countDown();
-      blocked.forEach(answer -> assertThat(await(answer).utf8String()).isEqualTo("hello"));
+      blocked.forEach(answer -> assertThat(Wait.value(answer).utf8String()).isEqualTo("hello"));
     }
   }
 
@@ -127,9 +123,9 @@ class PeerTest {
                       server.close();
                       return chunk;
                     }));
-    await(alice.connect(server.addresses().getFirst()));
+    Wait.value(alice.connect(server.addresses().getFirst()));
     var unused = call(server, "/test/close");
-    await(server.stop());
+    Wait.value(server.stop());
   }
 
   private static CompletionStage<ByteString> call(Peer server, String protocol) {
@@ -161,7 +157,8 @@ class PeerTest {
             Source.single(ByteString.fromString("hello"))
                 .via(alice.flow(bob.id(), protocol))
                 .runWith(Sink.ignore(), system);
-        assertThatThrownBy(() -> await(called)).hasCauseInstanceOf(SubstreamResetException.class);
+        assertThatThrownBy(() -> Wait.value(called))
+            .hasCauseInstanceOf(SubstreamResetException.class);
         log.awaitLine("a flow of " + protocol + " failed");
       }
     }
@@ -170,24 +167,24 @@ class PeerTest {
   @Test
   void stoppedPeerIsNotReportedAsLackingTheProtocol() {
     Peer closed = peer();
-    await(alice.connect(closed.addresses().getFirst()));
+    Wait.value(alice.connect(closed.addresses().getFirst()));
     closed.close();
     // Until Alice has read the close, an open fails on the old connection instead of at a dial.
-    assertThatThrownBy(() -> await(alice.open(closed.id(), "/test/any")))
+    assertThatThrownBy(() -> Wait.value(alice.open(closed.id(), "/test/any")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageNotContaining("serves");
-    Poll.until(
+    Wait.until(
         "Alice has lost the connection",
         () ->
-            await(alice.peers()).stream()
+            Wait.value(alice.peers()).stream()
                 .noneMatch(remote -> remote.id().equals(closed.id()) && remote.connected()));
-    assertThatThrownBy(() -> await(alice.open(closed.id(), "/test/any")))
+    assertThatThrownBy(() -> Wait.value(alice.open(closed.id(), "/test/any")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageContaining("cannot reach")
         .hasMessageNotContaining("serves");
-    assertThatThrownBy(() -> await(closed.open(alice.id(), "/test/any")))
+    assertThatThrownBy(() -> Wait.value(closed.open(alice.id(), "/test/any")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageContaining("the peer is stopping")
@@ -203,7 +200,7 @@ class PeerTest {
           callers.add(peer);
           return Flow.of(ByteString.class);
         });
-    await(alice.open(bob.id(), "/test/who"));
+    Wait.value(alice.open(bob.id(), "/test/who"));
 
     assertThat(callers.poll(30, TimeUnit.SECONDS)).isEqualTo(alice.id());
   }
@@ -211,7 +208,7 @@ class PeerTest {
   @Test
   void firstCommonProtocolIsNegotiated() {
     bob.accept(substream -> {}, "/test/v1");
-    PeerSubstream substream = await(alice.open(bob.id(), "/test/v2", "/test/v1"));
+    PeerSubstream substream = Wait.value(alice.open(bob.id(), "/test/v2", "/test/v1"));
 
     assertThat(substream.protocol()).isEqualTo("/test/v1");
     assertThat(substream.peer()).isEqualTo(bob.id());
@@ -230,7 +227,7 @@ class PeerTest {
         Source.repeat(ByteString.fromArray(new byte[1000])).take(500);
 
     String answer =
-        await(
+        Wait.value(
             input
                 .via(alice.flow(bob.id(), "/test/sum"))
                 .runFold(ByteString.emptyByteString(), ByteString::concat, system)
@@ -243,7 +240,7 @@ class PeerTest {
   void substreamsAreAlsoPublishersAndSubscribers() throws InterruptedException {
     BlockingQueue<PeerSubstream> accepted = new LinkedBlockingQueue<>();
     bob.accept(accepted::add, "/test/reactive");
-    PeerSubstream local = await(alice.open(bob.id(), "/test/reactive"));
+    PeerSubstream local = Wait.value(alice.open(bob.id(), "/test/reactive"));
     PeerSubstream remote = accepted.poll(30, TimeUnit.SECONDS);
     ListPublisher sent = new ListPublisher(List.of(Bytes.utf8("a"), Bytes.utf8("b")));
     ConcatenatingSubscriber received = new ConcatenatingSubscriber();
@@ -254,8 +251,8 @@ class PeerTest {
     local.publisher().subscribe(new ConcatenatingSubscriber());
     sent.subscribe(local.subscriber());
 
-    assertThat(await(received.all).utf8()).isEqualTo("ab");
-    assertThat(await(local.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(Wait.value(received.all).utf8()).isEqualTo("ab");
+    assertThat(Wait.value(local.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
   @Test
@@ -274,7 +271,7 @@ class PeerTest {
             .via(alice.flow(bob.id(), "/test/fails"))
             .runWith(Sink.head(), system);
 
-    assertThatThrownBy(() -> await(answer)).hasMessageContaining("closed by the remote peer");
+    assertThatThrownBy(() -> Wait.value(answer)).hasMessageContaining("closed by the remote peer");
   }
 
   @Test
@@ -287,11 +284,11 @@ class PeerTest {
             .map(chunk -> ByteString.fromString(List.of(chunk).get(1).utf8String()))
             .to(Sink.ignore())
             .run(system);
-    PeerSubstream local = await(opened);
+    PeerSubstream local = Wait.value(opened);
     PeerSubstream remote = accepted.poll(30, TimeUnit.SECONDS);
     new ListPublisher(List.of(Bytes.utf8("x"))).subscribe(remote.subscriber());
 
-    assertThat(await(local.closed()).byRemote()).isFalse();
+    assertThat(Wait.value(local.closed()).byRemote()).isFalse();
   }
 
   /** The stream is cancelled before the substream has opened. */
@@ -308,13 +305,13 @@ class PeerTest {
     remote.subscriber().onSubscribe(NO_OP_SUBSCRIPTION);
     remote.subscriber().onComplete();
 
-    assertThat(await(received.all).isEmpty()).isTrue();
-    assertThat(await(remote.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(Wait.value(received.all).isEmpty()).isTrue();
+    assertThat(Wait.value(remote.closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
   @Test
   void unsupportedProtocolIsRejected() {
-    assertThatThrownBy(() -> await(alice.open(bob.id(), "/test/nobody")))
+    assertThatThrownBy(() -> Wait.value(alice.open(bob.id(), "/test/nobody")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageContaining("/test/nobody");
@@ -333,15 +330,15 @@ class PeerTest {
   @Test
   void pingsAndIdentifies() {
     var results = new LinkedBlockingQueue<PingResult>();
-    var statistics = await(alice.ping(bob.id(), 3, Duration.ZERO, results::add));
-    Identification identification = await(alice.identify(bob.id()));
+    var statistics = Wait.value(alice.ping(bob.id(), 3, Duration.ZERO, results::add));
+    Identification identification = Wait.value(alice.identify(bob.id()));
 
     assertThat(statistics.answered()).isEqualTo(3);
     assertThat(results).hasSize(3).allMatch(PingResult.Pong.class::isInstance);
     assertThat(identification.peer()).isEqualTo(bob.id());
     assertThat(identification.protocols()).contains("/ipfs/ping/1.0.0");
     assertThat(identification.observed().signedRecord()).isTrue();
-    assertThat(await(alice.peers())).extracting(RemotePeer::id).contains(bob.id());
+    assertThat(Wait.value(alice.peers())).extracting(RemotePeer::id).contains(bob.id());
   }
 
   @Test
@@ -350,7 +347,7 @@ class PeerTest {
     Multiaddr address = stopped.addresses().getFirst();
     stopped.close();
 
-    assertThatThrownBy(() -> await(alice.connect(address)))
+    assertThatThrownBy(() -> Wait.value(alice.connect(address)))
         .cause()
         .isInstanceOf(KaikuException.Unreachable.class)
         .hasMessageContaining(stopped.id().toString());
@@ -362,7 +359,7 @@ class PeerTest {
     Peer carol = peer();
     carol.onPeers(changes::add);
     try {
-      await(alice.connect(carol.addresses().getFirst()));
+      Wait.value(alice.connect(carol.addresses().getFirst()));
       assertThat(changes.poll(30, TimeUnit.SECONDS))
           .isEqualTo(new PeerChange.Connected(alice.id()));
 
@@ -382,7 +379,7 @@ class PeerTest {
     PeerId first;
     try (Peer own = Peer.builder().keyFile(key).listen("127.0.0.1:0").startBlocking()) {
       first = own.id();
-      assertThat(await(own.connect(bob.addresses().getFirst()))).isEqualTo(bob.id());
+      assertThat(Wait.value(own.connect(bob.addresses().getFirst()))).isEqualTo(bob.id());
     }
     try (Peer again = Peer.builder().keyFile(key).startBlocking()) {
       assertThat(again.id()).isEqualTo(first);
@@ -393,7 +390,7 @@ class PeerTest {
   void seedWithoutAPeerIdIsIdentifiedByTheHandshake() {
     int port = bob.addresses().getFirst().port(io.kaiku.kernel.addr.Protocol.TCP).orElseThrow();
     try (Peer carol = Peer.builder().system(system).seeds("127.0.0.1:" + port).startBlocking()) {
-      assertThat(await(carol.seeded())).isEqualTo(bob.id());
+      assertThat(Wait.value(carol.seeded())).isEqualTo(bob.id());
     }
   }
 
@@ -408,13 +405,13 @@ class PeerTest {
             .config("kaiku.streams.seed.check-interval = 1h")
             .seeds(address);
     try (Peer carol = joining.startBlocking()) {
-      assertThat(await(carol.seeded())).isEqualTo(seed.id());
+      assertThat(Wait.value(carol.seeded())).isEqualTo(seed.id());
       seed.close();
 
       try (Peer restarted =
           Peer.builder().system(system).keyFile(key).listen(address).startBlocking()) {
         CompletionStage<PeerId> joined = firstConnectedPeer(restarted);
-        assertThat(await(joined)).isEqualTo(carol.id());
+        assertThat(Wait.value(joined)).isEqualTo(carol.id());
       }
     }
   }
@@ -431,12 +428,12 @@ class PeerTest {
     first.close();
     try (Peer carol =
         Peer.builder().system(system).config(noRetries).seeds(address, other).startBlocking()) {
-      assertThat(await(carol.seeded())).isEqualTo(second.id());
+      assertThat(Wait.value(carol.seeded())).isEqualTo(second.id());
       try (Peer restarted =
           Peer.builder().system(system).keyFile(key).listen(address).startBlocking()) {
         CompletionStage<PeerId> joined = firstConnectedPeer(restarted);
         second.close();
-        assertThat(await(joined)).isEqualTo(carol.id());
+        assertThat(Wait.value(joined)).isEqualTo(carol.id());
       }
     }
   }
@@ -445,7 +442,7 @@ class PeerTest {
   @Test
   void closedPeerIsGarbageCollected() {
     WeakReference<Peer> closed = closedPeer();
-    Poll.until(
+    Wait.until(
         "the peer is garbage collected",
         () -> {
           System.gc();
@@ -461,8 +458,8 @@ class PeerTest {
             .listen("127.0.0.1:0", "/ip4/127.0.0.1/udp/0/quic-v1")
             .seeds(seedAddress)
             .startBlocking()) {
-      assertThat(await(carol.seeded())).isEqualTo(bob.id());
-      await(carol.topic("news").publish(Bytes.utf8("hello")));
+      assertThat(Wait.value(carol.seeded())).isEqualTo(bob.id());
+      Wait.value(carol.topic("news").publish(Bytes.utf8("hello")));
       return new WeakReference<>(carol);
     }
   }
@@ -480,7 +477,7 @@ class PeerTest {
 
   @Test
   void seededFailsWithoutSeeds() {
-    assertThatThrownBy(() -> await(alice.seeded()))
+    assertThatThrownBy(() -> Wait.value(alice.seeded()))
         .hasCauseInstanceOf(KaikuException.Unreachable.class)
         .hasMessageContaining("no other peer");
   }
@@ -519,7 +516,7 @@ class PeerTest {
   void terminatedActorSystemIsNotReportedAsAListenFailure() {
     ActorSystem<Void> ended = ActorSystem.create(Behaviors.empty(), "ended");
     ended.terminate();
-    await(ended.getWhenTerminated());
+    Wait.value(ended.getWhenTerminated());
 
     assertThatThrownBy(() -> Peer.builder().system(ended).startBlocking())
         .isInstanceOf(KaikuException.Misconfigured.class)

@@ -3,9 +3,9 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
@@ -52,10 +52,11 @@ class PrivateBusTest {
         Peer outsider =
             (hasAnotherKey ? peer().networkKeyFile(otherKey) : peer()).startBlocking()) {
       assertDelivers(one, two);
-      assertThatThrownBy(() -> Poll.done(outsider.connect(one.addresses().getFirst())))
+      assertThatThrownBy(() -> Wait.value(outsider.connect(one.addresses().getFirst())))
           .cause()
           .hasMessageContaining("network key");
-      assertThatThrownBy(() -> Poll.done(one.connect(outsider.addresses().getFirst()))).isNotNull();
+      assertThatThrownBy(() -> Wait.value(one.connect(outsider.addresses().getFirst())))
+          .isNotNull();
       assertLearnedNothing(outsider);
     }
   }
@@ -73,19 +74,19 @@ class PrivateBusTest {
       assertDelivers(first, second);
       var unused = outsider.connect(first.addresses().getFirst());
       logged.awaitLine(outsider.id().toString(), "is not in the file of kaiku.node.members-file");
-      assertThatThrownBy(() -> Poll.done(first.connect(outsider.addresses().getFirst())))
+      assertThatThrownBy(() -> Wait.value(first.connect(outsider.addresses().getFirst())))
           .cause()
           .hasMessageContaining("kaiku.node.members-file");
-      Poll.until(
+      Wait.until(
           "the outsider is disconnected",
-          () -> Poll.done(outsider.peers()).stream().noneMatch(RemotePeer::connected));
+          () -> Wait.value(outsider.peers()).stream().noneMatch(RemotePeer::connected));
       assertLearnedNothing(outsider);
 
       Files.writeString(members, one.load().peerId().toString());
       first.reloadMembers();
-      Poll.until(
+      Wait.until(
           "the removed member is disconnected",
-          () -> Poll.done(first.peers()).stream().noneMatch(RemotePeer::connected));
+          () -> Wait.value(first.peers()).stream().noneMatch(RemotePeer::connected));
 
       Files.writeString(members, "nonsense");
       assertThatThrownBy(first::reloadMembers)
@@ -104,12 +105,12 @@ class PrivateBusTest {
     try (Peer first = peer().identity(one.load()).config(rules).startBlocking();
         Peer second = peer().identity(two.load()).config(rules).startBlocking();
         Peer other = peer().startBlocking()) {
-      Poll.done(other.connect(first.addresses().getFirst()));
-      Poll.done(other.connect(second.addresses().getFirst()));
+      Wait.value(other.connect(first.addresses().getFirst()));
+      Wait.value(other.connect(second.addresses().getFirst()));
       var unusedByOther = other.topic("orders").join();
       var unusedBySecond = second.topic("orders").join();
       var unusedByFirst = first.topic("open").join();
-      Poll.done(other.topic("open").ready(1, Duration.ofSeconds(20)));
+      Wait.value(other.topic("open").ready(1, Duration.ofSeconds(20)));
       assertDelivers(first, second);
       assertThat(first.topic("orders").peers().peers()).containsExactly(second.id());
       assertThat(other.topic("orders").peers().peers()).isEmpty();
@@ -139,15 +140,15 @@ class PrivateBusTest {
     Topic topic = to.topic("orders");
     var received =
         topic.source(Buffer.spilling()).map(Object::toString).runWith(Sink.head(), system);
-    Poll.done(from.connect(to.addresses().getFirst()));
-    Poll.done(from.topic("orders").ready(1, Duration.ofSeconds(20)));
-    Poll.done(from.topic("orders").publish(Bytes.utf8("sold")));
-    assertThat(Poll.done(received)).isNotEmpty();
+    Wait.value(from.connect(to.addresses().getFirst()));
+    Wait.value(from.topic("orders").ready(1, Duration.ofSeconds(20)));
+    Wait.value(from.topic("orders").publish(Bytes.utf8("sold")));
+    assertThat(Wait.value(received)).isNotEmpty();
   }
 
   /** Checks the outsider's own view, which is all that it could leak. */
   private static void assertLearnedNothing(Peer outsider) {
-    assertThat(Poll.done(outsider.peers()))
+    assertThat(Wait.value(outsider.peers()))
         .allSatisfy(
             peer -> {
               assertThat(peer.connected()).isFalse();

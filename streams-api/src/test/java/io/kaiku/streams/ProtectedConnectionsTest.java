@@ -1,8 +1,8 @@
 package io.kaiku.streams;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.hostile.harness.HostilePeer;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -39,20 +39,20 @@ class ProtectedConnectionsTest {
         HostilePeer second = HostilePeer.dial(crowded.addresses().getFirst());
         Peer member = peer("").startBlocking();
         Peer protectedPeer = peer("").startBlocking()) {
-      Poll.done(crowded.seeded());
+      Wait.value(crowded.seeded());
       crowded.protect(protectedPeer.id());
       crowded.protect(protectedPeer.id()).close();
-      Poll.done(protectedPeer.connect(crowded.addresses().getFirst()));
-      Poll.done(member.connect(crowded.addresses().getFirst()));
+      Wait.value(protectedPeer.connect(crowded.addresses().getFirst()));
+      Wait.value(member.connect(crowded.addresses().getFirst()));
       for (Peer peer : new Peer[] {crowded, member}) {
         peer.topic("t").join();
       }
-      Poll.until(
+      Wait.until(
           "the mesh has formed", () -> crowded.topic("t").peers().mesh().contains(member.id()));
 
       try (HostilePeer last = HostilePeer.dial(crowded.addresses().getFirst())) {
         Set<PeerId> needed = Set.of(seed.id(), member.id(), protectedPeer.id());
-        Poll.until("the other connections are pruned", () -> connected(crowded).equals(needed));
+        Wait.until("the other connections are pruned", () -> connected(crowded).equals(needed));
         for (HostilePeer unprotected : List.of(first, second, last)) {
           unprotected.awaitEnd();
         }
@@ -61,7 +61,7 @@ class ProtectedConnectionsTest {
   }
 
   private static Set<PeerId> connected(Peer peer) {
-    return Poll.done(peer.peers()).stream()
+    return Wait.value(peer.peers()).stream()
         .filter(RemotePeer::connected)
         .map(RemotePeer::id)
         .collect(Collectors.toSet());

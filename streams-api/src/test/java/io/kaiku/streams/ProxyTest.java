@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.testing.FixedPorts;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.Socks5Server;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -41,7 +41,7 @@ class ProxyTest {
 
   @AfterEach
   void stop() {
-    peers.stream().map(Peer::stop).toList().forEach(Poll::done);
+    peers.stream().map(Peer::stop).toList().forEach(Wait::value);
     proxy.close();
   }
 
@@ -78,11 +78,11 @@ class ProxyTest {
     targets.forEach(
         (address, target) -> {
           proxy.route(target, port);
-          assertThat(Poll.done(alice.connect(address))).isEqualTo(bob.id());
+          assertThat(Wait.value(alice.connect(address))).isEqualTo(bob.id());
         });
 
     assertThat(proxy.targets()).containsExactlyInAnyOrderElementsOf(targets.values());
-    assertThat(Poll.done(bob.identify(alice.id())).addresses()).isEmpty();
+    assertThat(Wait.value(bob.identify(alice.id())).addresses()).isEmpty();
   }
 
   @Test
@@ -92,7 +92,7 @@ class ProxyTest {
     Peer bob = behindOnion(Peer.builder().networkKeyFile(key));
     Peer alice = start(proxied().networkKeyFile(key).seeds(HIDDEN));
 
-    assertThat(Poll.done(alice.seeded())).isEqualTo(bob.id());
+    assertThat(Wait.value(alice.seeded())).isEqualTo(bob.id());
   }
 
   @Test
@@ -110,7 +110,7 @@ class ProxyTest {
   void aPasswordReachesOnlyTheProxy() {
     Peer alice = start(proxied().proxy(proxy.url().replace("//", "//me:se%22cret@")));
 
-    assertThatThrownBy(() -> Poll.done(alice.connect(HIDDEN)))
+    assertThatThrownBy(() -> Wait.value(alice.connect(HIDDEN)))
         .hasMessageContaining(proxy.url())
         .hasMessageNotContaining("cret");
     assertThat(proxy.credentials()).containsExactly("me:se\"cret");
@@ -125,10 +125,10 @@ class ProxyTest {
         start(Peer.builder().listen("127.0.0.1:0", "/ip4/127.0.0.1/udp/0/quic-v1", "/memory/0"));
     proxy.route("[127.0.0.1]:" + port(bob), port(bob));
     Peer alice = start(proxied());
-    Poll.done(alice.connect(bob.addresses().getFirst()));
+    Wait.value(alice.connect(bob.addresses().getFirst()));
 
     proxy.close();
-    Poll.until("the connection has closed", () -> links(alice).isEmpty());
+    Wait.until("the connection has closed", () -> links(alice).isEmpty());
 
     assertFails(
         alice.connect(bob.addresses().get(0).withoutPeerId()), proxy.url() + " is unreachable");
@@ -141,13 +141,13 @@ class ProxyTest {
   void aRemotePeerCannotSendTheProxyIntoItsOwnNetwork() {
     Peer bob = behindOnion(Peer.builder());
     Peer alice = start(proxied());
-    Poll.done(alice.connect(HIDDEN));
-    Poll.until(
+    Wait.value(alice.connect(HIDDEN));
+    Wait.until(
         "bob's address is known",
-        () -> Poll.done(alice.peers()).getFirst().addresses().size() == 2);
+        () -> Wait.value(alice.peers()).getFirst().addresses().size() == 2);
 
     bob.close();
-    Poll.until("the connection has closed", () -> links(alice).isEmpty());
+    Wait.until("the connection has closed", () -> links(alice).isEmpty());
 
     assertFails(alice.connect(bob.id()), "leads into the proxy's own network");
     assertThat(proxy.targets()).containsOnly(HIDDEN_TARGET);
@@ -160,9 +160,9 @@ class ProxyTest {
     proxy.route(HIDDEN_TARGET, port);
     Peer alice = start(proxied());
 
-    Poll.done(alice.connect(bob.addresses().getFirst()));
+    Wait.value(alice.connect(bob.addresses().getFirst()));
 
-    Identification identification = Poll.done(alice.identify(bob.id()));
+    Identification identification = Wait.value(alice.identify(bob.id()));
     Multiaddr anonymous = Multiaddr.of("/dns/anonymous.invalid/tcp/0");
     assertThat(identification.addresses()).containsExactly(Multiaddr.of(HIDDEN));
     assertThat(identification.observed().address()).contains(anonymous);
@@ -176,13 +176,13 @@ class ProxyTest {
     Peer relay = start(proxied().listen("127.0.0.1:" + port).announce(HIDDEN).relay(true));
     proxy.route(HIDDEN_TARGET, port);
     Peer bob = start(proxied().relays(relay.addresses().getFirst().toString()));
-    Poll.until("bob has a reservation", () -> !bob.addresses().isEmpty());
+    Wait.until("bob has a reservation", () -> !bob.addresses().isEmpty());
     Peer alice = start(proxied());
 
-    Poll.done(alice.connect(bob.addresses().getFirst()));
+    Wait.value(alice.connect(bob.addresses().getFirst()));
 
     assertThat(bob.addresses()).singleElement().asString().startsWith(HIDDEN);
-    assertThat(Poll.done(alice.ping(bob.id(), 1, Duration.ZERO, each -> {})).answered())
+    assertThat(Wait.value(alice.ping(bob.id(), 1, Duration.ZERO, each -> {})).answered())
         .isEqualTo(1);
   }
 
@@ -191,7 +191,7 @@ class ProxyTest {
     Peer bob = behindOnion(Peer.builder());
     proxy.forge(Map.of("/noise", "na"));
 
-    assertThat(Poll.done(start(proxied()).connect(HIDDEN))).isEqualTo(bob.id());
+    assertThat(Wait.value(start(proxied()).connect(HIDDEN))).isEqualTo(bob.id());
     assertThat(proxy.proposals()).containsExactly("/noise", "/tls/1.0.0");
   }
 
@@ -308,11 +308,13 @@ class ProxyTest {
   }
 
   private static List<RemotePeer.Link> links(Peer peer) {
-    return Poll.done(peer.peers()).stream().flatMap(known -> known.connections().stream()).toList();
+    return Wait.value(peer.peers()).stream()
+        .flatMap(known -> known.connections().stream())
+        .toList();
   }
 
   private static void assertFails(CompletionStage<?> dial, String problem) {
-    assertThatThrownBy(() -> Poll.done(dial))
+    assertThatThrownBy(() -> Wait.value(dial))
         .cause()
         .isInstanceOf(KaikuException.Unreachable.class)
         .hasMessageContaining(problem);

@@ -3,13 +3,13 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.swarm.dial.DialPolicy;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -57,15 +57,15 @@ class RelayedPeersTest {
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
-      Poll.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
+      Wait.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
       Multiaddr address = bob.addresses().getFirst();
 
       assertThat(address.toString()).contains("/p2p/" + relay.id() + "/p2p-circuit/p2p/");
-      assertThat(Poll.done(alice.connect(address))).isEqualTo(bob.id());
-      assertThatThrownBy(() -> Poll.done(alice.open(bob.id(), "/test/echo")))
+      assertThat(Wait.value(alice.connect(address))).isEqualTo(bob.id());
+      assertThatThrownBy(() -> Wait.value(alice.open(bob.id(), "/test/echo")))
           .cause()
           .hasMessageContaining("openLimited");
-      PeerSubstream echo = Poll.done(alice.openLimited(bob.id(), "/test/echo"));
+      PeerSubstream echo = Wait.value(alice.openLimited(bob.id(), "/test/echo"));
       assertThat(echoHello(echo)).isEqualTo("hello");
     }
   }
@@ -77,10 +77,10 @@ class RelayedPeersTest {
         Peer bob = behind(relay).startBlocking();
         Peer alice = peer().startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
-      Poll.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
-      Poll.done(alice.connect(bob.addresses().getFirst()));
+      Wait.until("bob is reached through the relay", () -> !bob.addresses().isEmpty());
+      Wait.value(alice.connect(bob.addresses().getFirst()));
 
-      assertThat(echoHello(Poll.done(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
+      assertThat(echoHello(Wait.value(alice.open(bob.id(), "/test/echo")))).isEqualTo("hello");
     }
   }
 
@@ -106,7 +106,7 @@ class RelayedPeersTest {
       var unused = blobs(bob).subscribe(event -> handled.add(event.value().beInt(0)));
 
       EventTopic<Bytes> blobs = blobs(alice);
-      Poll.done(blobs.ready());
+      Wait.value(blobs.ready());
 
       List<Integer> numbers = IntStream.range(0, 100).boxed().toList();
       for (int number : numbers) {
@@ -115,7 +115,7 @@ class RelayedPeersTest {
         var unusedResult = blobs.publish(Bytes.wrap(blob));
       }
 
-      Poll.until("the last event is handled", () -> handled.contains(numbers.getLast()));
+      Wait.until("the last event is handled", () -> handled.contains(numbers.getLast()));
       assertThat(handled).containsExactlyElementsOf(numbers);
     }
   }
@@ -130,7 +130,7 @@ class RelayedPeersTest {
                     one.addresses().getFirst().toString(), other.addresses().getFirst().toString())
                 .startBlocking();
         Peer alice = peer().startBlocking()) {
-      Poll.until("bob has both reservations", () -> bob.reach().relays().size() == 2);
+      Wait.until("bob has both reservations", () -> bob.reach().relays().size() == 2);
       connect(alice, bob);
       assertAllEventsArrive(
           alice, bob, () -> (one.reach().load().circuits() > 0 ? one : other).stop());
@@ -144,13 +144,13 @@ class RelayedPeersTest {
         Peer alice = peer().config(NO_PEER_EXCHANGE).startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       connect(alice, bob);
-      PeerSubstream early = Poll.done(alice.open(bob.id(), "/test/echo"));
+      PeerSubstream early = Wait.value(alice.open(bob.id(), "/test/echo"));
       assertThat(alice.reach().relayed()).containsExactly(bob.id());
 
       assertAllEventsArrive(alice, bob, () -> alice.connect(bob.addresses().getFirst()));
 
       assertThat(echoHello(early)).isEqualTo("hello");
-      Poll.until("the circuit is closed", () -> relay.reach().load().circuits() == 0);
+      Wait.until("the circuit is closed", () -> relay.reach().load().circuits() == 0);
     }
   }
 
@@ -164,8 +164,8 @@ class RelayedPeersTest {
         Peer alice = peer(quic).config(local).startBlocking()) {
       bob.handle("/test/echo", peer -> Flow.of(ByteString.class));
       connect(alice, bob);
-      assertThat(Poll.done(alice.open(bob.id(), "/test/echo")).limited()).isFalse();
-      Poll.until("the hole punch is recorded", () -> !alice.reach().punches().isEmpty());
+      assertThat(Wait.value(alice.open(bob.id(), "/test/echo")).limited()).isFalse();
+      Wait.until("the hole punch is recorded", () -> !alice.reach().punches().isEmpty());
       assertThat(alice.reach().why(bob.id()).toString()).contains("punch over QUIC4", "(direct)");
     }
   }
@@ -187,7 +187,7 @@ class RelayedPeersTest {
           };
       for (int run = 0; run < 2; run++) {
         try (Peer alice = peer().dialPolicy(registry).dataFolder(directory).startBlocking()) {
-          Poll.done(alice.connect(bob.id()));
+          Wait.value(alice.connect(bob.id()));
           assertThat(Math.round(alice.reach().why(bob.id()).getFirst().odds().successes()))
               .isEqualTo(run);
         }
@@ -201,12 +201,12 @@ class RelayedPeersTest {
     try (Peer bob = peer("127.0.0.1:0").config(local + ", kaiku.dht.mode = auto").startBlocking();
         Peer alice = peer().config("kaiku.autonat.serve.enabled = off").startBlocking();
         Peer tester = peer().config(local).startBlocking()) {
-      Poll.done(alice.connect(bob.addresses().getFirst()));
+      Wait.value(alice.connect(bob.addresses().getFirst()));
       BooleanSupplier serves =
-          () -> Poll.done(alice.identify(bob.id())).protocols().contains("/kaiku/kad/1.0.0");
+          () -> Wait.value(alice.identify(bob.id())).protocols().contains("/kaiku/kad/1.0.0");
       assertThat(serves.getAsBoolean()).isFalse();
-      Poll.done(tester.connect(bob.addresses().getFirst()));
-      Poll.until("bob is a DHT server", serves);
+      Wait.value(tester.connect(bob.addresses().getFirst()));
+      Wait.until("bob is a DHT server", serves);
     }
   }
 
@@ -227,13 +227,13 @@ class RelayedPeersTest {
                   }
                 });
     EventTopic<String> news = EventBus.of(from).topic("news", Codec.json(String.class));
-    Poll.done(news.ready());
-    Poll.done(
+    Wait.value(news.ready());
+    Wait.value(
         Source.range(1, count)
             .throttle(1_000, Duration.ofSeconds(1))
             .map(number -> number + " ".repeat(1_200))
             .runWith(news.sink(), system));
-    Poll.until("the last event is handled", () -> handled.contains(count));
+    Wait.until("the last event is handled", () -> handled.contains(count));
     assertThat(List.copyOf(handled)).hasSize(count).isSorted().doesNotHaveDuplicates();
   }
 
@@ -242,12 +242,12 @@ class RelayedPeersTest {
   }
 
   private static void connect(Peer from, Peer relayed) {
-    Poll.until("the peer has a reservation", () -> !relayed.reach().relays().isEmpty());
-    Poll.done(from.connect(relayed.addresses().getLast()));
+    Wait.until("the peer has a reservation", () -> !relayed.reach().relays().isEmpty());
+    Wait.value(from.connect(relayed.addresses().getLast()));
   }
 
   private static String echoHello(PeerSubstream echo) {
-    return Poll.done(
+    return Wait.value(
             Source.single(ByteString.fromString("hello"))
                 .via(echo.flow())
                 .runWith(Sink.seq(), system))

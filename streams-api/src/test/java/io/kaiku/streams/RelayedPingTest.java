@@ -2,7 +2,7 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -15,14 +15,14 @@ class RelayedPingTest {
     try (Peer relay = Peer.builder().listen("127.0.0.1:0").relay(true).startBlocking();
         Peer bob = notListening().relays(relay.addresses().getFirst().toString()).startBlocking();
         Peer alice = notListening().startBlocking()) {
-      Poll.until("bob has a reservation", () -> !bob.addresses().isEmpty());
-      Poll.done(alice.connect(bob.addresses().getFirst()));
+      Wait.until("bob has a reservation", () -> !bob.addresses().isEmpty());
+      Wait.value(alice.connect(bob.addresses().getFirst()));
       List<PingResult> results = new CopyOnWriteArrayList<>();
 
-      Poll.done(alice.ping(bob.id(), 3, Duration.ZERO, results::add));
+      Wait.value(alice.ping(bob.id(), 3, Duration.ZERO, results::add));
 
       assertThat(results).hasSize(3).hasOnlyElementsOfType(PingResult.Pong.class);
-      assertThat(Poll.done(alice.peers()))
+      assertThat(Wait.value(alice.peers()))
           .filteredOn(peer -> peer.id().equals(bob.id()))
           .flatExtracting(RemotePeer::connections)
           .isNotEmpty()
@@ -37,18 +37,18 @@ class RelayedPingTest {
     try (Peer relay = Peer.builder().listen("127.0.0.1:0").relay(true).startBlocking();
         Peer bob = notListening().relays(relay.addresses().getFirst().toString()).startBlocking();
         Peer alice = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
-      Poll.until("bob has a reservation", () -> !bob.addresses().isEmpty());
-      Poll.done(alice.connect(bob.addresses().getFirst()));
+      Wait.until("bob has a reservation", () -> !bob.addresses().isEmpty());
+      Wait.value(alice.connect(bob.addresses().getFirst()));
       List<PingResult> results = new CopyOnWriteArrayList<>();
       var unused = alice.ping(bob.id(), 10_000, Duration.ofMillis(100), results::add);
-      Poll.until("a ping has finished", () -> !results.isEmpty());
+      Wait.until("a ping has finished", () -> !results.isEmpty());
 
-      Poll.done(bob.connect(alice.addresses().getFirst().withoutPeerId()));
+      Wait.value(bob.connect(alice.addresses().getFirst().withoutPeerId()));
 
-      Poll.until(
+      Wait.until(
           "the relayed connection is closed",
           () ->
-              Poll.done(alice.peers()).stream()
+              Wait.value(alice.peers()).stream()
                   .flatMap(peer -> peer.connections().stream())
                   .noneMatch(RemotePeer.Link::limited));
       assertThat(results).hasOnlyElementsOfType(PingResult.Pong.class);

@@ -3,6 +3,7 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
@@ -13,7 +14,6 @@ import io.kaiku.resume.core.ResumeSession;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallOptions;
-import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -57,7 +57,7 @@ class ResumableSubstreamTest {
 
   @AfterEach
   void stopPeers() {
-    peers.stream().map(Peer::stop).toList().forEach(Poll::done);
+    peers.stream().map(Peer::stop).toList().forEach(Wait::value);
   }
 
   @ParameterizedTest
@@ -65,13 +65,13 @@ class ResumableSubstreamTest {
   void everyByteArrivesOnceAlthoughBothSidesDisconnect(String listen) {
     Peer server = echoServer(builder().listen(listen));
     Peer client = clientOf(server, builder().listen(listen));
-    PeerSubstream substream = Poll.done(client.openResumable(server.id(), ECHO));
+    PeerSubstream substream = Wait.value(client.openResumable(server.id(), ECHO));
     byte[] sent = new byte[8 << 20];
     new SplittableRandom(1).nextBytes(sent);
     int step = sent.length / 16;
 
     ByteString echoed =
-        Poll.done(
+        Wait.value(
             Source.single(ByteString.fromArray(sent))
                 .via(substream.flow())
                 .runFold(
@@ -87,8 +87,8 @@ class ResumableSubstreamTest {
                     system));
 
     assertThat(Arrays.mismatch(echoed.toArray(), sent)).isEqualTo(-1);
-    assertThat(Poll.done(substream.closed())).isEqualTo(End.FINISHED);
-    assertThat(Poll.done(accepted.remove().closed())).isEqualTo(End.FINISHED);
+    assertThat(Wait.value(substream.closed())).isEqualTo(End.FINISHED);
+    assertThat(Wait.value(accepted.remove().closed())).isEqualTo(End.FINISHED);
     assertThat(accepted).isEmpty();
   }
 
@@ -100,14 +100,14 @@ class ResumableSubstreamTest {
     Peer server = echoServer(behind(relay));
     Peer client = relayedClientOf(server);
     Substream substream =
-        Poll.done(PeerAccess.runtimeOf(client).resumption().streams().open(server.id(), ECHO));
+        Wait.value(PeerAccess.runtimeOf(client).resumption().streams().open(server.id(), ECHO));
     var echo = new Echo(new PeerSubstream(substream));
     echo.assertEchoes("relayed");
     assertThat(substream.connection().relayed()).isTrue();
 
-    Poll.done(client.connect(server.addresses().getFirst()));
+    Wait.value(client.connect(server.addresses().getFirst()));
 
-    Poll.until("the substream has moved", () -> !substream.connection().relayed());
+    Wait.until("the substream has moved", () -> !substream.connection().relayed());
     echo.assertEchoes("direct");
     echo.finish();
   }
@@ -118,9 +118,9 @@ class ResumableSubstreamTest {
     String timeout = "kaiku.resume.timeout = 2s";
     Peer server = echoServer(behind(relay).listen().config(timeout));
     Peer client = start(builder().listen().config(timeout));
-    Poll.until("the server has a reservation", () -> !server.addresses().isEmpty());
-    Poll.done(client.connect(server.addresses().getLast()));
-    PeerSubstream substream = Poll.done(client.openResumable(server.id(), ECHO));
+    Wait.until("the server has a reservation", () -> !server.addresses().isEmpty());
+    Wait.value(client.connect(server.addresses().getLast()));
+    PeerSubstream substream = Wait.value(client.openResumable(server.id(), ECHO));
     assertThat(substream.limited()).isTrue();
 
     var unused =
@@ -128,7 +128,7 @@ class ResumableSubstreamTest {
             .via(substream.flow())
             .runWith(Sink.ignore(), system);
 
-    assertThat(Poll.done(substream.closed()).sentence())
+    assertThat(Wait.value(substream.closed()).sentence())
         .contains("could not be resumed within 2000 ms");
   }
 
@@ -136,26 +136,26 @@ class ResumableSubstreamTest {
   void aResetCarriesItsCode() {
     Peer server = echoServer(builder());
     PeerSubstream substream =
-        Poll.done(clientOf(server, builder()).openResumable(server.id(), ECHO));
+        Wait.value(clientOf(server, builder()).openResumable(server.id(), ECHO));
     var code = new ErrorCode(0x10001);
 
     substream.reset(code);
 
-    Poll.until("the substream is accepted", () -> !accepted.isEmpty());
-    assertThat(Poll.done(accepted.remove().closed())).isEqualTo(new End(End.By.PEER, code, ""));
+    Wait.until("the substream is accepted", () -> !accepted.isEmpty());
+    assertThat(Wait.value(accepted.remove().closed())).isEqualTo(new End(End.By.PEER, code, ""));
   }
 
   @Test
   void failsWhenEitherPeerStops() {
     Peer server = echoServer(builder().config("kaiku.node.shutdown.flush-timeout = 100ms"));
     Peer client = clientOf(server, builder().config("kaiku.resume.timeout = 1h"));
-    PeerSubstream substream = Poll.done(client.openResumable(server.id(), ECHO));
+    PeerSubstream substream = Wait.value(client.openResumable(server.id(), ECHO));
     new Echo(substream).assertEchoes("hello");
 
     server.close();
 
-    assertThat(Poll.done(substream.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
-    assertThat(Poll.done(accepted.remove().closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+    assertThat(Wait.value(substream.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+    assertThat(Wait.value(accepted.remove().closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
   }
 
   @Test
@@ -163,14 +163,14 @@ class ResumableSubstreamTest {
     Peer server =
         echoServer(builder().config("kaiku.node.shutdown { flush-timeout = 1m, timeout = 2m }"));
     Peer client = clientOf(server, builder());
-    var echo = new Echo(Poll.done(client.openResumable(server.id(), ECHO)));
+    var echo = new Echo(Wait.value(client.openResumable(server.id(), ECHO)));
 
     var stopped = server.stop();
     client.disconnect(server.id());
 
     echo.assertEchoes("in time");
     echo.finish();
-    Poll.done(stopped);
+    Wait.value(stopped);
   }
 
   @Test
@@ -194,13 +194,13 @@ class ResumableSubstreamTest {
     Peer greedy = clientOf(server, builder());
     List<Echo> open = new ArrayList<>();
     for (int i = 0; i < 4; i++) {
-      open.add(new Echo(Poll.done(greedy.openResumable(server.id(), ECHO))));
+      open.add(new Echo(Wait.value(greedy.openResumable(server.id(), ECHO))));
     }
 
     assertOpenFails(greedy, server, ECHO, "RESOURCE_LIMIT_EXCEEDED");
-    open.add(new Echo(Poll.done(clientOf(server, builder()).openResumable(server.id(), ECHO))));
+    open.add(new Echo(Wait.value(clientOf(server, builder()).openResumable(server.id(), ECHO))));
     open.forEach(Echo::finish);
-    Poll.until(
+    Wait.until(
         "the memory is free",
         () -> PeerAccess.runtimeOf(server).resumption().streams().reservedBytes() == 0);
   }
@@ -210,13 +210,13 @@ class ResumableSubstreamTest {
     Peer server = echoServer(builder());
     Peer owner = clientOf(server, builder());
     Substream substream =
-        Poll.done(PeerAccess.runtimeOf(owner).resumption().streams().open(server.id(), ECHO));
+        Wait.value(PeerAccess.runtimeOf(owner).resumption().streams().open(server.id(), ECHO));
     Peer thief = clientOf(server, builder());
 
     for (long id : List.of(substream.id(), substream.id() + 1)) {
       Bytes resume = new ResumeFrame.Resume(id, 1_000, new ResumeFrame.Ack(0, 1_000)).encode();
       ByteString response =
-          Poll.done(
+          Wait.value(
               Source.single(ByteString.fromArray(resume.toArray()))
                   .via(thief.flow(server.id(), ResumableStreams.PROTOCOL))
                   .runFold(ByteString.emptyByteString(), ByteString::concat, system));
@@ -239,7 +239,7 @@ class ResumableSubstreamTest {
     Numbers numbers = numbersOf(server, clientOf(server, builder()));
 
     assertThat(
-            Poll.done(
+            Wait.value(
                 Source.fromPublisher(FlowAdapters.toPublisher(numbers.count(2)))
                     .runWith(Sink.seq(), system)))
         .containsExactly(0, 1);
@@ -255,7 +255,7 @@ class ResumableSubstreamTest {
     int count = 60_000;
 
     List<Integer> received =
-        Poll.done(
+        Wait.value(
             Source.fromPublisher(FlowAdapters.toPublisher(numbers.count(count)))
                 .map(
                     number -> {
@@ -304,17 +304,17 @@ class ResumableSubstreamTest {
     void assertEchoes(String text) {
       String expected = output.utf8String() + text;
       var unused = input.offer(ByteString.fromString(text));
-      Poll.until("the echo has arrived", () -> output.utf8String().equals(expected));
+      Wait.until("the echo has arrived", () -> output.utf8String().equals(expected));
     }
 
     void finish() {
       input.complete();
-      assertThat(Poll.done(substream.closed())).isEqualTo(End.FINISHED);
+      assertThat(Wait.value(substream.closed())).isEqualTo(End.FINISHED);
     }
   }
 
   private static void assertOpenFails(Peer client, Peer server, String protocol, String message) {
-    assertThatThrownBy(() -> Poll.done(client.openResumable(server.id(), protocol)))
+    assertThatThrownBy(() -> Wait.value(client.openResumable(server.id(), protocol)))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
         .hasMessageContaining(message);
@@ -347,14 +347,14 @@ class ResumableSubstreamTest {
 
   private Peer clientOf(Peer server, PeerBuilder builder) {
     Peer client = start(builder);
-    Poll.done(client.connect(server.addresses().getFirst()));
+    Wait.value(client.connect(server.addresses().getFirst()));
     return client;
   }
 
   private Peer relayedClientOf(Peer server) {
     Peer client = start(builder().listen().config(NO_PEER_EXCHANGE));
-    Poll.until("the server has a reservation", () -> !server.reach().relays().isEmpty());
-    Poll.done(client.connect(server.addresses().getLast()));
+    Wait.until("the server has a reservation", () -> !server.reach().relays().isEmpty());
+    Wait.value(client.connect(server.addresses().getLast()));
     return client;
   }
 }

@@ -1,12 +1,12 @@
 package io.kaiku.streams;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckEnvironment;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -25,7 +25,7 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 /** The Reactive Streams TCK, on resumable substreams between two peers. */
 @Tag("long")
 class ResumableTckTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final String SETTINGS = "kaiku.node.shutdown.flush-timeout = 100ms";
   private static final EventBus SERVER = BUSES.start("", SETTINGS);
   private static final Peer CLIENT = BUSES.start("", SETTINGS, SERVER).peer();
@@ -52,7 +52,7 @@ class ResumableTckTest {
     var accepted = new CompletableFuture<PeerSubstream>();
     var unused = SERVER.peer().acceptResumable(accepted::complete, protocol);
     return List.of(
-        Poll.done(CLIENT.openResumable(SERVER.peer().id(), protocol)), Poll.done(accepted));
+        Wait.value(CLIENT.openResumable(SERVER.peer().id(), protocol)), Wait.value(accepted));
   }
 
   public static final class PublisherVerification extends FlowPublisherVerification<Bytes> {
@@ -90,7 +90,7 @@ class ResumableTckTest {
     public Flow.Publisher<Bytes> createFailedFlowPublisher() {
       List<PeerSubstream> sides = open();
       sides.getLast().reset(ErrorCode.NO_ERROR);
-      Poll.done(sides.getFirst().closed());
+      Wait.value(sides.getFirst().closed());
       return sides.getFirst().publisherInPlace();
     }
   }

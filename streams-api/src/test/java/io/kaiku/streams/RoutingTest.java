@@ -2,12 +2,12 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.testing.Poll;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
@@ -47,7 +47,7 @@ class RoutingTest {
   }
 
   private static List<String> found(Routing<String> routing) {
-    return Poll.done(routing.find("something").map(Located::by).runWith(Sink.seq(), system));
+    return Wait.value(routing.find("something").map(Located::by).runWith(Sink.seq(), system));
   }
 
   @Test
@@ -84,7 +84,7 @@ class RoutingTest {
         finds("both", "/ip4/10.0.0.1/tcp/1", "/ip4/8.8.8.8/tcp/1")
             .parallel(finds("private", "/ip4/10.0.0.2/tcp/1"));
     assertThat(
-            Poll.done(
+            Wait.value(
                 routing.scoped(AddressScope.PUBLIC).find("something").runWith(Sink.seq(), system)))
         .containsExactly(new Located(PEER, List.of(Multiaddr.of("/ip4/8.8.8.8/tcp/1")), "both"));
   }
@@ -102,7 +102,7 @@ class RoutingTest {
     assertThat(found(cached)).isEmpty();
     assertThat(found(cached)).containsExactly("time 2");
     assertThat(found(cached)).containsExactly("time 2");
-    assertThat(Poll.done(cached.find("another").runWith(Sink.ignore(), system))).isNotNull();
+    assertThat(Wait.value(cached.find("another").runWith(Sink.ignore(), system))).isNotNull();
     assertThat(found(cached)).containsExactly("time 4");
     assertThat(found(routing.cached(Duration.ZERO, 10))).containsExactly("time 5");
   }

@@ -2,8 +2,8 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Protocol;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -37,7 +37,7 @@ class SlowHandshakeTest {
         socket.getOutputStream().write(OPENING, 0, 1 + i % OPENING.length);
       }
 
-      assertThat(Poll.done(dialer.connect("127.0.0.1:" + port))).isEqualTo(listener.id());
+      assertThat(Wait.value(dialer.connect("127.0.0.1:" + port))).isEqualTo(listener.id());
     } finally {
       for (Socket socket : stalled) {
         socket.close();

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -44,13 +44,13 @@ class SmallProfileTest {
           peer.accept(stream -> stream.publisherInPlace().subscribe(stream.subscriber()), ECHO);
       EventTopic<Bytes> replies = topic(peer, "replies");
       var unusedLoad = topic(peer, "load").subscribe(event -> replies.publish(event.value()));
-      Poll.done(replies.ready());
+      Wait.value(replies.ready());
       System.out.println("small " + peer.addresses().getFirst());
       for (int command = System.in.read(); command >= 0; command = System.in.read()) {
         System.out.println(
             "small "
                 + (command == COUNT
-                    ? Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count()
+                    ? Wait.value(peer.peers()).stream().filter(RemotePeer::connected).count()
                     : useDht(peer)));
       }
       peer.close();
@@ -59,8 +59,8 @@ class SmallProfileTest {
     /** Writes and reads a value, and returns the live heap. */
     private static long useDht(Peer peer) {
       Bytes key = Dht.valueKey("/text/" + System.nanoTime());
-      Poll.done(peer.dht().put(key, EVENT));
-      assertThat(Poll.done(peer.dht().get(key))).contains(EVENT);
+      Wait.value(peer.dht().put(key, EVENT));
+      assertThat(Wait.value(peer.dht().get(key))).contains(EVENT);
       System.gc();
       return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
     }
@@ -95,13 +95,13 @@ class SmallProfileTest {
     try (var output = small.inputReader(StandardCharsets.UTF_8)) {
       String address = nextReport(output);
       EventTopic<Bytes> load = topic(hub, "load");
-      Poll.done(hub.topic("load").ready(1, Duration.ofMinutes(1)));
+      Wait.value(hub.topic("load").ready(1, Duration.ofMinutes(1)));
       List<Long> heaps = new ArrayList<>();
       for (int round = 1; round <= Integer.getInteger("soak.rounds", 10); round++) {
-        Poll.done(peers.remove(1).stop());
+        Wait.value(peers.remove(1).stop());
         peers.add(neighbour(hub));
         peers.subList(1, peers.size()).forEach(peer -> peer.connect(address));
-        var echoed = Poll.done(hub.connect(address).thenCompose(id -> hub.open(id, ECHO))).flow();
+        var echoed = Wait.value(hub.connect(address).thenCompose(id -> hub.open(id, ECHO))).flow();
         var bytes =
             Source.from(Collections.nCopies(ECHO_CHUNKS, CHUNK))
                 .via(echoed)
@@ -112,14 +112,14 @@ class SmallProfileTest {
         small.getOutputStream().write(USE_DHT);
         small.getOutputStream().flush();
         int expected = round * EVENTS_PER_ROUND;
-        Poll.until(expected + " replies", () -> replies.get() == expected);
-        assertThat(Poll.done(bytes)).isEqualTo((long) ECHO_CHUNKS * CHUNK.size());
+        Wait.until(expected + " replies", () -> replies.get() == expected);
+        assertThat(Wait.value(bytes)).isEqualTo((long) ECHO_CHUNKS * CHUNK.size());
         heaps.add(Long.parseLong(nextReport(output)));
       }
 
       System.out.println("live heap after each round: " + heaps);
       assertThat(Collections.max(heaps)).isLessThan(40L << 20);
-      Poll.until("the surplus connections are pruned", () -> connections(small, output) <= 8);
+      Wait.until("the surplus connections are pruned", () -> connections(small, output) <= 8);
     } finally {
       small.destroyForcibly();
       peers.reversed().forEach(Peer::close);

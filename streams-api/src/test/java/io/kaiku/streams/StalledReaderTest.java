@@ -2,8 +2,8 @@ package io.kaiku.streams;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -37,7 +37,7 @@ class StalledReaderTest {
     system = ActorSystem.create(Behaviors.empty(), "stalled");
     alice = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
     bob = Peer.builder().system(system).listen("127.0.0.1:0").startBlocking();
-    Poll.done(alice.connect(bob.addresses().getFirst()));
+    Wait.value(alice.connect(bob.addresses().getFirst()));
   }
 
   @AfterEach
@@ -68,7 +68,7 @@ class StalledReaderTest {
     assertThat(before).isPositive().isLessThan(MAX_BUFFERED_BYTES);
 
     stalled.publisher().subscribe(new DiscardingSubscriber());
-    Poll.until("the writer resumes", () -> written.get() > before + MAX_BUFFERED_BYTES);
+    Wait.until("the writer resumes", () -> written.get() > before + MAX_BUFFERED_BYTES);
   }
 
   @Test
@@ -80,7 +80,7 @@ class StalledReaderTest {
           @Override
           public void onNext(Bytes chunk) {
             called.complete(null);
-            Poll.done(released);
+            Wait.value(released);
           }
         };
     bob.accept(substream -> substream.publisher().subscribe(blocking), "/test/blocked");
@@ -88,7 +88,7 @@ class StalledReaderTest {
         Source.single(ByteString.fromArray(new byte[CHUNK]))
             .via(alice.flow(bob.id(), "/test/blocked"))
             .runWith(Sink.ignore(), system);
-    Poll.done(called);
+    Wait.value(called);
 
     bob.handle("/test/flowing", peer -> org.apache.pekko.stream.javadsl.Flow.of(ByteString.class));
     assertOtherSubstreamsFlow();
@@ -105,7 +105,7 @@ class StalledReaderTest {
               .runFold(0, (sum, chunk) -> sum + chunk.size(), system));
     }
     for (CompletionStage<Integer> other : others) {
-      assertThat(Poll.done(other)).isEqualTo(CHUNKS * CHUNK);
+      assertThat(Wait.value(other)).isEqualTo(CHUNKS * CHUNK);
     }
   }
 

@@ -3,15 +3,15 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Standby.State;
 import io.kaiku.streams.hostile.harness.KamonCounters;
-import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.FixedPorts;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,8 +78,8 @@ class StandbyTest {
     Peer writer = start(member().dhtClient());
     Peer reader = start(member().listen().dhtClient());
     var counters = new KamonCounters(standby.id());
-    eventually("the value is stored", () -> Poll.done(writer.dht().put(EARLY, VALUE)) == 1);
-    assertThat(Poll.done(writer.dht().provide(CONTENT))).isPositive();
+    eventually("the value is stored", () -> Wait.value(writer.dht().put(EARLY, VALUE)) == 1);
+    assertThat(Wait.value(writer.dht().provide(CONTENT))).isPositive();
     for (Peer peer : List.of(standby, writer, reader)) {
       await(peer, standby.id(), "dht", State.READY);
     }
@@ -93,16 +93,16 @@ class StandbyTest {
     await(reader, standby.id(), "dht", State.SERVING);
     awaitRecords(reader, writer.id(), EARLY);
     try (Peer passerBy = start(member().listen().dhtClient().seeds(addressOf(standby)))) {
-      eventually("the standby stores", () -> Poll.done(passerBy.dht().put(LATE, VALUE)) == 1);
+      eventually("the standby stores", () -> Wait.value(passerBy.dht().put(LATE, VALUE)) == 1);
     }
 
     Peer successor = start(member().listen(seedAddress).dhtServer());
     await(standby, standby.id(), "dht", State.DRAINING);
     await(standby, standby.id(), "dht", State.READY);
-    Poll.until(
+    Wait.until(
         "the standby no longer announces the DHT",
-        () -> !Poll.done(reader.identify(standby.id())).protocols().contains("/kaiku/kad/1.0.0"));
-    assertThat(Poll.done(reader.dht().nearest(EARLY))).containsExactly(successor.id());
+        () -> !Wait.value(reader.identify(standby.id())).protocols().contains("/kaiku/kad/1.0.0"));
+    assertThat(Wait.value(reader.dht().nearest(EARLY))).containsExactly(successor.id());
     awaitRecords(reader, writer.id(), EARLY);
     awaitRecords(reader, writer.id(), LATE);
   }
@@ -136,16 +136,17 @@ class StandbyTest {
     seed.close();
     Peer restarted = start(returning);
     await(restarted, standby.id(), "seed", State.SERVING);
-    Poll.done(restarted.topic("news").ready(1, Duration.ofMinutes(1)));
+    Wait.value(restarted.topic("news").ready(1, Duration.ofMinutes(1)));
 
     Peer newcomer = start(builders.get(3).seeds(addressOf(standby)));
-    assertThat(Poll.done(newcomer.seeded())).isEqualTo(standby.id());
+    assertThat(Wait.value(newcomer.seeded())).isEqualTo(standby.id());
 
     Peer unlisted = start(member().networkKeyFile(key));
     Peer withoutKey = start(member().identity(keys.get(0)));
     for (Peer outsider : List.of(unlisted, withoutKey)) {
       assertThatThrownBy(
-              () -> Poll.done(outsider.connect(addressOf(standby)).thenCompose(outsider::identify)))
+              () ->
+                  Wait.value(outsider.connect(addressOf(standby)).thenCompose(outsider::identify)))
           .hasCauseInstanceOf(KaikuException.class);
       assertThat(outsider.standbys()).isEmpty();
     }
@@ -166,18 +167,18 @@ class StandbyTest {
     relay.close();
     awaitOnlyRelay(callee, standby);
     Peer caller = start(Peer.builder().listen().config("peers.enabled = off"));
-    Poll.done(caller.connect(addressOf(standby) + "/p2p-circuit/p2p/" + callee.id()));
+    Wait.value(caller.connect(addressOf(standby) + "/p2p-circuit/p2p/" + callee.id()));
 
     Peer successor = start(member().config(local).listen(seedAddress).relay(true));
     await(standby, standby.id(), "relay", State.DRAINING);
     await(standby, standby.id(), "relay", State.READY);
     awaitOnlyRelay(callee, successor);
     assertThat(standby.reach().load().circuits()).isOne();
-    assertThat(Poll.done(caller.identify(callee.id())).protocols()).isNotEmpty();
+    assertThat(Wait.value(caller.identify(callee.id())).protocols()).isNotEmpty();
   }
 
   private static void awaitOnlyRelay(Peer client, Peer relay) {
-    Poll.until("the reservation", () -> client.reach().relays().equals(List.of(relay.id())));
+    Wait.until("the reservation", () -> client.reach().relays().equals(List.of(relay.id())));
   }
 
   private PeerBuilder member() {
@@ -204,7 +205,7 @@ class StandbyTest {
   }
 
   private static void await(Peer observer, PeerId standby, String role, State state) {
-    Poll.until(
+    Wait.until(
         role + " is " + state,
         () ->
             observer.standbys().stream()
@@ -216,18 +217,18 @@ class StandbyTest {
   }
 
   private static void awaitRecords(Peer reader, PeerId provider, Bytes key) {
-    eventually("the value", () -> Poll.done(reader.dht().get(key)).equals(Optional.of(VALUE)));
+    eventually("the value", () -> Wait.value(reader.dht().get(key)).equals(Optional.of(VALUE)));
     eventually(
         "the provider",
         () ->
-            Poll.done(reader.dht().findProviders(CONTENT, 1).runWith(Sink.seq(), reader.system()))
+            Wait.value(reader.dht().findProviders(CONTENT, 1).runWith(Sink.seq(), reader.system()))
                 .stream()
                 .anyMatch(found -> found.peer().equals(provider)));
   }
 
   /** Polls a lookup, which fails while no server responds. */
   private static void eventually(String description, BooleanSupplier lookup) {
-    Poll.until(
+    Wait.until(
         description,
         () -> {
           try {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.FrameDecoder;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -17,8 +18,8 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.Received;
@@ -82,7 +83,7 @@ class UplinkTest {
 
   @AfterEach
   void stopPeers() {
-    peers.stream().map(Peer::stop).toList().forEach(Poll::done);
+    peers.stream().map(Peer::stop).toList().forEach(Wait::value);
   }
 
   @Test
@@ -91,10 +92,11 @@ class UplinkTest {
     List<List<Received>> inboxes = List.of(subscriber(relay), subscriber(relay), subscriber(relay));
     List<Received> local = subscribe(relay.topic(TOPIC));
     Peer device = start(device(relay));
-    assertThat(Poll.done(device.topic(TOPIC).ready(1, MINUTE)).peers()).containsExactly(relay.id());
+    assertThat(Wait.value(device.topic(TOPIC).ready(1, MINUTE)).peers())
+        .containsExactly(relay.id());
     List<Bytes> sent = numbers(200);
 
-    List<Handed> results = Poll.done(device.topic(TOPIC).publishAll(sent));
+    List<Handed> results = Wait.value(device.topic(TOPIC).publishAll(sent));
 
     assertThat(results)
         .allSatisfy(result -> assertThat(result.received()).containsExactly(relay.id()));
@@ -104,9 +106,9 @@ class UplinkTest {
           .extracting(TopicMessage::author, TopicMessage::id)
           .containsExactly(Optional.of(device.id()), results.getFirst().id());
     }
-    assertThat(Poll.done(device.peers())).extracting(RemotePeer::id).containsExactly(relay.id());
+    assertThat(Wait.value(device.peers())).extracting(RemotePeer::id).containsExactly(relay.id());
     device.close();
-    Poll.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
+    Wait.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
     long signedBytes = signed(newIdentity(), sent.getFirst()).size();
     assertThat(reports.getLast())
         .extracting(usage -> usage.request().peer(), Usage::copies, Usage::bytes)
@@ -132,10 +134,10 @@ class UplinkTest {
     List<Bytes> sent = numbers(100);
 
     var results = device.topic(TOPIC).publishAll(sent);
-    Poll.done(blocked);
+    Wait.value(blocked);
     relay.close();
 
-    assertThat(Poll.done(results).getLast().received()).containsExactly(standby.id());
+    assertThat(Wait.value(results).getLast().received()).containsExactly(standby.id());
     assertThat(await(inbox, sent.size()))
         .extracting(TopicMessage::data)
         .containsExactlyInAnyOrderElementsOf(sent);
@@ -155,8 +157,8 @@ class UplinkTest {
         .actorSelection("/system/kaiku-*/" + actor)
         .tell(Kill.getInstance(), ActorRef.noSender());
 
-    Poll.done(results);
-    Poll.done(device.topic(TOPIC).publish(DATA));
+    Wait.value(results);
+    Wait.value(device.topic(TOPIC).publish(DATA));
     assertThat(await(inbox, sent.size() + 1))
         .extracting(TopicMessage::data)
         .containsAll(sent)
@@ -178,7 +180,7 @@ class UplinkTest {
     var published = topic.publish("b");
     bus.close();
 
-    assertThat(Poll.done(published).received()).containsExactly(relay.id().toString());
+    assertThat(Wait.value(published).received()).containsExactly(relay.id().toString());
     assertThat(await(inbox, 1).getFirst().data().utf8()).isEqualTo("\"b\"");
   }
 
@@ -205,16 +207,16 @@ class UplinkTest {
   @Test
   void aTopicWithoutSubscribersHasNoRecipients() {
     Peer device = start(device(start(relay())));
-    assertThat(Poll.done(device.topic(TOPIC).publish(DATA)).received()).isEmpty();
+    assertThat(Wait.value(device.topic(TOPIC).publish(DATA)).received()).isEmpty();
   }
 
   @Test
   void aRelayThatIsTheOnlySubscriberConfirmsTheMessage() {
     Peer relay = start(relay());
     List<Received> inbox = subscribe(relay.topic(TOPIC));
-    Poll.done(relay.topic(TOPIC).ready(0, MINUTE));
+    Wait.value(relay.topic(TOPIC).ready(0, MINUTE));
 
-    Handed result = Poll.done(start(device(relay)).topic(TOPIC).publish(DATA));
+    Handed result = Wait.value(start(device(relay)).topic(TOPIC).publish(DATA));
 
     assertThat(result.received()).containsExactly(relay.id());
     assertThat(await(inbox, 1)).extracting(TopicMessage::data).containsExactly(DATA);
@@ -226,8 +228,8 @@ class UplinkTest {
     Peer relay = start(relay());
     Identity identity = newIdentity();
     Peer raw = start(peer().identity(identity).seeds(addresses(relay)));
-    Poll.done(raw.seeded());
-    var stream = new RawUplink(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
+    Wait.value(raw.seeded());
+    var stream = new RawUplink(Wait.value(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
     assertThat(stream.read()).isInstanceOf(UplinkResponse.Accept.class);
     // A device runs no router, so this one reads without acknowledging.
     Peer mute = start(device(relay));
@@ -235,17 +237,17 @@ class UplinkTest {
     var unused =
         mute.accept(
             inbound -> inbound.publisher().subscribe(new QueueingSubscriber<>(chunks)), gossipsub);
-    Poll.done(mute.topic(TOPIC).ready(1, MINUTE));
-    new RawUplink(Poll.done(mute.open(relay.id(), gossipsub)))
+    Wait.value(mute.topic(TOPIC).ready(1, MINUTE));
+    new RawUplink(Wait.value(mute.open(relay.id(), gossipsub)))
         .write(Bytes.fromHex("0a0c08011208").concat(Bytes.utf8(TOPIC)));
-    Poll.done(relay.topic(TOPIC).ready(1, MINUTE));
+    Wait.value(relay.topic(TOPIC).ready(1, MINUTE));
 
     stream.write(signed(identity, DATA));
-    Poll.until(
+    Wait.until(
         "the message is written",
         () -> Bytes.join(chunks.toArray(Bytes[]::new)).utf8().contains(DATA.utf8()));
     mute.close();
-    Poll.until("the subscriber is gone", () -> relay.topic(TOPIC).peers().peers().isEmpty());
+    Wait.until("the subscriber is gone", () -> relay.topic(TOPIC).peers().peers().isEmpty());
     stream.write(Bytes.utf8("not a message"));
 
     assertThat(stream.read()).asString().doesNotContain("=CONFIRMED");
@@ -314,7 +316,7 @@ class UplinkTest {
         device.topic("checked").publish(Bytes.EMPTY),
         KaikuException.Unanswered.class,
         "validator failed");
-    Poll.done(device.topic(TOPIC).publish(Bytes.wrap(new byte[63 << 10])));
+    Wait.value(device.topic(TOPIC).publish(Bytes.wrap(new byte[63 << 10])));
     assertThat(await(inbox, 1).getFirst().data().size()).isEqualTo(63 << 10);
   }
 
@@ -324,8 +326,8 @@ class UplinkTest {
     List<Received> inbox = subscriber(relay);
     Identity identity = newIdentity();
     Peer raw = start(peer().identity(identity).seeds(relay.addresses().getFirst().toString()));
-    Poll.done(raw.seeded());
-    PeerSubstream substream = Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL));
+    Wait.value(raw.seeded());
+    PeerSubstream substream = Wait.value(raw.open(relay.id(), UplinkResponse.PROTOCOL));
     var stream = new RawUplink(substream);
     assertThat(stream.read()).isEqualTo(new UplinkResponse.Accept(64 << 10, true));
     byte[] altered = signed(identity, DATA).toArray();
@@ -341,22 +343,22 @@ class UplinkTest {
     assertThat(stream.read()).asString().contains("CONFIRMED");
     assertThat(await(inbox, 1)).extracting(TopicMessage::data).containsExactly(DATA);
     stream.write(Bytes.wrap(new byte[(64 << 10) + 1]));
-    assertThat(Poll.done(substream.closed()).byRemote()).isTrue();
+    assertThat(Wait.value(substream.closed()).byRemote()).isTrue();
   }
 
   @Test
   void aDevicesNewUplinkReplacesItsOldOne() throws MalformedException {
     Peer relay = start(relay());
     Peer raw = start(peer().seeds(addresses(relay)));
-    Poll.done(raw.seeded());
+    Wait.value(raw.seeded());
     List<PeerSubstream> uplinks = new ArrayList<>();
 
     for (int i = 0; i < 2; i++) {
-      uplinks.add(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
+      uplinks.add(Wait.value(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
       assertThat(new RawUplink(uplinks.getLast()).read()).isInstanceOf(UplinkResponse.Accept.class);
     }
 
-    assertThat(Poll.done(uplinks.getFirst().closed()).byRemote()).isTrue();
+    assertThat(Wait.value(uplinks.getFirst().closed()).byRemote()).isTrue();
     assertThat(uplinks.get(1).closed().toCompletableFuture()).isNotDone();
   }
 
@@ -366,8 +368,8 @@ class UplinkTest {
     subscriber(relay);
     Identity identity = newIdentity();
     Peer raw = start(peer().identity(identity).seeds(relay.addresses().getFirst().toString()));
-    Poll.done(raw.seeded());
-    var stream = new RawUplink(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
+    Wait.value(raw.seeded());
+    var stream = new RawUplink(Wait.value(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
     assertThat(stream.read()).isInstanceOf(UplinkResponse.Accept.class);
     Bytes large = signed(identity, Bytes.wrap(new byte[60 << 10]));
 
@@ -377,7 +379,7 @@ class UplinkTest {
     assertThat(stream.read()).asString().contains("REJECTED", "same sequence number");
 
     raw.close();
-    Poll.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
+    Wait.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
     assertThat(reports.getLast().bytes()).isEqualTo(large.size());
   }
 
@@ -389,13 +391,13 @@ class UplinkTest {
     IntStream.range(0, 256)
         .mapToObj(i -> first.topic("t" + i).publish(DATA))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
     first.close();
 
     Peer device = start(builder);
     assertFails(
         device.topic("another").publish(DATA), KaikuException.PublishRefused.class, "256 topics");
-    assertThat(Poll.done(device.topic("t0").publish(DATA)).received()).isEmpty();
+    assertThat(Wait.value(device.topic("t0").publish(DATA)).received()).isEmpty();
   }
 
   @Test
@@ -406,12 +408,12 @@ class UplinkTest {
     IntStream.range(0, 8)
         .mapToObj(i -> other.topic("t" + i).publish(DATA).handle((result, failure) -> i))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
     List<Received> inbox = subscriber(standby);
 
     Topic topic = start(device(relay, standby)).topic(TOPIC);
 
-    assertThat(Poll.done(topic.publish(DATA)).received()).containsExactly(standby.id());
+    assertThat(Wait.value(topic.publish(DATA)).received()).containsExactly(standby.id());
     assertThat(await(inbox, 1)).extracting(TopicMessage::data).containsExactly(DATA);
   }
 
@@ -432,8 +434,8 @@ class UplinkTest {
     List<Received> inbox = subscriber(relay);
     Topic topic = start(device(relay)).topic(TOPIC);
 
-    Poll.done(topic.publish(DATA));
-    Poll.done(topic.publish(DATA));
+    Wait.value(topic.publish(DATA));
+    Wait.value(topic.publish(DATA));
 
     assertFails(topic.publish(DATA), KaikuException.class, "no credit left");
     assertThat(await(inbox, 2)).hasSize(2);
@@ -467,7 +469,7 @@ class UplinkTest {
     @Nullable UplinkResponse read() throws MalformedException {
       Bytes frame = frames.poll();
       while (frame == null) {
-        Poll.until("a response", () -> !inbound.isEmpty());
+        Wait.until("a response", () -> !inbound.isEmpty());
         frames.feed(inbound.remove());
         frame = frames.poll();
       }
@@ -476,7 +478,7 @@ class UplinkTest {
   }
 
   private static PeerBuilder peer() {
-    return Peer.builder().system(system).listen("127.0.0.1:0").config(Poll.ACKNOWLEDGEMENTS);
+    return Peer.builder().system(system).listen("127.0.0.1:0").config(TestBuses.ACKNOWLEDGEMENTS);
   }
 
   private static PeerBuilder relay() {
@@ -502,7 +504,7 @@ class UplinkTest {
   private List<Received> subscriber(Peer... relays) {
     Peer subscriber = start(peer().seeds(addresses(relays)));
     List<Received> inbox = subscribe(subscriber.topic(TOPIC));
-    Poll.until(
+    Wait.until(
         "the relays know the subscriber",
         () ->
             Stream.of(relays)
@@ -517,7 +519,7 @@ class UplinkTest {
   }
 
   private static List<TopicMessage> await(List<Received> inbox, int count) {
-    Poll.until(count + " messages", () -> inbox.size() >= count);
+    Wait.until(count + " messages", () -> inbox.size() >= count);
     return inbox.stream().map(TopicMessage.class::cast).toList();
   }
 
@@ -539,7 +541,7 @@ class UplinkTest {
 
   private static void assertFails(
       CompletionStage<?> stage, Class<? extends KaikuException> type, String text) {
-    assertThatThrownBy(() -> Poll.done(stage))
+    assertThatThrownBy(() -> Wait.value(stage))
         .cause()
         .isInstanceOf(type)
         .hasMessageContaining(text);

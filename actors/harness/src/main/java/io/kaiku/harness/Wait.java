@@ -2,7 +2,10 @@ package io.kaiku.harness;
 
 import java.lang.ref.Reference;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -10,6 +13,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /** Waits for results from other threads, with a timeout that only a broken test reaches. */
 public final class Wait {
@@ -17,9 +21,16 @@ public final class Wait {
   private static final long MAX_PAUSE_MS = 20;
   private static final long ASSERTION_PAUSE_MS = 250;
 
+  /** A check that throws while it does not hold. */
+  public interface Assertion {
+    void check() throws Exception;
+  }
+
   private Wait() {}
 
-  /** Waits for a future and returns its value. */
+  /**
+   * Waits for a future and returns its value. A failure is thrown as a {@link CompletionException}.
+   */
   public static <T> T value(CompletionStage<T> future) {
     return value(future.toCompletableFuture(), TIMEOUT);
   }
@@ -29,7 +40,7 @@ public final class Wait {
     try {
       return future.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (ExecutionException e) {
-      throw new AssertionError("the future failed: " + e.getCause(), e.getCause());
+      throw new CompletionException(e.getCause());
     } catch (InterruptedException | TimeoutException e) {
       throw new AssertionError("no result within " + timeout.toSeconds() + " s", e);
     }
@@ -63,18 +74,27 @@ public final class Wait {
     }
   }
 
+  /** Polls until a value is present, and returns it. */
+  public static <T> T present(String what, Duration timeout, Supplier<Optional<T>> poll) {
+    var found = new ArrayList<T>();
+    until(what, timeout, () -> poll.get().map(found::add).orElse(false));
+    return found.getFirst();
+  }
+
   /** Polls until an assertion holds, and otherwise fails with its last error. */
-  public static void untilAsserted(Runnable assertion) {
+  public static void untilAsserted(Assertion assertion) {
     long startNanos = System.nanoTime();
-    while (true) {
+    for (int polls = 1; ; polls++) {
       try {
-        assertion.run();
+        assertion.check();
         return;
-      } catch (AssertionError e) {
+      } catch (InterruptedException e) {
+        throw new AssertionError(e);
+      } catch (AssertionError | Exception e) {
         if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
-          throw e;
+          throw e instanceof AssertionError failed ? failed : new AssertionError(e);
         }
-        pause(ASSERTION_PAUSE_MS);
+        pause(Math.min(10L * polls, ASSERTION_PAUSE_MS));
       }
     }
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -17,8 +18,6 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.Kill;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
@@ -38,9 +37,9 @@ public final class NatPeers implements AfterEachCallback {
 
   @Override
   public void afterEach(ExtensionContext context) {
-    peers.forEach(peer -> await(peer.stop()));
+    peers.forEach(peer -> Wait.value(peer.stop()));
     kit.shutdownTestKit();
-    await(transports.close());
+    Wait.value(transports.close());
   }
 
   /** Returns the default configuration with overrides. */
@@ -61,7 +60,7 @@ public final class NatPeers implements AfterEachCallback {
       Identity identity, Config config, String listen, List<ProtocolModule<?>> modules) {
     PeerConfig parsed = PeerConfig.parse(config).withListen(List.of(Multiaddr.of(listen)));
     peers.add(
-        await(
+        Wait.value(
             PeerSupervisor.start(
                 kit.system(), new PeerSettings(identity, parsed, transports, modules))));
     return peers.getLast();
@@ -82,7 +81,7 @@ public final class NatPeers implements AfterEachCallback {
     var selection =
         Adapter.toClassic(kit.system()).actorSelection("/system/kaiku-" + peer.id() + "-*/" + path);
     return kit.createTestProbe()
-        .awaitAssert(TIMEOUT, () -> await(selection.resolveOne(Duration.ofSeconds(1))));
+        .awaitAssert(TIMEOUT, () -> Wait.value(selection.resolveOne(Duration.ofSeconds(1))));
   }
 
   /** Repeats an assertion until it passes. */
@@ -99,9 +98,5 @@ public final class NatPeers implements AfterEachCallback {
   /** Returns the listen address of a peer, with its PeerId. */
   public static Multiaddr address(PeerHandle peer) {
     return peer.self().listenAddresses().getFirst().withPeerId(peer.id());
-  }
-
-  public static <T> T await(CompletionStage<T> future) {
-    return future.toCompletableFuture().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
   }
 }

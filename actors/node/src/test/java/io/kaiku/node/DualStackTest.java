@@ -3,11 +3,10 @@ package io.kaiku.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.net.Dial;
@@ -24,10 +23,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /** Listen addresses on simulated hosts with IPv4, IPv6 or both. */
 @Isolated
@@ -38,20 +36,10 @@ class DualStackTest {
   private static final String WARNING = "other hosts cannot dial this peer";
 
   private final PeerFixture peers = new PeerFixture("");
-  private final Logger logger = (Logger) LoggerFactory.getLogger(PeerSupervisor.class);
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
-
-  @BeforeEach
-  void captureLog() {
-    log.start();
-    logger.setLevel(Level.WARN);
-    logger.addAppender(log);
-  }
+  @AutoClose private final CapturedLog log = CapturedLog.warningsOf(PeerSupervisor.class);
 
   @AfterEach
   void stop() {
-    logger.detachAppender(log);
-    logger.setLevel(null);
     peers.close();
   }
 
@@ -82,17 +70,17 @@ class DualStackTest {
   @Test
   void ip4WildcardOnAnIp6OnlyHostCausesAWarning() {
     start("", LOOPBACK_4, GLOBAL_6);
-    assertThat(log.list).noneMatch(line -> line.getFormattedMessage().contains(WARNING));
+    assertThat(log.events()).noneMatch(line -> line.getFormattedMessage().contains(WARNING));
 
     start("kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/0\"]", LOOPBACK_4, GLOBAL_6);
-    assertThat(log.list).anyMatch(line -> line.getFormattedMessage().contains(WARNING));
+    assertThat(log.events()).anyMatch(line -> line.getFormattedMessage().contains(WARNING));
   }
 
   @Test
   void openPeerWarningNamesAGlobalIp6Address() {
     start("", LOOPBACK_4, GLOBAL_6);
 
-    assertThat(log.list)
+    assertThat(log.events())
         .extracting(ILoggingEvent::getFormattedMessage)
         .anyMatch(line -> line.contains("may join, read and publish") && line.contains(GLOBAL_6));
   }
@@ -105,7 +93,7 @@ class DualStackTest {
             PeerConfig.parse(ConfigFactory.parseString(settings)),
             (identity, network, keys) -> new TransportFactory.Transports(List.of(host), null),
             List.of());
-    return PeerFixture.await(PeerSupervisor.start(peers.system, peer).toCompletableFuture());
+    return Wait.value(PeerSupervisor.start(peers.system, peer).toCompletableFuture());
   }
 
   /** A transport that binds only the IP versions of its interfaces, and opens no socket. */

@@ -3,6 +3,7 @@ package io.kaiku.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.testing.Keys;
@@ -38,7 +39,7 @@ class GracefulShutdownTest {
   void stop() {
     stalled.countDown();
     peers.close();
-    PeerFixture.await(shortLinger.close().toCompletableFuture());
+    Wait.value(shortLinger.close().toCompletableFuture());
   }
 
   @Test
@@ -49,18 +50,17 @@ class GracefulShutdownTest {
     PeerFixture.connect(alice, bob);
     List<Substream> substreams = new ArrayList<>();
     for (int i = 0; i < SUBSTREAMS; i++) {
-      substreams.add(
-          PeerFixture.await(alice.swarm().open(bob.id(), List.of(SINK)).toCompletableFuture()));
+      substreams.add(Wait.value(alice.swarm().open(bob.id(), List.of(SINK)).toCompletableFuture()));
     }
     substreams.forEach(GracefulShutdownTest::write);
-    substreams.forEach(substream -> PeerFixture.await(substream.closed().toCompletableFuture()));
+    substreams.forEach(substream -> Wait.value(substream.closed().toCompletableFuture()));
 
     var stopped = alice.stop().toCompletableFuture();
     var unused = bob.tools().alarms().in(200, stalled::countDown);
 
-    PeerFixture.await(stopped);
+    Wait.value(stopped);
     for (int i = 0; i < SUBSTREAMS; i++) {
-      assertThat(PeerFixture.await(received.poll(20, TimeUnit.SECONDS))).isEqualTo(BYTES);
+      assertThat(Wait.value(received.poll(20, TimeUnit.SECONDS))).isEqualTo(BYTES);
     }
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -15,7 +16,6 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.testing.ChatModule;
-import io.kaiku.node.testing.Eventually;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PeerFixture;
 import io.kaiku.node.testing.TextStream;
@@ -47,7 +47,6 @@ class PeerSupervisorTest {
 
   private final PeerFixture peers =
       new PeerFixture("kaiku.node { identify-timeout = 50ms, restart.max-backoff = 1s }");
-  private final Eventually eventually = new Eventually(peers.system);
   private final ChatModule aliceChat = new ChatModule();
   private final ChatModule bobChat = new ChatModule();
 
@@ -79,7 +78,7 @@ class PeerSupervisorTest {
     PeerHandle bob = peers.start(Keys.of(2), new IdleModule(), bobChat);
     PeerFixture.connect(alice, bob);
 
-    eventually.holds(
+    Wait.untilAsserted(
         () -> {
           PeerState seen = alice.swarm().peer(bob.id()).orElseThrow();
           assertThat(seen.protocols()).contains(ChatModule.ID);
@@ -169,8 +168,8 @@ class PeerSupervisorTest {
             .mapToObj(i -> alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture())
             .toList();
 
-    Connection first = PeerFixture.await(dials.getFirst());
-    assertThat(dials).allSatisfy(dial -> assertThat(PeerFixture.await(dial)).isSameAs(first));
+    Connection first = Wait.value(dials.getFirst());
+    assertThat(dials).allSatisfy(dial -> assertThat(Wait.value(dial)).isSameAs(first));
     assertThat(alice.swarm().peer(bob.id()).orElseThrow().connections()).hasSize(1);
   }
 
@@ -200,15 +199,15 @@ class PeerSupervisorTest {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     PeerFixture.connect(alice, bob);
-    eventually.holds(() -> assertThat(bob.swarm().peers()).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(bob.swarm().peers()).hasSize(1));
     Connection connection = bob.swarm().peers().getFirst().connections().getFirst();
 
     alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.PROTOCOL_VIOLATION, "a test"));
 
-    var closed = PeerFixture.await(connection.closed().toCompletableFuture());
+    var closed = Wait.value(connection.closed().toCompletableFuture());
     assertThat(closed.code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(closed.byRemote()).isTrue();
-    eventually.holds(() -> assertThat(alice.swarm().peers()).isEmpty());
+    Wait.untilAsserted(() -> assertThat(alice.swarm().peers()).isEmpty());
   }
 
   @Test
@@ -227,7 +226,7 @@ class PeerSupervisorTest {
     Multiaddr taken = alice.self().listenAddresses().getFirst();
     PeerHandle probe = peers.start(Keys.of(2), "/ip4/127.0.0.1/tcp/0", peers.transports);
     Multiaddr free = probe.self().listenAddresses().getFirst();
-    PeerFixture.await(probe.stop().toCompletableFuture());
+    Wait.value(probe.stop().toCompletableFuture());
     PeerConfig both = PeerConfig.load().withListen(List.of(free, taken));
     PeerSettings settings = new PeerSettings(Keys.of(3), both, peers.transports, List.of());
 
@@ -239,7 +238,7 @@ class PeerSupervisorTest {
   @Test
   void aPeerCannotBeStartedWhenItsSystemHasEnded() {
     peers.system.terminate();
-    PeerFixture.await(peers.system.getWhenTerminated().toCompletableFuture());
+    Wait.value(peers.system.getWhenTerminated().toCompletableFuture());
 
     assertThat(failure(peers.starting(Keys.of(1), "/memory/0")))
         .hasMessageContaining("the ActorSystem peers has ended");
@@ -248,7 +247,7 @@ class PeerSupervisorTest {
   @Test
   void operationsOfAStoppedPeerFailImmediately() {
     PeerHandle alice = peers.start(Keys.of(1));
-    PeerFixture.await(alice.stop().toCompletableFuture());
+    Wait.value(alice.stop().toCompletableFuture());
 
     assertThat(alice.peerstore().ask((store, nowMs) -> "known").toCompletableFuture())
         .isCompletedExceptionally();
@@ -260,7 +259,7 @@ class PeerSupervisorTest {
   void timerFiresImmediatelyAfterTheSystemHasTerminated() {
     PeerHandle alice = peers.start(Keys.of(1));
     peers.system.terminate();
-    PeerFixture.await(peers.system.getWhenTerminated().toCompletableFuture());
+    Wait.value(peers.system.getWhenTerminated().toCompletableFuture());
     CompletableFuture<String> fired = new CompletableFuture<>();
 
     alice.tools().alarms().in(60_000, () -> fired.complete("at once"));
@@ -277,10 +276,10 @@ class PeerSupervisorTest {
     Connection connection = bob.swarm().peers().getFirst().connections().getFirst();
     alice.protocol(aliceChat).tell(new ChatModule.Send(bob.id(), "last words"));
 
-    PeerFixture.await(alice.stop().toCompletableFuture());
+    Wait.value(alice.stop().toCompletableFuture());
 
     expect(bobChat, name(1) + ": last words", "down " + name(1));
-    assertThat(PeerFixture.await(connection.closed().toCompletableFuture()).code())
+    assertThat(Wait.value(connection.closed().toCompletableFuture()).code())
         .isEqualTo(ErrorCode.SHUTDOWN);
     assertThat(failure(alice.swarm().dial(PeerFixture.address(bob)))).isInstanceOf(Exception.class);
   }
@@ -310,9 +309,9 @@ class PeerSupervisorTest {
     }
 
     assertThat(connection.closed().toCompletableFuture()).isNotDone();
-    eventually.holds(() -> assertThat(echoOnce(alice, bob)).isEqualTo("again"));
-    eventually.holds(() -> assertThat(PeerFixture.await(dial(alice, carol))).isNotNull());
-    eventually.holds(
+    Wait.untilAsserted(() -> assertThat(echoOnce(alice, bob)).isEqualTo("again"));
+    Wait.untilAsserted(() -> assertThat(Wait.value(dial(alice, carol))).isNotNull());
+    Wait.untilAsserted(
         () -> assertThat(aliceChat.log.poll(1, TimeUnit.MILLISECONDS)).isEqualTo("up " + name(3)));
   }
 
@@ -336,7 +335,7 @@ class PeerSupervisorTest {
     IntStream.range(0, 5_000)
         .forEach(i -> alice.protocol(aliceChat).tell(new ChatModule.StartTimer(0, "ring " + i)));
 
-    eventually.holds(
+    Wait.untilAsserted(
         () ->
             assertThat(aliceChat.log)
                 .filteredOn(entry -> entry.startsWith("fired ring"))
@@ -360,13 +359,13 @@ class PeerSupervisorTest {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     PeerFixture.connect(alice, bob);
-    eventually.holds(() -> assertThat(bob.swarm().peers()).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(bob.swarm().peers()).hasSize(1));
 
     child(alice, "").tell(PoisonPill.getInstance(), ActorRef.noSender());
 
-    assertThatThrownBy(() -> PeerFixture.await(alice.stopped().toCompletableFuture()))
+    assertThatThrownBy(() -> Wait.value(alice.stopped().toCompletableFuture()))
         .hasMessageContaining("unexpectedly");
-    eventually.holds(() -> assertThat(bob.swarm().peers()).isEmpty());
+    Wait.untilAsserted(() -> assertThat(bob.swarm().peers()).isEmpty());
   }
 
   @Test
@@ -376,9 +375,9 @@ class PeerSupervisorTest {
       PeerFixture.connect(peer, many.getFirst());
     }
 
-    eventually.holds(() -> assertThat(many.getFirst().swarm().peers()).hasSize(9));
-    PeerFixture.await(many.getFirst().stop().toCompletableFuture());
-    eventually.holds(
+    Wait.untilAsserted(() -> assertThat(many.getFirst().swarm().peers()).hasSize(9));
+    Wait.value(many.getFirst().stop().toCompletableFuture());
+    Wait.untilAsserted(
         () -> assertThat(many.subList(1, 10)).allMatch(peer -> peer.swarm().peers().isEmpty()));
   }
 
@@ -400,7 +399,7 @@ class PeerSupervisorTest {
 
   private static TextStream open(PeerHandle from, PeerId to) {
     return new TextStream(
-        PeerFixture.await(from.swarm().open(to, List.of("/echo/1.0.0")).toCompletableFuture()));
+        Wait.value(from.swarm().open(to, List.of("/echo/1.0.0")).toCompletableFuture()));
   }
 
   private static String echoOnce(PeerHandle from, PeerHandle to) throws InterruptedException {
@@ -446,7 +445,7 @@ class PeerSupervisorTest {
 
   private static Throwable failure(CompletionStage<?> stage) {
     Throwable cause =
-        PeerFixture.await(
+        Wait.value(
             stage
                 .handle(
                     (value, failed) -> failed == null ? new AssertionError("it succeeded") : failed)

@@ -2,12 +2,12 @@ package io.kaiku.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
-import io.kaiku.node.testing.Eventually;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PeerFixture;
 import java.util.ArrayList;
@@ -35,7 +35,6 @@ class SwarmLifecycleTest {
           kaiku.swarm.connections { low = 3, high = 5, grace = 0s, prune-interval = 50ms }
           kaiku.swarm.limits.peer.connections.total = 2
           """);
-  private final Eventually eventually = new Eventually(peers.system);
 
   @AfterEach
   void stop() {
@@ -51,14 +50,15 @@ class SwarmLifecycleTest {
 
     alice.swarm().gate(gater -> gater.deny(bob.id()));
 
-    assertThat(PeerFixture.await(connection.closed().toCompletableFuture()).code())
+    assertThat(Wait.value(connection.closed().toCompletableFuture()).code())
         .isEqualTo(ErrorCode.GATED);
     assertThat(failure(alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture()))
         .isInstanceOf(SwarmException.DialFailed.class)
         .hasMessageContaining("kaiku.swarm.gater.deny-peers");
     CompletableFuture<Connection> other =
         bob.swarm().dial(PeerFixture.address(alice)).toCompletableFuture();
-    eventually.holds(() -> assertThat(other.isCompletedExceptionally() || closed(other)).isTrue());
+    Wait.untilAsserted(
+        () -> assertThat(other.isCompletedExceptionally() || closed(other)).isTrue());
     assertThat(alice.swarm().peers()).isEmpty();
   }
 
@@ -73,7 +73,7 @@ class SwarmLifecycleTest {
 
     PeerFixture.connect(hub, peers.start(Keys.of(6)));
 
-    eventually.holds(() -> assertThat(hub.swarm().peers()).hasSize(3));
+    Wait.untilAsserted(() -> assertThat(hub.swarm().peers()).hasSize(3));
     assertThat(hub.swarm().peer(others.get(0).id())).isPresent();
     assertThat(hub.swarm().peer(others.get(1).id())).isPresent();
     needed.close();
@@ -85,18 +85,18 @@ class SwarmLifecycleTest {
     PeerHandle bob = peers.start(Keys.of(2));
     for (int i = 0; i < 200; i++) {
       Connection connection =
-          PeerFixture.await(alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture());
+          Wait.value(alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture());
       alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "a test"));
-      PeerFixture.await(connection.closed().toCompletableFuture());
+      Wait.value(connection.closed().toCompletableFuture());
     }
 
-    eventually.holds(
+    Wait.untilAsserted(
         () -> {
           assertThat(alice.swarm().peers()).isEmpty();
           assertThat(bob.swarm().peers()).isEmpty();
         });
     var known = alice.peerstore().ask((store, nowMs) -> store.snapshot(nowMs).size());
-    assertThat(PeerFixture.await(known.toCompletableFuture())).isEqualTo(1);
+    assertThat(Wait.value(known.toCompletableFuture())).isEqualTo(1);
   }
 
   /**
@@ -117,14 +117,14 @@ class SwarmLifecycleTest {
     }
 
     for (CompletableFuture<Connection> dial : dials) {
-      String outcome = PeerFixture.await(dial.handle((connection, cause) -> "completed"));
+      String outcome = Wait.value(dial.handle((connection, cause) -> "completed"));
       assertThat(outcome).isEqualTo("completed");
     }
     for (PeerHandle other : others) {
-      eventually.holds(
+      Wait.untilAsserted(
           () ->
               assertThat(
-                      PeerFixture.await(
+                      Wait.value(
                           alice.swarm().dial(PeerFixture.address(other)).toCompletableFuture()))
                   .isNotNull());
     }
@@ -142,7 +142,7 @@ class SwarmLifecycleTest {
 
   private static Throwable failure(CompletableFuture<?> stage) {
     Throwable cause =
-        PeerFixture.await(
+        Wait.value(
             stage.handle(
                 (value, failed) -> failed == null ? new AssertionError("it succeeded") : failed));
     return cause instanceof CompletionException && cause.getCause() != null

@@ -3,6 +3,7 @@ package io.kaiku.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
@@ -46,13 +47,13 @@ class SwarmRestartTest {
     CompletableFuture<List<Multiaddr>> bobLookup = names.nextLookup();
 
     var unused = dial(alice, "broken.test");
-    assertThatThrownBy(() -> PeerFixture.await(first)).hasMessageContaining("interrupted");
+    assertThatThrownBy(() -> Wait.value(first)).hasMessageContaining("interrupted");
     CompletableFuture<Connection> second = dial(alice, "carol.test");
     CompletableFuture<List<Multiaddr>> carolLookup = names.nextLookup();
     bobLookup.complete(bob.self().listenAddresses());
     carolLookup.complete(carol.self().listenAddresses());
 
-    PeerId reached = PeerFixture.await(second).remotePeer();
+    PeerId reached = Wait.value(second).remotePeer();
     assertThat(reached).isEqualTo(carol.id());
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.AnchoredClock;
 import io.kaiku.node.metrics.RateLimitedLog;
@@ -30,7 +31,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -80,7 +80,7 @@ class TrafficControlTest {
               throw new StackOverflowError();
             });
     for (Admission hook : hooks) {
-      assertThat(await(control("", hook, null).admit(REQUEST, tools)))
+      assertThat(Wait.value(control("", hook, null).admit(REQUEST, tools)))
           .isInstanceOfSatisfying(
               Refused.class,
               refused -> {
@@ -106,7 +106,7 @@ class TrafficControlTest {
     assertThat(nextReport())
         .extracting(usage -> usage.grant().label(), Usage::bytes, Usage::isFinal)
         .containsExactly("late", 0L, true);
-    assertThat(await(control.admit(REQUEST, tools))).isInstanceOf(Admitted.class);
+    assertThat(Wait.value(control.admit(REQUEST, tools))).isInstanceOf(Admitted.class);
   }
 
   @Test
@@ -118,7 +118,7 @@ class TrafficControlTest {
     Usage first = nextReport();
     lease.count(50, 1);
     advance(500);
-    await(control.stop());
+    Wait.value(control.stop());
     lease.count(1, 1);
     lease.close();
     assertThat(first).extracting(Usage::bytes, Usage::isFinal).containsExactly(100L, false);
@@ -165,12 +165,12 @@ class TrafficControlTest {
               reports.add(usage);
             });
     lease(control).close();
-    await(entered);
+    Wait.value(entered);
     for (int i = 0; i < UsageReporter.MAX_WAITING + 3; i++) {
       lease(control).close();
     }
     proceed.complete(null);
-    await(control.stop());
+    Wait.value(control.stop());
     assertThat(counts).containsEntry("traffic.report_dropped", 3L);
     assertThat(reports.size()).isEqualTo(1 + UsageReporter.MAX_WAITING);
   }
@@ -226,15 +226,11 @@ class TrafficControlTest {
   }
 
   private Lease lease(TrafficControl control) {
-    return ((Admitted) await(control.admit(REQUEST, tools))).lease();
+    return ((Admitted) Wait.value(control.admit(REQUEST, tools))).lease();
   }
 
   private Usage nextReport() throws InterruptedException {
     return Objects.requireNonNull(reports.poll(1, TimeUnit.MINUTES));
-  }
-
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(1, TimeUnit.MINUTES).join();
   }
 
   private Registration schedule(long delayMs, Runnable task) {

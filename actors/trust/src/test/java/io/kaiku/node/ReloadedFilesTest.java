@@ -5,11 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.storage.WatchedFile;
@@ -27,14 +26,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.slf4j.LoggerFactory;
 
 /** Damages each file that a setting of {@code kaiku.node} or {@code kaiku.trust} names. */
 @Isolated("It reconfigures a shared logger")
@@ -43,8 +41,9 @@ class ReloadedFilesTest {
 
   @TempDir private Path directory;
   private List<WatchedFile<?>> certificateFiles;
-  private final Logger logger = (Logger) LoggerFactory.getLogger(Membership.class);
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+
+  @AutoClose
+  private final CapturedLog log = new CapturedLog(Level.INFO, Membership.class.getName());
 
   static List<String> settings() {
     return ConfigFactory.defaultReference().getConfig("kaiku").entrySet().stream()
@@ -72,21 +71,10 @@ class ReloadedFilesTest {
   }
 
   @BeforeEach
-  void writeFilesAndCaptureLog() throws IOException {
+  void writeFiles() throws IOException {
     for (var file : contents.entrySet()) {
       Files.writeString(directory.resolve(file.getKey()), file.getValue());
     }
-    log.start();
-    logger.setLevel(Level.INFO);
-    logger.setAdditive(false);
-    logger.addAppender(log);
-  }
-
-  @AfterEach
-  void releaseLog() {
-    logger.detachAppender(log);
-    logger.setAdditive(true);
-    logger.setLevel(null);
   }
 
   @ParameterizedTest
@@ -114,7 +102,7 @@ class ReloadedFilesTest {
 
     assertThatThrownBy(() -> running.reload(certificateFiles))
         .hasMessage(catchThrowable(this::start).getMessage());
-    assertThat(log.list)
+    assertThat(log.events())
         .extracting(ILoggingEvent::getFormattedMessage)
         .hasSameElementsAs(
             settings().stream()
@@ -124,11 +112,11 @@ class ReloadedFilesTest {
   }
 
   private void assertPollsLog(Membership running, Path file, String message) {
-    log.list.clear();
+    log.clear();
     for (int i = 0; i < 4; i++) {
       var unused = running.poll(certificateFiles);
     }
-    assertThat(log.list).singleElement().asString().contains(message, file.toString());
+    assertThat(log.events()).singleElement().asString().contains(message, file.toString());
   }
 
   private Membership start() {

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
@@ -15,8 +16,6 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -356,11 +355,9 @@ class NodeCommandTest {
     var url = URI.create(node.await("admin").path("url").asText()).resolve("/metrics");
     assertThat(url.getHost()).isEqualTo("127.0.0.1");
     try (var client = HttpClient.newHttpClient()) {
+      Wait.untilAsserted(
+          () -> assertThat(get(client, url).body()).contains("kaiku_")); // Kamon's first tick
       var response = get(client, url);
-      while (!response.body().contains("kaiku_")) { // wait for Kamon's first tick
-        assertThat(new CountDownLatch(1).await(50, TimeUnit.MILLISECONDS)).isFalse();
-        response = get(client, url);
-      }
 
       assertThat(response.statusCode()).isEqualTo(200);
       assertThat(response.headers().firstValue("Content-Type"))

@@ -21,6 +21,7 @@ class ArchitectureTest {
   static final JavaClasses CLASSES =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+          .withImportOption(location -> !location.contains("-tests.jar"))
           .importPackages("io.kaiku");
 
   @TestFactory
@@ -87,6 +88,18 @@ class ArchitectureTest {
         .filter(call -> isWanted.test(call.getTargetOwner().getSimpleName() + "." + call.getName()))
         .map(call -> call.getOriginOwner().getSimpleName())
         .collect(Collectors.toSet());
+  }
+
+  /** The two exceptions are pairs of released types. */
+  @Test
+  void noTwoClassesShareAName() {
+    var names =
+        CLASSES.stream()
+            .filter(type -> type.isTopLevelClass() && !type.getPackageName().endsWith(".proto"))
+            .map(type -> type.getSimpleName())
+            .filter(name -> !List.of("package-info", "Registration", "Validator").contains(name));
+
+    assertThat(names).doesNotHaveDuplicates();
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.kaiku.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.Peer;
@@ -20,10 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -41,7 +39,8 @@ class ExamplesTest {
     try (EventBus eu = Orders.sell("eu", "127.0.0.1:0");
         EventBus us = Orders.sell("us", "127.0.0.1:0", address(eu.peer()))) {
       assertThat(us.id()).isNotEqualTo(eu.id());
-      awaitCondition(
+      Wait.until(
+          "the example has its result",
           () ->
               printed.toString(StandardCharsets.UTF_8).contains("us sold Order[id=42, cents=1999]")
                   && printed.toString(StandardCharsets.UTF_8).contains("received by 1 peer in eu"));
@@ -56,15 +55,16 @@ class ExamplesTest {
     Path received = directory.resolve("received");
     try (Peer receiver = Peer.builder().listen("127.0.0.1:0").startBlocking();
         Peer sender = Peer.builder().listen().startBlocking()) {
-      await(sender.connect(address(receiver)));
+      Wait.value(sender.connect(address(receiver)));
       Registration other = FileUpload.receive(receiver, receiver.id(), received);
-      assertThat(await(FileUpload.send(sender, receiver.id(), sent)).code())
+      assertThat(Wait.value(FileUpload.send(sender, receiver.id(), sent)).code())
           .isEqualTo(ErrorCode.GATED);
       other.close();
 
       var unused = FileUpload.receive(receiver, sender.id(), received);
-      assertThat(await(FileUpload.send(sender, receiver.id(), sent)).finished()).isTrue();
-      awaitCondition(() -> received.toFile().length() == "content".length());
+      assertThat(Wait.value(FileUpload.send(sender, receiver.id(), sent)).finished()).isTrue();
+      Wait.until(
+          "the example has its result", () -> received.toFile().length() == "content".length());
       assertThat(received).hasContent("content");
     }
   }
@@ -80,12 +80,13 @@ class ExamplesTest {
           subscriber
               .topic("readings", Codec.utf8())
               .subscribe(event -> received.complete(event.value()));
-      awaitCondition(() -> !standby.topic("readings").peers().peers().isEmpty());
+      Wait.until(
+          "the example has its result", () -> !standby.topic("readings").peers().peers().isEmpty());
 
-      var published = await(Sensors.publishReading(address(relay), address(standby)));
+      var published = Wait.value(Sensors.publishReading(address(relay), address(standby)));
 
       assertThat(published.received()).containsExactly(standby.id().toString());
-      assertThat(await(received)).isEqualTo("21.5");
+      assertThat(Wait.value(received)).isEqualTo("21.5");
     }
   }
 
@@ -96,7 +97,8 @@ class ExamplesTest {
     System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
     try (EventBus warehouse = Warehouse.start("127.0.0.1:0")) {
       Shop.main(new String[] {address(warehouse.peer())});
-      awaitCondition(
+      Wait.until(
+          "the example has its result",
           () -> printed.toString(StandardCharsets.UTF_8).contains("Order[id=42, cents=1999] from"));
     } finally {
       System.setOut(stdout);
@@ -114,16 +116,21 @@ class ExamplesTest {
       var unused = BusRecipes.subscribeWithGaps(orders, handled::add, () -> {});
       BusRecipes.subscribeWithRetries(orders, handled::add);
       var unvalidated = publisher.topic("orders", Codec.json(BusRecipes.Order.class));
-      await(unvalidated.ready());
-      await(unvalidated.publish(new BusRecipes.Order("free", 0)));
-      await(publisher.topic("orders", Codec.utf8()).publish("not JSON"));
+      Wait.value(unvalidated.ready());
+      Wait.value(unvalidated.publish(new BusRecipes.Order("free", 0)));
+      Wait.value(publisher.topic("orders", Codec.utf8()).publish("not JSON"));
 
       // The source subscribes asynchronously, and so may miss the first orders.
-      awaitCondition(
-          () -> await(BusRecipes.publish(publisher)) && firstLine.toCompletableFuture().isDone());
-      awaitCondition(() -> plain.counts().delivered() > 0 && handled.size() >= 3);
+      Wait.until(
+          "the example has its result",
+          () ->
+              Wait.value(BusRecipes.publish(publisher))
+                  && firstLine.toCompletableFuture().isDone());
+      Wait.until(
+          "the example has its result",
+          () -> plain.counts().delivered() > 0 && handled.size() >= 3);
 
-      assertThat(await(firstLine)).isEqualTo("order 42");
+      assertThat(Wait.value(firstLine)).isEqualTo("order 42");
       assertThat(handled).containsOnly(new BusRecipes.Order("42", 1_999));
     }
   }
@@ -137,7 +144,7 @@ class ExamplesTest {
           BusRecipes.publishAndConsumeWithMeta(
               orders, new BusRecipes.Order("42", 1), (key, order) -> shipped.complete(key));
 
-      assertThat(await(shipped)).isEqualTo("42");
+      assertThat(Wait.value(shipped)).isEqualTo("42");
     }
   }
 
@@ -181,7 +188,7 @@ class ExamplesTest {
   void registryLocatesAPeer() {
     try (Peer server = Echo.serve("127.0.0.1:0");
         Peer client = PeerRecipes.startWithRegistry(id -> server.addresses())) {
-      assertThat(await(client.connect(server.id()))).isEqualTo(server.id());
+      assertThat(Wait.value(client.connect(server.id()))).isEqualTo(server.id());
     }
   }
 
@@ -189,11 +196,13 @@ class ExamplesTest {
   void dhtStoresValuesAndProviders() {
     try (Peer first = PeerRecipes.startDhtServer("127.0.0.1:0");
         Peer second = PeerRecipes.startDhtServer("127.0.0.1:0", address(first))) {
-      assertThat(await(PeerRecipes.putAndGet(second.dht()))).contains(Bytes.utf8("good morning"));
+      assertThat(Wait.value(PeerRecipes.putAndGet(second.dht())))
+          .contains(Bytes.utf8("good morning"));
       // The DHT does not acknowledge provider records, so the first lookup may be too early.
-      awaitCondition(
+      Wait.until(
+          "the example has its result",
           () ->
-              await(PeerRecipes.provideAndFind(second, first)).stream()
+              Wait.value(PeerRecipes.provideAndFind(second, first)).stream()
                   .anyMatch(provider -> provider.peer().equals(second.id())));
     }
   }
@@ -202,7 +211,7 @@ class ExamplesTest {
   void echoReturnsItsInput() {
     try (Peer server = Echo.serve("127.0.0.1:0");
         Peer client = Peer.builder().listen().startBlocking()) {
-      String echoed = await(Echo.call(client, server.addresses().getFirst(), "hello"));
+      String echoed = Wait.value(Echo.call(client, server.addresses().getFirst(), "hello"));
 
       assertThat(echoed).isEqualTo("hello");
     }
@@ -214,7 +223,7 @@ class ExamplesTest {
         Peer follower = Peer.builder().listen().startBlocking()) {
       LiveLoad.show(server);
       List<String> loads =
-          await(
+          Wait.value(
               LiveLoad.follow(follower, server.addresses().getFirst())
                   .take(3)
                   .runWith(Sink.seq(), follower.system()));
@@ -232,11 +241,12 @@ class ExamplesTest {
             EventBus.builder().listen("127.0.0.1:0").seeds(address(eu.peer())).startBlocking();
         var subscription = reader.subscribe(us, "ticks")) {
       for (int i = 0; i < 100; i++) {
-        await(eu.topic("ticks", Codec.utf8()).publish("tick " + i));
+        Wait.value(eu.topic("ticks", Codec.utf8()).publish("tick " + i));
       }
-      awaitCondition(() -> subscription.counts().offered() == 100);
+      Wait.until("the example has its result", () -> subscription.counts().offered() == 100);
       permits.release(100);
-      awaitCondition(() -> reader.read.get() + reader.missed.get() == 100);
+      Wait.until(
+          "the example has its result", () -> reader.read.get() + reader.missed.get() == 100);
 
       assertThat(reader.missed.get()).isGreaterThanOrEqualTo(89);
     }
@@ -260,21 +270,22 @@ class ExamplesTest {
       var unused = DurableRecipes.stream(bus, orders, handle);
       Billing.subscribe(bus, 1_000);
       var reason = new CompletableFuture<String>();
-      await(
+      Wait.value(
           orders
               .deadLetters("billing")
               .start(dead -> reason.complete(dead.value().reason()))
               .ready());
 
-      await(orders.publish(order, Meta.key("acme")));
-      awaitCondition(
+      Wait.value(orders.publish(order, Meta.key("acme")));
+      Wait.until(
+          "the example has its result",
           () -> {
             DurableRecipes.skipBlockedEvents(orders, "acme");
             return reason.isDone() && handled.size() >= 6;
           });
 
       assertThat(handled).hasSize(6).containsOnly(order);
-      assertThat(await(reason)).contains("the order exceeds the limit");
+      assertThat(Wait.value(reason)).contains("the order exceeds the limit");
     }
   }
 
@@ -289,27 +300,5 @@ class ExamplesTest {
 
   private static String address(Peer peer) {
     return peer.addresses().getFirst().toString();
-  }
-
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(60, TimeUnit.SECONDS).join();
-  }
-
-  private static void awaitCondition(BooleanSupplier condition) {
-    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - endNanos).isNegative();
-      pause();
-    }
-  }
-
-  /** Pauses briefly between two checks of a condition. */
-  private static void pause() {
-    try {
-      boolean never = new CountDownLatch(1).await(1, TimeUnit.MILLISECONDS);
-      assert !never;
-    } catch (InterruptedException e) {
-      throw new AssertionError(e);
-    }
   }
 }

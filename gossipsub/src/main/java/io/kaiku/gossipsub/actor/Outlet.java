@@ -22,7 +22,7 @@ public final class Outlet {
   private final PubSub pubSub;
   private final Map<Long, GossipMessage> taken = new HashMap<>();
   private volatile Runnable wake = () -> {};
-  private volatile List<PeerId> relays = List.of();
+  private volatile List<PeerId> servers = List.of();
   private volatile String problem = "the uplink is starting";
 
   /** A signed message in its wire encoding, and the token (request id) of its publish. */
@@ -52,7 +52,8 @@ public final class Outlet {
   }
 
   /**
-   * Completes a publish that these relays have confirmed, or none if its topic has no subscriber.
+   * Completes a publish that these uplink servers have confirmed, or none if its topic has no
+   * subscriber.
    */
   public void complete(long token, List<PeerId> confirmedBy) {
     GossipMessage message = Objects.requireNonNull(taken.remove(token));
@@ -78,12 +79,12 @@ public final class Outlet {
   }
 
   /**
-   * Sets the relays that have accepted the uplink. They count as the peers of every topic.
+   * Sets the uplink servers that have accepted the uplink. They count as the peers of every topic.
    *
-   * @param status describes the state of all relays, for error messages
+   * @param status describes the state of all uplink servers, for error messages
    */
-  public void setRelays(List<PeerId> accepted, String status) {
-    relays = List.copyOf(accepted);
+  public void setServers(List<PeerId> accepted, String status) {
+    servers = List.copyOf(accepted);
     problem = status;
     pubSub.watchers.watchedTopics().forEach(topic -> pubSub.watchers.update(stateOf(topic)));
   }
@@ -94,12 +95,12 @@ public final class Outlet {
   }
 
   TopicState stateOf(String topic) {
-    return new TopicState(topic, false, relays, List.of(), List.of());
+    return new TopicState(topic, false, servers, List.of(), List.of());
   }
 
   String describe(int wanted) {
-    return relays.size()
-        + " relays have accepted the uplink, of "
+    return servers.size()
+        + " uplink servers have accepted the uplink, of "
         + wanted
         + " wanted ("
         + problem

@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.actor;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
@@ -16,8 +17,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -67,13 +66,13 @@ final class GossipsubCluster implements AutoCloseable {
         PeerConfig.parse(NODE).withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0")));
     PeerSettings settings =
         new PeerSettings(Identity.ed25519(seed), config, transports, List.of(modules));
-    PeerHandle handle = await(PeerSupervisor.start(system, settings));
+    PeerHandle handle = Wait.value(PeerSupervisor.start(system, settings));
     peers.add(handle);
     return handle;
   }
 
   static void connect(PeerHandle from, PeerHandle to) {
-    await(from.swarm().dial(to.self().listenAddresses().getFirst().withPeerId(to.id())));
+    Wait.value(from.swarm().dial(to.self().listenAddresses().getFirst().withPeerId(to.id())));
   }
 
   /** Sends a raw message, such as {@code Kill}, to the router's actor. */
@@ -81,10 +80,6 @@ final class GossipsubCluster implements AutoCloseable {
     Adapter.toClassic(system)
         .actorSelection("/system/kaiku-" + peer.id() + "-*/gossipsub")
         .tell(message, ActorRef.noSender());
-  }
-
-  static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
   }
 
   /** Returns as soon as the assertion holds. */
@@ -102,10 +97,10 @@ final class GossipsubCluster implements AutoCloseable {
   @Override
   public void close() {
     for (PeerHandle peer : peers) {
-      await(peer.stop());
+      Wait.value(peer.stop());
     }
     system.terminate();
-    await(system.getWhenTerminated());
-    await(transports.close());
+    Wait.value(system.getWhenTerminated());
+    Wait.value(transports.close());
   }
 }

@@ -1,6 +1,5 @@
 package io.kaiku.gossipsub.actor;
 
-import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +9,7 @@ import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.protocol.Registration;
 import java.util.ArrayList;
@@ -42,11 +42,11 @@ class GossipsubModuleTest {
   }
 
   private static PublishResult publish(Node peer, String topic, String text) {
-    return await(peer.pubSub().publish(topic, Bytes.utf8(text), MAX_BLOCK_MS));
+    return Wait.value(peer.pubSub().publish(topic, Bytes.utf8(text), MAX_BLOCK_MS));
   }
 
   private static TopicState awaitMesh(Node peer, String topic, int size) {
-    return await(peer.pubSub().ready(topic, size, 20_000));
+    return Wait.value(peer.pubSub().ready(topic, size, 20_000));
   }
 
   /** Returns the message ids, which for one author sort by sequence number. */
@@ -112,7 +112,7 @@ class GossipsubModuleTest {
     GossipsubCluster.connect(bob.handle(), alice.handle());
 
     for (var result : early) {
-      assertThat(await(result).acknowledged()).containsExactly(bob.handle().id());
+      assertThat(Wait.value(result).acknowledged()).containsExactly(bob.handle().id());
     }
     peers.eventually(() -> assertThat(collector.texts()).hasSize(20));
     assertThat(collector.texts()).first().isEqualTo("early 0");
@@ -135,7 +135,7 @@ class GossipsubModuleTest {
     Node carol = peers.start(3);
     subscribe(carol, "t");
     GossipsubCluster.connect(carol.handle(), pair[0].handle());
-    assertThat(await(result).acknowledged()).containsExactly(carol.handle().id());
+    assertThat(Wait.value(result).acknowledged()).containsExactly(carol.handle().id());
   }
 
   @Test
@@ -147,7 +147,7 @@ class GossipsubModuleTest {
     assertThat(published.acknowledged()).isEmpty();
     assertThat(published.sent()).isEmpty();
     peers.eventually(() -> assertThat(own.texts()).containsExactly("x"));
-    assertThatThrownBy(() -> await(alone.pubSub().ready("u", 1, 1)))
+    assertThatThrownBy(() -> Wait.value(alone.pubSub().ready("u", 1, 1)))
         .hasCauseInstanceOf(TimeoutException.class)
         .hasMessageContaining("not joined");
   }
@@ -163,7 +163,7 @@ class GossipsubModuleTest {
       var unused = pair[0].pubSub().publish("t", Bytes.utf8("m" + i), MAX_BLOCK_MS);
     }
 
-    await(pair[0].pubSub().drain());
+    Wait.value(pair[0].pubSub().drain());
 
     peers.eventually(() -> assertThat(atBob.texts()).hasSize(100));
     peers.eventually(() -> assertThat(atAlice.isComplete()).isTrue());
@@ -196,7 +196,7 @@ class GossipsubModuleTest {
                 .toCompletableFuture());
       }
       for (var result : during) {
-        assertThat(await(result).acknowledged()).isEmpty();
+        assertThat(Wait.value(result).acknowledged()).isEmpty();
       }
     }
     awaitMesh(pair[0], "t", 1);
@@ -233,11 +233,11 @@ class GossipsubModuleTest {
                   }
                 });
     peers.sendToRouter(alice.handle(), Kill.getInstance());
-    await(lost);
+    Wait.value(lost);
     watching.close();
     awaitMutualSubscriptions(alice, bob, topics);
 
-    await(bob.handle().stop());
+    Wait.value(bob.handle().stop());
     peers.eventually(() -> assertThat(alice.pubSub().state("many/9999").peers()).isEmpty());
     Node again = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> again.pubSub().join(topic, null));
@@ -370,14 +370,15 @@ class GossipsubModuleTest {
     var last =
         pair[0].pubSub().publish("t", Bytes.utf8("goodbye"), MAX_BLOCK_MS).toCompletableFuture();
     var neverReady = pair[0].pubSub().ready("t", 7, 20_000);
-    await(pair[0].handle().stop());
-    assertThat(await(last).acknowledged()).containsExactly(pair[1].handle().id());
+    Wait.value(pair[0].handle().stop());
+    assertThat(Wait.value(last).acknowledged()).containsExactly(pair[1].handle().id());
     peers.eventually(() -> assertThat(atBob.texts()).containsExactly("goodbye"));
     peers.eventually(() -> assertThat(atAlice.isComplete()).isTrue());
     peers.eventually(() -> assertThat(pair[1].pubSub().state("t").peers()).isEmpty());
     assertThatThrownBy(() -> publish(pair[0], "t", "too late"))
         .hasCauseInstanceOf(PublishException.Stopping.class);
-    assertThatThrownBy(() -> await(neverReady)).hasCauseInstanceOf(CancellationException.class);
+    assertThatThrownBy(() -> Wait.value(neverReady))
+        .hasCauseInstanceOf(CancellationException.class);
     assertThatThrownBy(() -> awaitMesh(pair[0], "t", 1))
         .hasCauseInstanceOf(CancellationException.class);
     CollectingSink tooLate = subscribe(pair[0], "t");
@@ -391,7 +392,7 @@ class GossipsubModuleTest {
     pair[0].pubSub().join("t", null);
     pair[1].pubSub().join("t", null);
     awaitMesh(pair[0], "t", 1);
-    await(pair[1].handle().stop());
+    Wait.value(pair[1].handle().stop());
     Node again = peers.start(2);
     CollectingSink atAgain = subscribe(again, "t");
     GossipsubCluster.connect(again.handle(), pair[0].handle());
@@ -423,7 +424,7 @@ class GossipsubModuleTest {
     assertThatThrownBy(() -> pubSub.configure("t", TopicConfig.signed().withMaxDataBytes(2 << 20)))
         .hasMessageContaining("max-rpc-bytes");
     assertThatThrownBy(
-            () -> await(pubSub.publish("t", Bytes.wrap(new byte[1_050_000]), MAX_BLOCK_MS)))
+            () -> Wait.value(pubSub.publish("t", Bytes.wrap(new byte[1_050_000]), MAX_BLOCK_MS)))
         .hasCauseInstanceOf(PublishException.Rejected.class)
         .hasMessageContaining("max-data-bytes");
   }

@@ -1,12 +1,12 @@
 package io.kaiku.gossipsub.actor;
 
-import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static io.kaiku.gossipsub.actor.ResultDemand.IGNORED_RESULTS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.actor.GossipsubCluster.Node;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -68,20 +68,20 @@ class ResultDemandTest {
       peers.eventually(() -> assertThat(alice.pubSub().state("t").peers()).hasSize(1));
       BatchPublisher batches = alice.pubSub().batches();
       var codec = new RpcStreamCodec(alice.pubSub(), message -> false);
-      await(batches.publish("t", EVENT, Bytes.EMPTY, 0, false));
+      Wait.value(batches.publish("t", EVENT, Bytes.EMPTY, 0, false));
       assertThat(isAbsentAfterIgnoring(batches.demand, IGNORED_RESULTS)).isTrue();
 
       for (int i = 0; i < 20; i++) {
-        assertThat(await(batches.publish("t", EVENT, Bytes.EMPTY, 0, false)).acknowledged())
+        assertThat(Wait.value(batches.publish("t", EVENT, Bytes.EMPTY, 0, false)).acknowledged())
             .containsExactly(bob.handle().id());
       }
       assertThat(codec.ackIntervalMs()).isEqualTo(ResultDemand.ACK_INTERVAL_MS);
 
-      await(alice.pubSub().publish("t", EVENT.payload(), 0));
+      Wait.value(alice.pubSub().publish("t", EVENT.payload(), 0));
       assertThat(codec.ackIntervalMs()).as("after a plain message").isZero();
 
       assertThat(isAbsentAfterIgnoring(batches.demand, IGNORED_RESULTS)).isTrue();
-      await(batches.publishAlone("t", EVENT, false).result());
+      Wait.value(batches.publishAlone("t", EVENT, false).result());
       assertThat(codec.ackIntervalMs()).as("after an event with a result of its own").isZero();
     }
   }

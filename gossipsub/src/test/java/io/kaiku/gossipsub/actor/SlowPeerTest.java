@@ -1,6 +1,5 @@
 package io.kaiku.gossipsub.actor;
 
-import static io.kaiku.gossipsub.actor.GossipsubCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.actor.GossipsubCluster.Node;
@@ -8,6 +7,7 @@ import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
@@ -46,7 +46,7 @@ class SlowPeerTest {
     GossipsubCluster.connect(bob.handle(), alice.handle());
     GossipsubCluster.connect(mallory, alice.handle());
     subscribeOnly(mallory, alice.handle().id());
-    await(unread);
+    Wait.value(unread);
     peers.eventually(
         () ->
             assertThat(alice.pubSub().state("t").peers())
@@ -55,7 +55,7 @@ class SlowPeerTest {
     List<PublishResult> results = new ArrayList<>();
     for (int i = 0; i < MESSAGES; i++) {
       int expected = i + 1;
-      results.add(await(alice.pubSub().publish("t", Bytes.wrap(new byte[PAYLOAD]), 0)));
+      results.add(Wait.value(alice.pubSub().publish("t", Bytes.wrap(new byte[PAYLOAD]), 0)));
       peers.eventually(() -> assertThat(atBob.messages()).hasSize(expected));
     }
 
@@ -67,7 +67,7 @@ class SlowPeerTest {
   }
 
   private static void subscribeOnly(PeerHandle from, PeerId to) {
-    Substream substream = await(from.swarm().open(to, Gossipsub.PROTOCOLS));
+    Substream substream = Wait.value(from.swarm().open(to, Gossipsub.PROTOCOLS));
     substream.outbound().onSubscribe(new Unlimited());
     substream
         .outbound()

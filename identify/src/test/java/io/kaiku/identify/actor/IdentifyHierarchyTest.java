@@ -1,10 +1,10 @@
 package io.kaiku.identify.actor;
 
-import static io.kaiku.identify.actor.LoopbackPeers.await;
 import static io.kaiku.identify.actor.LoopbackPeers.connect;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.node.PeerHandle;
 import java.time.Duration;
 import java.util.Queue;
@@ -53,28 +53,28 @@ class IdentifyHierarchyTest {
           }
         });
     var resume = new CompletableFuture<Void>();
-    var pings = ping.ping(alice, bob.id(), 2, Duration.ZERO, result -> await(resume));
+    var pings = ping.ping(alice, bob.id(), 2, Duration.ZERO, result -> Wait.value(resume));
 
     connect(alice, bob);
-    await(crashed);
-    assertThat(await(identify.identify(alice, bob.id())).peer()).isEqualTo(bob.id());
+    Wait.value(crashed);
+    assertThat(Wait.value(identify.identify(alice, bob.id())).peer()).isEqualTo(bob.id());
 
     resume.complete(null);
-    await(pings); // a restart of ping would have failed it
+    Wait.value(pings); // a restart of ping would have failed it
   }
 
   @Test
   void crashOfPingFailsItsCallsAndLeavesIdentifyRunning() {
     connect(alice, bob);
-    await(identify.identify(alice, bob.id()));
+    Wait.value(identify.identify(alice, bob.id()));
     var identifyActor = alice.protocol(identify).current();
     var pings = ping.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
     peers.awaitAssert(() -> assertThat(results).hasSize(1));
 
     signal(alice.protocol(ping).current(), Kill.getInstance());
 
-    assertThatThrownBy(() -> await(pings)).hasMessageContaining("was stopped");
-    assertThat(await(identify.identify(alice, bob.id())).record())
+    assertThatThrownBy(() -> Wait.value(pings)).hasMessageContaining("was stopped");
+    assertThat(Wait.value(identify.identify(alice, bob.id())).record())
         .as("identify still remembers the last record, so this one is not new")
         .isNull();
     assertThat(alice.protocol(identify).current()).isSameAs(identifyActor);
@@ -87,7 +87,7 @@ class IdentifyHierarchyTest {
     signal(stopped, PoisonPill.getInstance());
     peers.kit().createTestProbe().expectTerminated(stopped, Duration.ofSeconds(20));
 
-    await(ping.ping(alice, bob.id(), 2, Duration.ZERO, results::add));
+    Wait.value(ping.ping(alice, bob.id(), 2, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(2).hasOnlyElementsOfType(PingModule.Result.Pong.class);
   }

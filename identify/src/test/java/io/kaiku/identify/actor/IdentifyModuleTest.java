@@ -1,11 +1,11 @@
 package io.kaiku.identify.actor;
 
-import static io.kaiku.identify.actor.LoopbackPeers.await;
 import static io.kaiku.identify.actor.LoopbackPeers.connect;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.identify.core.Identify;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
@@ -42,7 +42,7 @@ class IdentifyModuleTest {
   }
 
   private PeerInfo peerInfo(PeerHandle peer, PeerHandle other) {
-    return await(peer.peerstore().ask((store, nowMs) -> store.info(other.id(), nowMs)))
+    return Wait.value(peer.peerstore().ask((store, nowMs) -> store.info(other.id(), nowMs)))
         .orElseThrow();
   }
 
@@ -73,11 +73,11 @@ class IdentifyModuleTest {
   void connectedPeerCanBeIdentifiedOnDemand() {
     var alice = peers.start(1, aliceModule);
     var bob = peers.start(2, bobModule);
-    assertThatThrownBy(() -> await(aliceModule.identify(alice, bob.id())))
+    assertThatThrownBy(() -> Wait.value(aliceModule.identify(alice, bob.id())))
         .hasCauseInstanceOf(IdentifyModule.FailedException.class)
         .hasMessageContaining("no connection");
     var connection = connect(alice, bob);
-    var identified = await(aliceModule.identify(alice, bob.id()));
+    var identified = Wait.value(aliceModule.identify(alice, bob.id()));
 
     assertThat(identified.addresses()).isEqualTo(bob.self().listenAddresses());
     assertThat(identified.message().publicKey())
@@ -97,7 +97,7 @@ class IdentifyModuleTest {
               .swarm()
               .dial(address)
               .thenCompose(connection -> aliceModule.identify(alice, bob.id()));
-      assertThat(await(identified).peer()).isEqualTo(bob.id());
+      assertThat(Wait.value(identified).peer()).isEqualTo(bob.id());
       alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "end of round"));
     }
   }
@@ -110,9 +110,9 @@ class IdentifyModuleTest {
     var unused = mallory.swarm().handle(List.of(Identify.ID), query::complete);
     connect(alice, mallory);
     var response = aliceModule.identify(alice, mallory.id());
-    await(query).connection().close(ErrorCode.NO_ERROR, "enough");
+    Wait.value(query).connection().close(ErrorCode.NO_ERROR, "enough");
 
-    assertThatThrownBy(() -> await(response))
+    assertThatThrownBy(() -> Wait.value(response))
         .as("fails without waiting for the timeout")
         .hasCauseInstanceOf(IdentifyModule.FailedException.class)
         .hasMessageNotContaining(" ms");
@@ -131,7 +131,7 @@ class IdentifyModuleTest {
     var unused = mallory.swarm().handle(List.of(Identify.ID), substream -> {});
     connect(alice, mallory);
 
-    assertThatThrownBy(() -> await(shortTimeout.identify(alice, mallory.id())))
+    assertThatThrownBy(() -> Wait.value(shortTimeout.identify(alice, mallory.id())))
         .hasCauseInstanceOf(IdentifyModule.FailedException.class)
         .hasMessageContaining("00 ms");
   }
@@ -161,7 +161,7 @@ class IdentifyModuleTest {
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
     peers.kit().createTestProbe().expectTerminated(killed);
 
-    assertThat(await(aliceModule.identify(alice, bob.id())).message().agentVersion())
+    assertThat(Wait.value(aliceModule.identify(alice, bob.id())).message().agentVersion())
         .matches(AGENT_VERSION);
     assertThat(alice.swarm().peer(bob.id()).orElseThrow().connections()).hasSize(1);
   }
@@ -209,7 +209,7 @@ class IdentifyModuleTest {
     var unused = mallory.swarm().handle(List.of(Identify.ID), responder);
     connect(alice, mallory);
 
-    assertThatThrownBy(() -> await(aliceModule.identify(alice, mallory.id())))
+    assertThatThrownBy(() -> Wait.value(aliceModule.identify(alice, mallory.id())))
         .hasCauseInstanceOf(IdentifyModule.FailedException.class);
     assertThat(alice.swarm().peer(mallory.id()).orElseThrow().identified()).isFalse();
     connect(alice, bob);
@@ -221,13 +221,13 @@ class IdentifyModuleTest {
     var alice = peers.start(1, aliceModule);
     var mallory = peers.start(3);
     var connection = connect(mallory, alice);
-    var good = new RawStream(await(connection.open(List.of(Identify.PUSH))));
+    var good = new RawStream(Wait.value(connection.open(List.of(Identify.PUSH))));
     good.write(Varint.delimited(Bytes.fromHex("1a022f61"))).closeWrite();
 
     peers.awaitPeer(alice, mallory.id(), state -> state.protocols().contains("/a"));
-    var bad = new RawStream(await(connection.open(List.of(Identify.PUSH))));
+    var bad = new RawStream(Wait.value(connection.open(List.of(Identify.PUSH))));
     bad.write(Varint.delimited(Bytes.fromHex("0a05"))).closeWrite();
-    assertThat(await(bad.substream().closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+    assertThat(Wait.value(bad.substream().closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(alice.swarm().peer(mallory.id()).orElseThrow().protocols()).contains("/a");
   }
 
@@ -235,10 +235,10 @@ class IdentifyModuleTest {
   void resetsAQueryStreamThatCarriesData() {
     var alice = peers.start(1, aliceModule);
     var mallory = peers.start(3);
-    var query = new RawStream(await(connect(mallory, alice).open(List.of(Identify.ID))));
+    var query = new RawStream(Wait.value(connect(mallory, alice).open(List.of(Identify.ID))));
     query.write(Bytes.wrap(new byte[100_000]));
 
-    assertThat(await(query.substream().closed()).code())
+    assertThat(Wait.value(query.substream().closed()).code())
         .isIn(ErrorCode.PROTOCOL_VIOLATION, ErrorCode.NO_ERROR);
   }
 
@@ -246,7 +246,7 @@ class IdentifyModuleTest {
   void failsAtOnceAfterTheLocalPeerStopped() {
     var alice = peers.start(1, aliceModule);
     var bob = peers.start(2, bobModule);
-    await(alice.stop());
+    Wait.value(alice.stop());
 
     assertThat(aliceModule.identify(alice, bob.id()).toCompletableFuture())
         .as("fails without waiting for the timeout")
@@ -287,7 +287,7 @@ class IdentifyModuleTest {
     connect(alice, mallory);
     peers.awaitPeer(alice, mallory.id(), PeerState::identified);
 
-    assertThat(await(aliceModule.identify(alice, mallory.id())).message().observedAddress())
+    assertThat(Wait.value(aliceModule.identify(alice, mallory.id())).message().observedAddress())
         .isEqualTo(observed);
     assertThat(alice.self().advertisedAddresses())
         .doesNotContain(observed)

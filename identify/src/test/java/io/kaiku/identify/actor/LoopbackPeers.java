@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
@@ -24,8 +25,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.assertj.core.api.Condition;
@@ -60,18 +59,14 @@ final class LoopbackPeers implements AutoCloseable {
                 new TransportFactory.Transports(
                     List.of(netty.tcp(identity, network, keys)), netty.resolver()),
             List.of(modules));
-    var peer = await(PeerSupervisor.start(kit.system(), settings));
+    var peer = Wait.value(PeerSupervisor.start(kit.system(), settings));
     peers.add(peer);
     return peer;
   }
 
   static Connection connect(PeerHandle from, PeerHandle to) {
     var address = to.self().listenAddresses().getFirst().withPeerId(to.id());
-    return await(from.swarm().dial(address));
-  }
-
-  static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+    return Wait.value(from.swarm().dial(address));
   }
 
   /** Waits until {@code peer}'s view of {@code other} meets the condition. */
@@ -104,9 +99,9 @@ final class LoopbackPeers implements AutoCloseable {
   @Override
   public void close() {
     for (PeerHandle peer : peers) {
-      await(peer.stop());
+      Wait.value(peer.stop());
     }
     kit.shutdownTestKit();
-    await(netty.close());
+    Wait.value(netty.close());
   }
 }

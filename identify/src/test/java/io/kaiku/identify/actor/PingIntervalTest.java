@@ -1,9 +1,9 @@
 package io.kaiku.identify.actor;
 
-import static io.kaiku.identify.actor.LoopbackPeers.await;
 import static io.kaiku.identify.actor.LoopbackPeers.connect;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.identify.actor.PingModule.Result;
 import java.time.Duration;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -33,7 +33,7 @@ class PingIntervalTest {
       var alice = peers.start(1, module);
       var bob = peers.start(2, new PingModule(PingSettings.load()));
       connect(alice, bob);
-      await(module.ping(alice, bob.id(), count, interval, results::add));
+      Wait.value(module.ping(alice, bob.id(), count, interval, results::add));
     }
 
     assertThat(results).hasSize(count).allMatch(result -> result instanceof Result.Pong);

@@ -1,11 +1,11 @@
 package io.kaiku.identify.actor;
 
-import static io.kaiku.identify.actor.LoopbackPeers.await;
 import static io.kaiku.identify.actor.LoopbackPeers.connect;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.identify.actor.PingModule.Result;
 import io.kaiku.identify.core.Ping;
 import io.kaiku.kernel.bytes.Bytes;
@@ -43,7 +43,7 @@ class PingModuleTest {
   }
 
   private static RawStream open(PeerHandle from, PeerHandle to) {
-    return new RawStream(await(connect(from, to).open(List.of(Ping.PROTOCOL))));
+    return new RawStream(Wait.value(connect(from, to).open(List.of(Ping.PROTOCOL))));
   }
 
   @Test
@@ -51,7 +51,7 @@ class PingModuleTest {
     var alice = peers.start(1, aliceModule);
     var bob = peers.start(2, bobModule);
     connect(alice, bob);
-    await(aliceModule.ping(alice, bob.id(), 5, Duration.ZERO, results::add));
+    Wait.value(aliceModule.ping(alice, bob.id(), 5, Duration.ZERO, results::add));
 
     assertThat(results)
         .hasSize(5)
@@ -68,12 +68,12 @@ class PingModuleTest {
     var bob = peers.start(2, bobModule);
     var raw = open(alice, bob);
     raw.write(bytes(32));
-    assertThat(await(raw.readAtLeast(32))).isEqualTo(bytes(32));
+    assertThat(Wait.value(raw.readAtLeast(32))).isEqualTo(bytes(32));
     raw.write(bytes(20)).write(bytes(32 * 100 + 12));
-    assertThat(await(raw.readAtLeast(32 * 102)).size()).isEqualTo(32 * 102);
+    assertThat(Wait.value(raw.readAtLeast(32 * 102)).size()).isEqualTo(32 * 102);
     raw.closeWrite();
 
-    assertThat(await(raw.readToEnd()).size()).isEqualTo(32 * 102);
+    assertThat(Wait.value(raw.readToEnd()).size()).isEqualTo(32 * 102);
   }
 
   @Test
@@ -84,7 +84,7 @@ class PingModuleTest {
       var raw = open(alice, bob);
       raw.write(bytes(size)).closeWrite();
 
-      assertThat(await(raw.substream().closed()).code())
+      assertThat(Wait.value(raw.substream().closed()).code())
           .as("%d bytes", size)
           .isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     }
@@ -96,14 +96,14 @@ class PingModuleTest {
     var bob = peers.start(2, bobModule);
     var first = open(alice, bob);
     var second = open(alice, bob);
-    assertThat(await(first.write(bytes(32)).readAtLeast(32))).isEqualTo(bytes(32));
-    assertThat(await(second.write(bytes(32)).readAtLeast(32))).isEqualTo(bytes(32));
+    assertThat(Wait.value(first.write(bytes(32)).readAtLeast(32))).isEqualTo(bytes(32));
+    assertThat(Wait.value(second.write(bytes(32)).readAtLeast(32))).isEqualTo(bytes(32));
     for (int i = 0; i < 62; i++) {
       assertThat(outcomeOfAnotherStream(connect(alice, bob))).contains("RESOURCE_LIMIT_EXCEEDED");
     }
-    assertThat(await(first.write(bytes(32)).readAtLeast(64)).size()).isEqualTo(64);
+    assertThat(Wait.value(first.write(bytes(32)).readAtLeast(64)).size()).isEqualTo(64);
 
-    await(first.closeWrite().readToEnd());
+    Wait.value(first.closeWrite().readToEnd());
     peers.awaitAssert(
         () -> assertThat(outcomeOfAnotherStream(connect(alice, bob))).isEqualTo("answered"));
   }
@@ -113,7 +113,7 @@ class PingModuleTest {
    * negotiation.
    */
   private static String outcomeOfAnotherStream(Connection connection) {
-    return await(
+    return Wait.value(
         connection
             .open(List.of(Ping.PROTOCOL))
             .thenCompose(
@@ -143,7 +143,7 @@ class PingModuleTest {
                   new RawStream(substream).write(bytes(32));
                 });
     connect(alice, mallory);
-    await(aliceModule.ping(alice, mallory.id(), 3, Duration.ZERO, results::add));
+    Wait.value(aliceModule.ping(alice, mallory.id(), 3, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(3).allMatch(result -> result instanceof Result.Failed);
     assertThat(opened).hasValue(3);
@@ -165,7 +165,7 @@ class PingModuleTest {
                   echoOnce(substream);
                 });
     connect(alice, bob);
-    await(aliceModule.ping(alice, bob.id(), 3, Duration.ZERO, results::add));
+    Wait.value(aliceModule.ping(alice, bob.id(), 3, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(3).allMatch(result -> result instanceof Result.Pong);
     assertThat(opened).hasValue(3);
@@ -193,7 +193,7 @@ class PingModuleTest {
     Consumer<Substream> silent = RawStream::new;
     var unused = bob.swarm().handle(List.of(Ping.PROTOCOL), silent);
     connect(alice, bob);
-    await(shortTimeout.ping(alice, bob.id(), 2, Duration.ZERO, results::add));
+    Wait.value(shortTimeout.ping(alice, bob.id(), 2, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(2);
     assertThat(results.peek())
@@ -206,8 +206,8 @@ class PingModuleTest {
   void aPeerThatCannotBeReachedFailsEveryPing() {
     var alice = peers.start(1, aliceModule);
     var stopped = peers.start(2);
-    await(stopped.stop());
-    await(aliceModule.ping(alice, stopped.id(), 2, Duration.ZERO, results::add));
+    Wait.value(stopped.stop());
+    Wait.value(aliceModule.ping(alice, stopped.id(), 2, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(2).allMatch(result -> result instanceof Result.Failed);
   }
@@ -218,7 +218,7 @@ class PingModuleTest {
     var bob = peers.start(2);
     connect(alice, bob);
 
-    await(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
+    Wait.value(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
 
     assertThat(results).hasSize(1).allMatch(result -> result instanceof Result.Failed);
   }
@@ -232,7 +232,7 @@ class PingModuleTest {
         IntStream.range(0, 100)
             .mapToObj(i -> aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add))
             .toList()) {
-      await(request);
+      Wait.value(request);
     }
 
     assertThat(results).hasSize(100).allMatch(result -> result instanceof Result.Pong);
@@ -249,7 +249,7 @@ class PingModuleTest {
 
     first.toCompletableFuture().cancel(true);
 
-    await(second);
+    Wait.value(second);
     assertThat(results).hasSize(2).allMatch(result -> result instanceof Result.Pong);
   }
 
@@ -266,7 +266,7 @@ class PingModuleTest {
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
 
     for (var request : List.of(first, second)) {
-      assertThatThrownBy(() -> await(request)).hasMessageContaining("was stopped");
+      assertThatThrownBy(() -> Wait.value(request)).hasMessageContaining("was stopped");
     }
   }
 
@@ -274,10 +274,10 @@ class PingModuleTest {
   void failsAfterTheLocalPeerStopped() {
     var alice = peers.start(1, aliceModule);
     var bob = peers.start(2, bobModule);
-    await(alice.stop());
+    Wait.value(alice.stop());
 
     assertThatThrownBy(
-            () -> await(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add)))
+            () -> Wait.value(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add)))
         .hasMessageContaining("was stopped");
   }
 
@@ -298,8 +298,8 @@ class PingModuleTest {
             });
     var healthy = aliceModule.ping(alice, bob.id(), 2, Duration.ZERO, results::add);
 
-    assertThatThrownBy(() -> await(broken)).hasMessageContaining("a bug of the caller");
-    await(healthy);
+    assertThatThrownBy(() -> Wait.value(broken)).hasMessageContaining("a bug of the caller");
+    Wait.value(healthy);
     assertThat(results).hasSize(2).allMatch(result -> result instanceof Result.Pong);
     assertThat(alice.protocol(aliceModule).current()).isSameAs(actor);
   }
@@ -314,7 +314,7 @@ class PingModuleTest {
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
     peers.kit().createTestProbe().expectTerminated(killed);
 
-    await(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
+    Wait.value(aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add));
     assertThat(results).hasSize(1).allMatch(result -> result instanceof Result.Pong);
   }
 
@@ -329,7 +329,7 @@ class PingModuleTest {
     var bob = peers.start(2, shortIdle);
     var raw = open(alice, bob);
 
-    assertThat(await(raw.substream().closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
+    assertThat(Wait.value(raw.substream().closed()).code()).isEqualTo(ErrorCode.NO_ERROR);
   }
 
   @Test

@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
-import ch.qos.logback.core.read.ListAppender;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
@@ -23,7 +21,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -33,7 +30,6 @@ import org.apache.kafka.common.Uuid;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** Runs both directions against a real broker. */
 @Tag("system")
@@ -341,19 +337,8 @@ class KafkaBridgeTest extends BridgeFixture {
     kafka.create(name, 1, Map.of());
     String module =
         "org.apache.kafka.common.security.plain.PlainLoginModule required username=u password=";
-    var root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
-    var log = new ListAppender<ILoggingEvent>();
-    log.start();
-    List<Logger> loggers =
-        Stream.of("org.apache.kafka", "io.kaiku.kafka")
-            .map(root.getLoggerContext()::getLogger)
-            .toList();
-    for (Logger logger : loggers) {
-      logger.setLevel(Level.DEBUG);
-      logger.setAdditive(false);
-      logger.addAppender(log);
-    }
-    try {
+    var log = new CapturedLog(Level.DEBUG, "org.apache.kafka", "io.kaiku.kafka");
+    try (log) {
       KafkaBridgeBuilder builder =
           bridge(keeper)
               .properties(
@@ -382,22 +367,13 @@ class KafkaBridgeTest extends BridgeFixture {
             .hasMessageNotContaining("hunter2")
             .hasNoCause();
       }
-    } finally {
-      for (Logger logger : loggers) {
-        logger.setLevel(null);
-        logger.setAdditive(true);
-        logger.detachAppender(log);
-      }
     }
-    synchronized (log) {
-      assertThat(log.list)
-          .map(
-              line ->
-                  line.getFormattedMessage()
-                      + ThrowableProxyUtil.asString(line.getThrowableProxy()))
-          .anyMatch(line -> line.contains("sasl.jaas.config = [hidden]"))
-          .noneMatch(line -> line.contains("hunter2"));
-    }
+    assertThat(log.events())
+        .map(
+            line ->
+                line.getFormattedMessage() + ThrowableProxyUtil.asString(line.getThrowableProxy()))
+        .anyMatch(line -> line.contains("sasl.jaas.config = [hidden]"))
+        .noneMatch(line -> line.contains("hunter2"));
   }
 
   @Test

@@ -6,41 +6,25 @@ import static org.apache.kafka.common.acl.AclOperation.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.streams.bus.EventBus;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.resource.ResourceType;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
-import org.slf4j.LoggerFactory;
 
 /** A topic with one partition on one broker with {@link ManagedLimits}, and Kaiku's warnings. */
 abstract class OneBrokerFixture extends TopicFixture {
   static KafkaBroker kafka;
 
-  final Queue<String> warnings = new ConcurrentLinkedQueue<>();
+  @AutoClose final CapturedLog log = new CapturedLog(Level.WARN, "io.kaiku");
   @TempDir Path directory;
-
-  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku");
-  private final AppenderBase<ILoggingEvent> appender =
-      new AppenderBase<>() {
-        @Override
-        protected void append(ILoggingEvent event) {
-          warnings.add(event.getFormattedMessage());
-        }
-      };
 
   @BeforeAll
   static void startBroker(@TempDir Path data) throws IOException {
@@ -54,21 +38,6 @@ abstract class OneBrokerFixture extends TopicFixture {
   @AfterAll
   static void stopBroker() {
     kafka.close();
-  }
-
-  @BeforeEach
-  void captureWarnings() {
-    appender.start();
-    logger.addAppender(appender);
-    logger.setLevel(Level.WARN);
-    logger.setAdditive(false);
-  }
-
-  @AfterEach
-  void restoreLogger() {
-    logger.detachAppender(appender);
-    logger.setLevel(null);
-    logger.setAdditive(true);
   }
 
   @Override
@@ -100,11 +69,11 @@ abstract class OneBrokerFixture extends TopicFixture {
   }
 
   final boolean hasWarned(String... parts) {
-    return warnings.stream().anyMatch(line -> Stream.of(parts).allMatch(line::contains));
+    return log.hasLine(parts);
   }
 
   final void assertWarned(String... parts) {
-    assertThat(hasWarned(parts)).as("%s in %s", List.of(parts), warnings).isTrue();
+    assertThat(hasWarned(parts)).as("%s in %s", List.of(parts), log.lines()).isTrue();
   }
 
   final OffsetAndMetadata commitOf(String subscription) {

@@ -258,7 +258,7 @@ public final class Leaf implements AutoCloseable {
   /** Tries a task with each uplink server until it succeeds, and otherwise adds one failure. */
   private void run(String name, Task task, List<IOException> failures)
       throws InterruptedIOException {
-    List<UplinkAddress> servers = new ArrayList<>(reading.gateways());
+    List<UplinkAddress> servers = new ArrayList<>(reading.servers());
     UplinkAddress first = preferred.get(name);
     if (first != null) {
       servers.remove(first);

@@ -29,7 +29,7 @@ public final class LeafBuilder {
 
   final Path directory;
   final Map<String, Leaf.Handler> handlers = new LinkedHashMap<>();
-  List<UplinkAddress> gateways = List.of();
+  List<UplinkAddress> servers = List.of();
   String network = "";
   @Nullable Path networkKeyFile;
   long timeoutMs = 30_000;
@@ -57,7 +57,7 @@ public final class LeafBuilder {
         parsed.stream().map(UplinkAddress::id).distinct().count() == parsed.size(),
         "two uplink servers have the same PeerId; use a DNS name for an uplink server with several"
             + " addresses");
-    gateways = parsed;
+    servers = parsed;
     return this;
   }
 
@@ -155,7 +155,7 @@ public final class LeafBuilder {
    * @throws IllegalStateException if no uplink server is set
    */
   public Leaf open() throws IOException {
-    if (gateways.isEmpty()) {
+    if (servers.isEmpty()) {
       throw new IllegalStateException("a leaf needs an uplink server; call gateways(address)");
     }
     Disk disk = LeafDirectory.lock(directory);

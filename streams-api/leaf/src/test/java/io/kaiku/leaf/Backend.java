@@ -1,6 +1,7 @@
 package io.kaiku.leaf;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.bus.EventBus;
@@ -10,7 +11,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -55,16 +55,12 @@ final class Backend implements AutoCloseable {
     return peer.addresses().getFirst().withPeerId(peer.id()).toString();
   }
 
-  static <T> T done(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(1, TimeUnit.MINUTES).join();
-  }
-
   /** Subscribes, and waits until the router has joined the topic. */
   static BlockingQueue<String> subscribe(Peer peer, String topic) {
     var inbox = new LinkedBlockingQueue<String>();
     var unused =
         EventBus.of(peer).topic(topic, Codec.utf8()).subscribe(event -> inbox.add(event.value()));
-    done(peer.topic(topic).ready(0, MINUTE));
+    Wait.value(peer.topic(topic).ready(0, MINUTE));
     return inbox;
   }
 
@@ -87,6 +83,6 @@ final class Backend implements AutoCloseable {
 
   @Override
   public void close() {
-    peers.stream().map(Peer::stop).toList().forEach(Backend::done);
+    peers.stream().map(Peer::stop).toList().forEach(Wait::value);
   }
 }

@@ -1,12 +1,12 @@
 package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
-import static io.kaiku.leaf.Backend.done;
 import static io.kaiku.leaf.Backend.leaf;
 import static io.kaiku.leaf.Backend.server;
 import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.bus.DurableTopic;
@@ -57,7 +57,7 @@ class DeviceDeliveryTest {
 
   private static List<String> replay(Peer peer) {
     List<String> events = new CopyOnWriteArrayList<>();
-    done(
+    Wait.value(
         topicAt(peer)
             .durable()
             .replay(Start.beginning())
@@ -91,7 +91,7 @@ class DeviceDeliveryTest {
       leaf.publish(TOPIC, "boiler", "21.5");
       leaf.publish(TOPIC, "22.0");
       leaf.sync();
-      done(topicAt(device).publish("7", Meta.key("pump")));
+      Wait.value(topicAt(device).publish("7", Meta.key("pump")));
       expected = List.of(leaf.id() + " boiler 21.5", leaf.id() + "  22.0", device.id() + " pump 7");
     }
     var unused =
@@ -129,9 +129,10 @@ class DeviceDeliveryTest {
     DurableTopic<String> probe = topicAt(first).durable();
     // The window has passed when an ID is stored for the second time.
     for (int stored = 0; stored < 2; ) {
-      stored += done(probe.publish("probe", Meta.none().eventId("probe"))).duplicate() ? 0 : 1;
+      stored +=
+          Wait.value(probe.publish("probe", Meta.none().eventId("probe"))).duplicate() ? 0 : 1;
     }
-    done(first.stop());
+    Wait.value(first.stop());
     for (int number = 1; number <= 3; number++) {
       Files.write(outbox.resolve("" + number), files.get(number - 1));
     }
@@ -153,9 +154,9 @@ class DeviceDeliveryTest {
     Peer device = device(relay, keeper);
     var results =
         IntStream.range(0, 200).mapToObj(number -> topicAt(device).publish("" + number)).toList();
-    done(results.get(20));
-    done(relay.stop());
-    results.forEach(Backend::done);
+    Wait.value(results.get(20));
+    Wait.value(relay.stop());
+    results.forEach(Wait::value);
 
     assertThat(replay(keeper))
         .containsExactlyInAnyOrderElementsOf(
@@ -172,7 +173,7 @@ class DeviceDeliveryTest {
       if (besideASubscriber) {
         var unused = topicAt(worker).subscribe(event -> authors.add(event.from()));
       }
-      done(
+      Wait.value(
           topicAt(worker)
               .consumer()
               .group("workers")
@@ -180,13 +181,13 @@ class DeviceDeliveryTest {
               .ready());
     }
     Peer server = backend.start(server().seeds(address(first), address(second)));
-    done(server.topic(TOPIC).ready(2, Backend.MINUTE));
+    Wait.value(server.topic(TOPIC).ready(2, Backend.MINUTE));
     Peer device = device(server);
     List<String> expected = new ArrayList<>();
     try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
       for (int number = 0; number < 20; number++) {
         leaf.publish(TOPIC, "k" + number, "" + number);
-        done(topicAt(device).publish("" + number));
+        Wait.value(topicAt(device).publish("" + number));
         expected.addAll(
             List.of(leaf.id() + " k" + number + " " + number, device.id() + "  " + number));
       }
@@ -207,11 +208,12 @@ class DeviceDeliveryTest {
             .consumer()
             .subject("eu.*")
             .start(event -> inbox.add(describe(event) + event.headers().get("unit")));
-    done(relay.topic(TOPIC).ready(0, Backend.MINUTE));
+    Wait.value(relay.topic(TOPIC).ready(0, Backend.MINUTE));
     Peer device = device(relay);
 
-    done(topicAt(device).publish("70", Meta.none().subject("us.heat")));
-    done(topicAt(device).publish("21", Meta.key("boiler").subject("eu.heat").header("unit", "C")));
+    Wait.value(topicAt(device).publish("70", Meta.none().subject("us.heat")));
+    Wait.value(
+        topicAt(device).publish("21", Meta.key("boiler").subject("eu.heat").header("unit", "C")));
 
     assertThat(take(inbox, 1)).containsExactly(device.id() + " boiler 21C");
   }
@@ -228,10 +230,10 @@ class DeviceDeliveryTest {
                     "streams.topics.readings.publishers = " + List.of(relay.id(), listed.id())));
     var unused =
         topicAt(service).consumer().group("workers").start(event -> inbox.add(event.value()));
-    done(relay.topic(TOPIC).ready(1, Backend.MINUTE));
+    Wait.value(relay.topic(TOPIC).ready(1, Backend.MINUTE));
 
-    done(topicAt(device(relay)).publish("unlisted", Meta.key("boiler")));
-    done(topicAt(listed).publish("listed", Meta.key("boiler")));
+    Wait.value(topicAt(device(relay)).publish("unlisted", Meta.key("boiler")));
+    Wait.value(topicAt(listed).publish("listed", Meta.key("boiler")));
 
     assertThat(take(inbox, 1)).containsExactly("listed");
   }
@@ -261,13 +263,14 @@ class DeviceDeliveryTest {
     Peer keeper = backend.start(orderedKeeper());
     Peer device = device(keeper);
     DurableTopic<String> topic = topicAt(keeper).durable();
-    done(topicAt(device).publish("21"));
-    done(
+    Wait.value(topicAt(device).publish("21"));
+    Wait.value(
         topic
             .replay(Start.beginning())
             .forEach(
                 event ->
-                    done(topic.publish("99", Meta.none().headers(event.headers()).eventId("")))));
+                    Wait.value(
+                        topic.publish("99", Meta.none().headers(event.headers()).eventId("")))));
 
     assertThat(replay(keeper)).containsExactly(device.id() + "  21", keeper.id() + "  99");
   }

@@ -1,7 +1,6 @@
 package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
-import static io.kaiku.leaf.Backend.done;
 import static io.kaiku.leaf.Backend.keeper;
 import static io.kaiku.leaf.Backend.leaf;
 import static io.kaiku.leaf.Backend.server;
@@ -10,6 +9,7 @@ import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
@@ -72,8 +72,8 @@ class LeafConfirmationTest {
   void aServerRemembersAKeeperThatHasStopped() throws IOException {
     Peer server = backend.start(server());
     Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC).seeds(address(server)));
-    done(topicAt(server).durable().status());
-    done(keeper.stop());
+    Wait.value(topicAt(server).durable().status());
+    Wait.value(keeper.stop());
     var unused = subscribe(server, TOPIC);
 
     assertEventStays(server, keeper.id().toString());
@@ -88,7 +88,7 @@ class LeafConfirmationTest {
     Peer server =
         backend.start(server().config("streams.topics.readings.publishers = [\"" + leaf + "\"]"));
     var unused = topicAt(server).consumer().group("workers").start(message -> {});
-    done(server.topic(TOPIC).ready(0, Backend.MINUTE));
+    Wait.value(server.topic(TOPIC).ready(0, Backend.MINUTE));
 
     assertEventStays(server, "the relay may not publish it");
   }
@@ -97,7 +97,7 @@ class LeafConfirmationTest {
   void aListedServerCannotStoreTheEventOfAnUnlistedLeaf() throws IOException {
     Peer server =
         backend.start(server().keepOrdered().config(Backend.storeIn(directory.resolve("store"))));
-    done(
+    Wait.value(
         EventBus.of(server)
             .catalogue()
             .declare(TopicDefinition.of(TOPIC).withPublishers(Set.of(server.id()))));
@@ -105,7 +105,7 @@ class LeafConfirmationTest {
     assertEventStays(server, "the relay does not list");
 
     try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
-      done(
+      Wait.value(
           EventBus.of(server)
               .catalogue()
               .change(TOPIC, topic -> topic.withPublishers(Set.of(server.id(), leaf.id()))));

@@ -1,7 +1,6 @@
 package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
-import static io.kaiku.leaf.Backend.done;
 import static io.kaiku.leaf.Backend.leaf;
 import static io.kaiku.leaf.Backend.server;
 import static io.kaiku.leaf.Backend.subscribe;
@@ -9,6 +8,7 @@ import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.node.traffic.Grant;
 import io.kaiku.streams.Keys;
@@ -49,7 +49,7 @@ class LeafPublishTest {
     }
     Peer service = backend.start(Backend.peer().seeds(address(server)));
     BlockingQueue<String> inbox = subscribe(service, TOPIC);
-    done(server.topic(TOPIC).ready(1, Backend.MINUTE));
+    Wait.value(server.topic(TOPIC).ready(1, Backend.MINUTE));
 
     try (Leaf leaf = leaf(directory, server).open()) {
       assertThatIOException()

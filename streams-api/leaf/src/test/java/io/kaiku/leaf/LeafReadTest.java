@@ -1,13 +1,13 @@
 package io.kaiku.leaf;
 
 import static io.kaiku.leaf.Backend.address;
-import static io.kaiku.leaf.Backend.done;
 import static io.kaiku.leaf.Backend.keeper;
 import static io.kaiku.leaf.Backend.leaf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.Peer;
@@ -98,8 +98,8 @@ class LeafReadTest {
       leaf.sync();
       for (String text : List.of("open", "open", "close", "close")) {
         Meta meta = Meta.none().eventId(text);
-        done(bus.topic(TOPIC, Codec.utf8()).durable().publish(text, meta));
-        done(bus.postbox("notes", Codec.utf8()).send(leaf.id().toString(), text, meta));
+        Wait.value(bus.topic(TOPIC, Codec.utf8()).durable().publish(text, meta));
+        Wait.value(bus.postbox("notes", Codec.utf8()).send(leaf.id().toString(), text, meta));
       }
       leaf.sync();
       leaf.sync();
@@ -126,7 +126,7 @@ class LeafReadTest {
     try (Leaf leaf = leaf(home(), server).postbox("notes", reply).open()) {
       self.set(leaf);
       leaf.sync();
-      done(
+      Wait.value(
           EventBus.of(server)
               .postbox("notes", Codec.utf8())
               .send(leaf.id().toString(), "open", Meta.key("valve").header("Until", "noon")));
@@ -226,7 +226,7 @@ class LeafReadTest {
   private static List<String> store(Peer publisher, int from, int to) {
     DurableTopic<String> topic = EventBus.of(publisher).topic(TOPIC, Codec.utf8()).durable();
     List<String> events = IntStream.range(from, to).mapToObj(String::valueOf).toList();
-    events.stream().map(topic::publish).toList().forEach(Backend::done);
+    events.stream().map(topic::publish).toList().forEach(Wait::value);
     return events;
   }
 }

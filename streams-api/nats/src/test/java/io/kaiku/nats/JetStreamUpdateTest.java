@@ -3,11 +3,9 @@ package io.kaiku.nats;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicCatalogue;
@@ -17,10 +15,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** Tests that an update of a stream or a consumer changes what it names, and nothing else. */
 class JetStreamUpdateTest extends StreamFixture {
@@ -115,22 +111,8 @@ class JetStreamUpdateTest extends StreamFixture {
   @Test
   void ignoredOptionsCauseOneWarningHoweverOftenTheyAreSent() throws Exception {
     client = connect(gateway("b")); // The first has already warned.
-    Wait.until(
-        "SLF4J is initialised", () -> LoggerFactory.getLogger("io.kaiku.nats") instanceof Logger);
-    var logger = (Logger) LoggerFactory.getLogger("io.kaiku.nats");
-    List<String> lines = new CopyOnWriteArrayList<>();
-    var appender =
-        new AppenderBase<ILoggingEvent>() {
-          @Override
-          protected void append(ILoggingEvent event) {
-            lines.add(event.getFormattedMessage());
-          }
-        };
-    appender.start();
-    logger.addAppender(appender);
-    logger.setAdditive(false);
-    logger.setLevel(Level.WARN);
-    try {
+    var log = new CapturedLog(Level.WARN, "io.kaiku.nats");
+    try (log) {
       call(
           "STREAM.CREATE.warned",
           json(
@@ -146,12 +128,8 @@ class JetStreamUpdateTest extends StreamFixture {
                 "{'config': {'durable_name': 'warned', 'ack_policy': 'explicit', 'opt_start_seq':"
                     + " 5}}"));
       }
-    } finally {
-      logger.setLevel(null);
-      logger.setAdditive(true);
-      logger.detachAppender(appender);
     }
-    assertThat(lines)
+    assertThat(log.lines())
         .filteredOn(line -> line.contains("warned") || line.contains("compression"))
         .containsExactly(
             "the gateway ignores the stream options [compression]",

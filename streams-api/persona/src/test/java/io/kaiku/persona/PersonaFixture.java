@@ -1,5 +1,6 @@
 package io.kaiku.persona;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -11,7 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -86,10 +86,8 @@ final class PersonaFixture implements AutoCloseable {
   }
 
   /** Waits until a callee has set up its calls, which can be later than their callers have. */
-  static void awaitSetups(Persona callee) throws InterruptedException {
-    while (callee.switchboard().isSettingUpCalls()) {
-      var unused = new CountDownLatch(1).await(1, TimeUnit.MILLISECONDS);
-    }
+  static void awaitSetups(Persona callee) {
+    Wait.until("the calls are set up", () -> !callee.switchboard().isSettingUpCalls());
   }
 
   /** Waits until a peer has no connection to another. */

@@ -3,34 +3,22 @@ package io.kaiku.persona;
 import static io.kaiku.persona.PersonaFixture.done;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.overlay.Overlay;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 @Isolated("SLF4J returns a substitute while another thread initialises it")
 class TransportPrivacyTest {
   @Test
   void aFixedPortIsReported() {
-    var logger = (Logger) LoggerFactory.getLogger(PersonaBuilder.class);
-    var log = new ListAppender<ILoggingEvent>();
-    log.start();
-    logger.setLevel(Level.WARN);
-    logger.addAppender(log);
-    try {
+    try (var log = CapturedLog.warningsOf(PersonaBuilder.class)) {
       Persona.builder().listen(PersonaFixture.LOOPBACK, "/ip4/127.0.0.1/udp/4001/quic-v1");
-    } finally {
-      logger.detachAppender(log);
-      logger.setLevel(null);
-    }
 
-    assertThat(log.list).singleElement().asString().contains("udp/4001", "use port 0");
+      assertThat(log.lines()).singleElement().asString().contains("udp/4001", "use port 0");
+    }
   }
 
   @Test

@@ -2,11 +2,10 @@ package io.kaiku.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.json.RoundingLog;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
 import java.util.ArrayList;
@@ -17,7 +16,6 @@ import kotlin.jvm.internal.DefaultConstructorMarker;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 /** Reads values that Jackson would change silently, with each mapper that Kaiku configures. */
@@ -134,18 +132,9 @@ class ChangedValuesTest {
   }
 
   private static List<String> warningsOf(Function<Class<?>, Codec<?>> codecs, String text) {
-    var logger = (Logger) LoggerFactory.getLogger("io.kaiku.json.RoundingLog");
-    var appender = new ListAppender<ILoggingEvent>();
-    appender.start();
-    logger.addAppender(appender);
-    try {
+    try (var log = CapturedLog.warningsOf(RoundingLog.class)) {
       var unused = codecs.apply(Numbers.class).decode(json(text));
-    } finally {
-      logger.detachAppender(appender);
+      return log.lines().stream().filter(line -> line.contains("Numbers")).toList();
     }
-    return appender.list.stream()
-        .map(ILoggingEvent::getFormattedMessage)
-        .filter(line -> line.contains("Numbers"))
-        .toList();
   }
 }

@@ -26,7 +26,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -225,13 +224,10 @@ class DurableListenerTest {
   }
 
   private static void awaitHealth(
-      ApplicationContext context, String status, DurableConsumers.State state)
-      throws InterruptedException {
+      ApplicationContext context, String status, DurableConsumers.State state) {
     HealthIndicator indicator = context.getBean(HealthIndicator.class);
-    for (int i = 0; i < 3_000 && !indicator.health().getStatus().getCode().equals(status); i++) {
-      assertThat(new CountDownLatch(1).await(10, TimeUnit.MILLISECONDS)).isFalse();
-    }
-    assertThat(indicator.health().getStatus().getCode()).isEqualTo(status);
+    Wait.untilAsserted(
+        () -> assertThat(indicator.health().getStatus().getCode()).isEqualTo(status));
     assertThat(indicator.health().getDetails())
         .containsEntry("subscriptions", Map.of("orders/audit", state));
   }

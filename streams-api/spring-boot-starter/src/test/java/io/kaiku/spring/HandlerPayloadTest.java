@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
@@ -14,7 +15,6 @@ import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.testkit.Inbox;
 import io.kaiku.testkit.TestNetwork;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -146,7 +146,7 @@ class HandlerPayloadTest {
 
   @Test
   void aListOfSubtypesReachesAListener() {
-    await(template.publishDurably("lists", CHANGES));
+    Wait.value(template.publishDurably("lists", CHANGES));
 
     assertThat(handlers.lists.take().value()).isEqualTo(CHANGES);
   }
@@ -155,7 +155,7 @@ class HandlerPayloadTest {
   void aListOfSubtypesReachesAResponderAndReturns() {
     for (String subject : List.of("reverse", "turn")) {
       assertThat(
-              await(
+              Wait.value(
                   template.request(
                       subject,
                       CHANGES,
@@ -184,7 +184,7 @@ class HandlerPayloadTest {
             "{'@type':'Noted','note':7}",
             "{'id':1,'@type':'Shipped'}",
             "{}")) {
-      await(template.publishDurably("changes", event.replace('\'', '"'), Meta.key("1")));
+      Wait.value(template.publishDurably("changes", event.replace('\'', '"'), Meta.key("1")));
     }
 
     assertThat(handlers.paid.take().value()).isEqualTo(CHANGES.getFirst());
@@ -200,13 +200,14 @@ class HandlerPayloadTest {
     Inbox<Bytes> wire = Inbox.of(network.bus("shop").topic("blobs", Codec.bytes()));
     for (String text : List.of("tea", "{\"id\":1}", "\"dGVh\"", "[1]", "")) {
       byte[] bytes = Bytes.utf8(text).toArray();
-      await(template.publish("blobs", bytes));
+      Wait.value(template.publish("blobs", bytes));
 
       assertThat(wire.take().value().utf8()).isEqualTo(text);
       assertThat(handlers.blobs.take().value()).isEqualTo(bytes);
-      assertThat(await(template.request("copy", bytes, byte[].class))).isEqualTo(bytes);
+      assertThat(Wait.value(template.request("copy", bytes, byte[].class))).isEqualTo(bytes);
     }
-    await(network.bus("shop").topic("blobs", Codec.json(byte[].class)).publish(new byte[] {1, 2}));
+    Wait.value(
+        network.bus("shop").topic("blobs", Codec.json(byte[].class)).publish(new byte[] {1, 2}));
     assertThat(handlers.blobs.take().value()).containsExactly(1, 2);
   }
 
@@ -223,7 +224,7 @@ class HandlerPayloadTest {
   @Test
   void aPlaceholderCanListSubjects() {
     for (String subject : List.of("none", "paid", "lost", "last", "last", "last")) {
-      await(template.publishDurably("texts", subject, Meta.key("1").subject(subject)));
+      Wait.value(template.publishDurably("texts", subject, Meta.key("1").subject(subject)));
     }
 
     assertThat(handlers.filtered.takeValues(3)).containsExactly("paid", "lost", "last");
@@ -232,7 +233,7 @@ class HandlerPayloadTest {
   @Test
   void anExpressionCanListTopics() {
     for (String topic : List.of("orders", "refunds")) {
-      await(template.publish(topic, topic));
+      Wait.value(template.publish(topic, topic));
 
       assertThat(handlers.live.take().value()).isEqualTo(topic);
     }
@@ -272,9 +273,5 @@ class HandlerPayloadTest {
         .singleElement()
         .asString()
         .contains("serves no interface");
-  }
-
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().join();
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
@@ -23,8 +24,6 @@ import io.micrometer.observation.transport.SenderContext;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.actuate.health.HealthIndicator;
@@ -193,11 +192,7 @@ class KaikuAutoConfigurationTest {
               assertThat(health.health().getStatus().getCode()).isEqualTo("OUT_OF_SERVICE");
 
               peer.connect(seed.peer().addresses().getFirst()).toCompletableFuture().join();
-              for (int i = 0;
-                  i < 3_000 && !health.health().getStatus().getCode().equals("UP");
-                  i++) {
-                assertThat(new CountDownLatch(1).await(10, TimeUnit.MILLISECONDS)).isFalse();
-              }
+              Wait.until("the bus is up", () -> health.health().getStatus().getCode().equals("UP"));
               assertThat(meters.get("kaiku.peers.connected").gauge().value()).isOne();
               peer.close();
               assertThat(health.health().getStatus().getCode()).isEqualTo("DOWN");

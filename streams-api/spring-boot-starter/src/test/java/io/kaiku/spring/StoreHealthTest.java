@@ -3,11 +3,9 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.postgres.PostgresServer;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import java.nio.file.Path;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,22 +31,16 @@ class StoreHealthTest {
 
                 server.kill();
                 var unused = context.getBean(KaikuTemplate.class).publishDurably("orders", "tea");
-                await("the store has failed", () -> bus.storeFailure().isPresent());
+                Wait.until("the store has failed", () -> bus.storeFailure().isPresent());
                 assertThat(indicator.health().getStatus()).isEqualTo(Status.DOWN);
                 assertThat(indicator.health().getDetails()).containsKey("storeFailure");
 
                 server.restart();
-                await("the keeper is up", () -> indicator.health().getStatus().equals(Status.UP));
+                Wait.until(
+                    "the keeper is up", () -> indicator.health().getStatus().equals(Status.UP));
               });
     } finally {
       server.stop();
     }
-  }
-
-  private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-    for (int i = 0; i < 6_000 && !condition.getAsBoolean(); i++) {
-      assertThat(new CountDownLatch(1).await(10, TimeUnit.MILLISECONDS)).isFalse();
-    }
-    assertThat(condition.getAsBoolean()).as(what).isTrue();
   }
 }

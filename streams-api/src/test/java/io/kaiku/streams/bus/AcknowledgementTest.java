@@ -3,10 +3,10 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Explicit acknowledgement, and the clearing of blocked events, against a lone keeper. */
 class AcknowledgementTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final Duration HOUR = Duration.ofHours(1);
 
   @TempDir private static Path directory;
@@ -47,11 +47,11 @@ class AcknowledgementTest {
   private static LogStatus.Subscription awaitStatus(
       String name, Predicate<LogStatus.Subscription> condition) {
     List<LogStatus.Subscription> found = new ArrayList<>();
-    Poll.until(
+    Wait.until(
         "the status of " + name,
         () ->
             found.addAll(
-                Poll.done(orders.status()).subscriptions().stream()
+                Wait.value(orders.status()).subscriptions().stream()
                     .filter(one -> one.name().equals(name))
                     .filter(condition)
                     .toList()));
@@ -60,7 +60,7 @@ class AcknowledgementTest {
 
   private static List<Message<DeadLetter>> lettersOf(String subscription) {
     List<Message<DeadLetter>> letters = new ArrayList<>();
-    Poll.done(
+    Wait.value(
         orders.deadLetters().replay(Start.beginning()).subject(subscription).forEach(letters::add));
     return letters;
   }
@@ -74,7 +74,7 @@ class AcknowledgementTest {
             .timeout(HOUR)
             .retry(5, Duration.ZERO)
             .startAcknowledging(received::add);
-    Poll.until("each key has a message", () -> received.size() == 10);
+    Wait.until("each key has a message", () -> received.size() == 10);
     List<AcknowledgeableMessage<Integer>> open = new ArrayList<>();
     received.drainTo(open);
     List<Predicate<AcknowledgeableMessage<Integer>>> actions =
@@ -99,7 +99,7 @@ class AcknowledgementTest {
         .containsExactly("invalid");
     var stopped = consumer.stop();
     open.forEach(AcknowledgeableMessage::release);
-    Poll.done(stopped);
+    Wait.value(stopped);
     assertThat(awaitStatus("manual", any -> true).lag()).isEqualTo(28);
   }
 
@@ -108,7 +108,7 @@ class AcknowledgementTest {
     // Unsettled messages are released after a part of this timeout.
     EventBus service = BUSES.start("eu", "streams.shutdown-timeout = 4m", keeper);
     var taken =
-        Poll.done(
+        Wait.value(
             Orders.of(service)
                 .consumer("stream")
                 .source()
@@ -161,9 +161,9 @@ class AcknowledgementTest {
         .hasToString(blocked.id() + " (key k8, 1 attempts: java.io.IOException: declined)");
     assertThat(blocked.consumer()).contains(status.members().getFirst().id());
 
-    assertThat(Poll.done(orders.skip("billing", blocked.id()))).isTrue();
+    assertThat(Wait.value(orders.skip("billing", blocked.id()))).isTrue();
     awaitStatus("billing", one -> one.lag() == 0);
-    assertThat(Poll.done(orders.skip("billing", blocked.id()))).isFalse();
+    assertThat(Wait.value(orders.skip("billing", blocked.id()))).isFalse();
     assertThat(Orders.failureOf(orders.skip("unknown", blocked.id())))
         .isInstanceOf(DurableException.NoSubscription.class);
     assertThat(Orders.failureOf(orders.skip("billing", "8")))
@@ -173,12 +173,12 @@ class AcknowledgementTest {
         .hasMessageContaining("PUBLISHER/EPOCH/SEQUENCE");
 
     List<Message<DeadLetter>> letters = lettersOf("billing");
-    assertThat(Poll.done(orders.deadLetterStates(letters))).containsExactly(DeadLetter.State.OPEN);
+    assertThat(Wait.value(orders.deadLetterStates(letters))).containsExactly(DeadLetter.State.OPEN);
     isFixed.set(true);
-    assertThat(Poll.done(orders.retryDeadLetters(letters)))
+    assertThat(Wait.value(orders.retryDeadLetters(letters)))
         .containsAnyOf(DeadLetter.State.RETRYING, DeadLetter.State.RESOLVED);
     awaitStatus("billing", one -> one.pendingRetries() == 0);
-    assertThat(Poll.done(orders.retryDeadLetters(letters)))
+    assertThat(Wait.value(orders.retryDeadLetters(letters)))
         .containsExactly(DeadLetter.State.RESOLVED);
     assertThat(handled).hasSize(30).doesNotHaveDuplicates().endsWith(18, 28, 8);
   }

@@ -2,9 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -15,9 +16,7 @@ import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.Kill;
 import org.apache.pekko.actor.PoisonPill;
-import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.BoundedSourceQueue;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -38,24 +37,23 @@ class ActorCrashTest {
   /** The echo substream never ends, so closing its server must not wait for it. */
   private static final String NO_FLUSH = "kaiku.node.shutdown.flush-timeout = 100ms";
 
-  private ActorSystem<Void> system;
+  private TestBuses network;
   private EventBus alice;
   private EventBus bob;
   private EventBus carol;
 
   @BeforeEach
   void start() {
-    system = ActorSystem.create(Behaviors.empty(), "restart");
-    alice = TestBuses.start(system, "eu", "");
-    bob = TestBuses.start(system, "us", NO_FLUSH, TestBuses.hostAndPort(alice));
-    carol =
-        TestBuses.start(system, "ap", "", TestBuses.hostAndPort(alice), TestBuses.hostAndPort(bob));
+    network = new TestBuses();
+    alice = network.onLoopback("eu", "");
+    bob = network.onLoopback("us", NO_FLUSH, TestBuses.hostAndPort(alice));
+    carol = network.onLoopback("ap", "", TestBuses.hostAndPort(alice), TestBuses.hostAndPort(bob));
   }
 
   @AfterEach
   void stop() {
     List.of(carol, bob, alice).forEach(EventBus::close);
-    system.terminate();
+    network.close();
   }
 
   @ParameterizedTest
@@ -79,7 +77,7 @@ class ActorCrashTest {
     topic(carol).subscribe(event -> atCarol.add(event.value()));
     bob.peer().handle("/test/echo", peer -> Flow.of(ByteString.class));
     for (EventBus each : List.of(alice, bob, carol)) {
-      Poll.done(topic(each).ready(2, Duration.ofSeconds(60)));
+      Wait.value(topic(each).ready(2, Duration.ofSeconds(60)));
     }
     Set<String> echoed = ConcurrentHashMap.newKeySet();
     Pair<BoundedSourceQueue<ByteString>, PeerSubstream> stream = echo(echoed);
@@ -88,25 +86,25 @@ class ActorCrashTest {
 
     for (Object poison : new Object[] {Kill.getInstance(), PoisonPill.getInstance()}) {
       int before = loop.published.get();
-      Poll.until("events flow", () -> loop.published.get() > before);
+      Wait.until("events flow", () -> loop.published.get() > before);
       kill(alice, victim, poison);
       int after = loop.published.get();
-      Poll.until(
+      Wait.until(
           "alice receives bob's events again",
           () -> atAlice.stream().anyMatch(event -> PublishLoop.number(event) > after));
       String text = "after " + poison;
-      Poll.done(topic(alice).publish(text));
-      Poll.until("the event " + text, () -> atBob.contains(text) && atCarol.contains(text));
+      Wait.value(topic(alice).publish(text));
+      Wait.until("the event " + text, () -> atBob.contains(text) && atCarol.contains(text));
       stream.first().offer(ByteString.fromString(text));
-      Poll.until("the bytes " + text, () -> echoed.contains(text));
+      Wait.until("the bytes " + text, () -> echoed.contains(text));
     }
     int published = loop.stop();
 
-    Poll.until(
+    Wait.until(
         "every event of bob at carol",
         () ->
             atCarol.stream().filter(event -> PublishLoop.number(event) >= 0).count() == published);
-    Poll.done(topic(alice).ready(2, Duration.ofSeconds(60)));
+    Wait.value(topic(alice).ready(2, Duration.ofSeconds(60)));
     assertThat(stream.second().closed().toCompletableFuture()).isNotDone();
     assertThat(alice.peer().stopped().toCompletableFuture()).isNotDone();
   }
@@ -146,7 +144,7 @@ class ActorCrashTest {
 
     private void run() {
       while (!stopped) {
-        Poll.done(topic.publish(PREFIX + published.get()));
+        Wait.value(topic.publish(PREFIX + published.get()));
         published.incrementAndGet();
       }
     }
@@ -166,18 +164,18 @@ class ActorCrashTest {
                           return NotUsed.getInstance();
                         }))
             .toMat(Sink.foreach(chunk -> echoed.add(chunk.utf8String())), Keep.left())
-            .run(system);
-    return Pair.create(queue, Poll.done(substream));
+            .run(network.system());
+    return Pair.create(queue, Wait.value(substream));
   }
 
   private void kill(EventBus bus, String actor, Object poison) {
     var selection =
-        Adapter.toClassic(system)
+        Adapter.toClassic(network.system())
             .actorSelection("/system/kaiku-" + bus.peer().id() + "-*/" + actor);
-    Poll.until(
+    Wait.until(
         "the actor " + actor + " runs",
         () ->
-            Poll.done(
+            Wait.value(
                 selection
                     .resolveOne(Duration.ofSeconds(1))
                     .handle((found, failure) -> failure == null)));

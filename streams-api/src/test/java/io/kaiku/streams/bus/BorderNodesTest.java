@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
@@ -20,8 +21,8 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.LoadBalancer;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import io.kaiku.swarm.dial.DialPolicy;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -62,7 +63,7 @@ class BorderNodesTest {
 
   @AfterEach
   void stopBuses() {
-    started.stream().map(EventBus::stop).toList().forEach(Poll::done);
+    started.stream().map(EventBus::stop).toList().forEach(Wait::value);
   }
 
   @AfterAll
@@ -85,9 +86,9 @@ class BorderNodesTest {
 
     awaitCall(us);
     awaitCall(tool);
-    Poll.until("us knows the subscriber", () -> !us.peer().topic("news").peers().peers().isEmpty());
-    Poll.done(us.topic("news", Codec.utf8()).publish("hello"));
-    Poll.until("the event has crossed", () -> events.contains("hello"));
+    Wait.until("us knows the subscriber", () -> !us.peer().topic("news").peers().peers().isEmpty());
+    Wait.value(us.topic("news", Codec.utf8()).publish("hello"));
+    Wait.until("the event has crossed", () -> events.contains("hello"));
 
     assertThat(swarmOf(us).connections(eu.peer().id()))
         .extracting(Connection::remoteAddress)
@@ -135,16 +136,16 @@ class BorderNodesTest {
       swarm
           .peers()
           .forEach(peer -> swarm.disconnect(peer.peer(), new Reason(ErrorCode.NO_ERROR, "")));
-      Poll.done(old.stop());
+      Wait.value(old.stop());
       awaitLinks(service, 1);
       int before = calls.get();
-      Poll.until("calls continue", () -> calls.get() > before + 10 || caller.isDone());
+      Wait.until("calls continue", () -> calls.get() > before + 10 || caller.isDone());
       borders.set(i, start(i < 2 ? "eu" : "us", BORDER, borders.get(i ^ 1)));
     }
 
     isRunning.set(false);
-    Poll.done(caller);
-    assertThat(Poll.done(echoed)).isPositive();
+    Wait.value(caller);
+    assertThat(Wait.value(echoed)).isPositive();
     assertThat(connection.isClosed()).isFalse();
   }
 
@@ -158,9 +159,9 @@ class BorderNodesTest {
     awaitCall(eu);
     Connection connection = swarmOf(eu).connections(us.peer().id()).getFirst();
 
-    Poll.done(usBorder.stop());
+    Wait.value(usBorder.stop());
     connection.close(ErrorCode.NO_ERROR, "the outage has outlasted the circuit");
-    Poll.until("eu has lost us", () -> statusOf(eu).paths().isEmpty());
+    Wait.until("eu has lost us", () -> statusOf(eu).paths().isEmpty());
     us.peer().seeds(addressOf(start("us", BORDER, euBorder)).toString());
 
     awaitCall(eu);
@@ -181,11 +182,11 @@ class BorderNodesTest {
     EventBus eu = start("eu", patient, euBorder);
     EventBus us = start("us", "", start("us", BORDER, euBorder));
     var unused = eu.topic("news", Codec.utf8()).subscribe(event -> {});
-    Poll.done(us.topic("news", Codec.utf8()).ready());
-    Poll.done(euBorder.stop());
+    Wait.value(us.topic("news", Codec.utf8()).ready());
+    Wait.value(euBorder.stop());
     Connection circuit = swarmOf(eu).connections(us.peer().id()).getFirst();
 
-    Poll.done(eu.stop());
+    Wait.value(eu.stop());
 
     assertThat(circuit.isClosed()).isTrue();
   }
@@ -205,11 +206,11 @@ class BorderNodesTest {
       EventBus us = start("us", "", usBorder);
       awaitCall(us);
       awaitLinks(eu, 2);
-      Poll.until("a dial of the second has reached the first", () -> balancer.accepted.get() > 1);
+      Wait.until("a dial of the second has reached the first", () -> balancer.accepted.get() > 1);
 
       balancer.routeTo(addressOf(second));
       awaitLinks(usBorder, 2);
-      Poll.done(first.stop());
+      Wait.value(first.stop());
 
       assertThat(call(us, "second")).isEqualTo("second!");
     }
@@ -234,7 +235,7 @@ class BorderNodesTest {
 
     swarmOf(usBorder).gate(gater -> gater.undeny(euBorder.peer().id()));
     awaitPath(us, "eu");
-    Poll.until("no circuit crosses the third site", () -> statusOf(hub).circuits() == 0);
+    Wait.until("no circuit crosses the third site", () -> statusOf(hub).circuits() == 0);
     assertThat(call(us, "back")).isEqualTo("back!");
     assertThat(connection.isClosed()).isFalse();
   }
@@ -251,9 +252,9 @@ class BorderNodesTest {
 
     swarmOf(euBorder).gate(gater -> gater.deny(eu.peer().id()));
 
-    Poll.done(connection.closed());
+    Wait.value(connection.closed());
     assertThatThrownBy(
-            () -> Poll.done(swarmOf(us).dial(SiteAddress.of("eu").withPeerId(eu.peer().id()))))
+            () -> Wait.value(swarmOf(us).dial(SiteAddress.of("eu").withPeerId(eu.peer().id()))))
         .hasMessageContaining("not connected to the border nodes of its site");
   }
 
@@ -282,9 +283,9 @@ class BorderNodesTest {
     Multiaddr circuit =
         addressOf(border).encapsulate(Multiaddr.of("/p2p-circuit")).withPeerId(eu.peer().id());
 
-    Poll.until("the border node has eu", () -> swarmOf(border).peer(eu.peer().id()).isPresent());
+    Wait.until("the border node has eu", () -> swarmOf(border).peer(eu.peer().id()).isPresent());
 
-    assertThat(Poll.done(swarmOf(other).dial(circuit)).limited()).isFalse();
+    assertThat(Wait.value(swarmOf(other).dial(circuit)).limited()).isFalse();
   }
 
   @Test
@@ -294,7 +295,7 @@ class BorderNodesTest {
     EventBus two = start("eu", "", border);
     awaitLinks(one, 1);
     awaitLinks(two, 1);
-    Poll.until("both are registered", () -> swarmOf(border).peers().size() == 2);
+    Wait.until("both are registered", () -> swarmOf(border).peers().size() == 2);
 
     assertThat(request(one, border, two, border, one)).isEqualTo(CircuitStatus.MALFORMED);
     assertThat(request(one, two, one, two)).isEqualTo(CircuitStatus.DENIED);
@@ -307,10 +308,10 @@ class BorderNodesTest {
 
   @Test
   void onlyTheLiteralRightMakesABorderNode(@TempDir Path directory) throws Exception {
-    try (var buses = new MemoryBuses()) {
-      var network = new ServiceNetwork(buses, directory);
+    try (var buses = new TestBuses()) {
+      var network = new TestServices(buses, directory);
       EventBus admin = network.start("admin", "");
-      ServiceNetwork.apply(admin, "edge may serve kaiku.border");
+      TestServices.apply(admin, "edge may serve kaiku.border");
       EventBus edge = network.start("edge", "border.enabled = on", admin);
       awaitLinks(admin, 1);
 
@@ -320,9 +321,9 @@ class BorderNodesTest {
               "edge may serve kaiku.*",
               "edge may call kaiku.border\nmode audit",
               "other may serve kaiku.border\nedge may act-for other")) {
-        ServiceNetwork.apply(admin, policy, edge);
-        Poll.until(policy, () -> !statusOf(edge).isBorder() && statusOf(admin).links().isEmpty());
-        ServiceNetwork.apply(admin, "edge may serve kaiku.border", edge);
+        TestServices.apply(admin, policy, edge);
+        Wait.until(policy, () -> !statusOf(edge).isBorder() && statusOf(admin).links().isEmpty());
+        TestServices.apply(admin, "edge may serve kaiku.border", edge);
         awaitLinks(admin, 1);
       }
     }
@@ -367,7 +368,7 @@ class BorderNodesTest {
     started.add(bus);
     sites.put(bus.peer().id(), site);
     if (seeds.length > 0) {
-      Poll.done(bus.peer().seeded());
+      Wait.value(bus.peer().seeded());
     }
     return bus;
   }
@@ -389,14 +390,14 @@ class BorderNodesTest {
   }
 
   private static void awaitLinks(EventBus bus, int count) {
-    Poll.until(
+    Wait.until(
         count + " links to border nodes",
         () -> statusOf(bus).links().stream().filter(BorderStatus.Link::isUp).count() == count);
   }
 
   private static void awaitPath(EventBus from, String site, String... via) {
     var path = new BorderStatus.SitePath(site, List.of(via));
-    Poll.until(path.toString(), () -> statusOf(from).paths().contains(path));
+    Wait.until(path.toString(), () -> statusOf(from).paths().contains(path));
   }
 
   private static void serve(EventBus bus) {
@@ -407,15 +408,15 @@ class BorderNodesTest {
   }
 
   private static String call(EventBus from, String text) {
-    return Poll.done(from.requests("shout", Codec.utf8(), Codec.utf8()).request(text));
+    return Wait.value(from.requests("shout", Codec.utf8(), Codec.utf8()).request(text));
   }
 
   /** Repeats a call until the provider has become known. */
   private static void awaitCall(EventBus from) {
     var shout = from.requests("shout", Codec.utf8(), Codec.utf8());
-    Poll.until(
+    Wait.until(
         "a call succeeds",
-        () -> Poll.done(shout.request("a").handle((reply, failure) -> "a!".equals(reply))));
+        () -> Wait.value(shout.request("a").handle((reply, failure) -> "a!".equals(reply))));
   }
 
   /** Echoes a sequence of bytes until a flag is cleared, checks them, and returns their number. */
@@ -425,7 +426,7 @@ class BorderNodesTest {
     var sent = new AtomicInteger();
     return Source.repeat(ByteString.fromArray(block))
         .takeWhile(chunk -> flag.get() && sent.incrementAndGet() > 0)
-        .via(Poll.done(from.peer().open(to.peer().id(), ECHO)).flow())
+        .via(Wait.value(from.peer().open(to.peer().id(), ECHO)).flow())
         .runWith(
             Sink.fold(
                 0L,
@@ -443,15 +444,15 @@ class BorderNodesTest {
 
   /** Sends a request for a circuit along some hops, and returns the response. */
   private static CircuitStatus request(EventBus from, EventBus to, EventBus... hops) {
-    Poll.done(from.peer().connect(addressOf(to)));
+    Wait.value(from.peer().connect(addressOf(to)));
     var stream =
         new FramedStream(
-            Poll.done(swarmOf(from).open(to.peer().id(), List.of(CircuitPath.PROTOCOL))),
+            Wait.value(swarmOf(from).open(to.peer().id(), List.of(CircuitPath.PROTOCOL))),
             CircuitPath.MAX_BYTES);
     Bytes request =
         new CircuitPath(List.of(hops).stream().map(bus -> new Hop(bus.peer().id(), "eu")).toList())
             .encode();
     stream.write(request);
-    return Poll.done(stream.read(CircuitStatus::decode));
+    return Wait.value(stream.read(CircuitStatus::decode));
   }
 }

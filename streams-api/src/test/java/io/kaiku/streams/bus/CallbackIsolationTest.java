@@ -2,11 +2,11 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.datagram.PeerDatagrams;
-import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -43,10 +43,10 @@ class CallbackIsolationTest {
           Thread.currentThread().interrupt();
         });
 
-    List.of("a", "b").forEach(event -> Poll.done(topic.publish(event)));
+    List.of("a", "b").forEach(event -> Wait.value(topic.publish(event)));
     queued.countDown();
 
-    Poll.until("both events are handled", () -> states.size() == 2);
+    Wait.until("both events are handled", () -> states.size() == 2);
     assertThat(states).containsOnly("false null");
   }
 
@@ -78,17 +78,17 @@ class CallbackIsolationTest {
     for (int i = 0; i < backlog; i++) {
       var unused = busy.publish(String.valueOf(i));
     }
-    Poll.done(busy.publish("last"));
+    Wait.value(busy.publish("last"));
     CompletableFuture<Integer> handledBeforeOther = new CompletableFuture<>();
     EventTopic<String> other = bus.topic("other", Codec.utf8());
     other.subscribe(event -> handledBeforeOther.complete(handled.get()));
     queued.countDown();
-    Poll.until("all handlers are busy", () -> started.get() == handlers);
+    Wait.until("all handlers are busy", () -> started.get() == handlers);
 
     try {
-      Poll.done(other.publish("x"));
+      Wait.value(other.publish("x"));
       assertThat(handled.get()).as("handled before publish completed").isLessThan(halfOfTheWork);
-      assertThat(Poll.done(handledBeforeOther)).isLessThan(halfOfTheWork);
+      assertThat(Wait.value(handledBeforeOther)).isLessThan(halfOfTheWork);
     } finally {
       finished.set(true);
     }
@@ -98,14 +98,14 @@ class CallbackIsolationTest {
   void callbacksOfAClosedDatagramFlowDoNotRunOnTheClosingThread() {
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
       remote.acceptDatagrams(flow -> {}, "/live");
-      Poll.done(bus.peer().connect(remote.addresses().getFirst()));
-      PeerDatagrams flow = Poll.done(bus.peer().openDatagrams(remote.id(), "/live"));
+      Wait.value(bus.peer().connect(remote.addresses().getFirst()));
+      PeerDatagrams flow = Wait.value(bus.peer().openDatagrams(remote.id(), "/live"));
       CompletableFuture<Thread> callback = new CompletableFuture<>();
       var unused = flow.closed().thenRun(() -> callback.complete(Thread.currentThread()));
 
       flow.close();
 
-      assertThat(Poll.done(callback).isVirtual()).isTrue();
+      assertThat(Wait.value(callback).isVirtual()).isTrue();
     }
   }
 
@@ -120,7 +120,7 @@ class CallbackIsolationTest {
               stoppedOnReturn.complete(bus.stop().toCompletableFuture().isDone());
             });
 
-    assertThat(Poll.done(stoppedOnReturn)).isTrue();
+    assertThat(Wait.value(stoppedOnReturn)).isTrue();
   }
 
   @Test
@@ -148,13 +148,13 @@ class CallbackIsolationTest {
     bus.peer().accept(substream -> substream.publisherInPlace().subscribe(closing), "/close");
 
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
-      Poll.done(remote.connect(bus.peer().addresses().getFirst()));
+      Wait.value(remote.connect(bus.peer().addresses().getFirst()));
       Source.single(ByteString.fromString("x"))
           .via(remote.flow(bus.peer().id(), "/close"))
           .runWith(Sink.ignore(), remote.system());
 
-      assertThat(Poll.done(returnedOnVirtualThread)).isFalse();
-      Poll.done(bus.stop());
+      assertThat(Wait.value(returnedOnVirtualThread)).isFalse();
+      Wait.value(bus.stop());
     }
   }
 
@@ -162,8 +162,8 @@ class CallbackIsolationTest {
   void closeOnADispatcherOfTheOwnSystemDoesNotDeadlock() {
     var system = bus.peer().system();
 
-    Poll.done(CompletableFuture.runAsync(bus::close, system.executionContext()));
+    Wait.value(CompletableFuture.runAsync(bus::close, system.executionContext()));
 
-    assertThat(Poll.done(bus.stop())).isNotNull();
+    assertThat(Wait.value(bus.stop())).isNotNull();
   }
 }

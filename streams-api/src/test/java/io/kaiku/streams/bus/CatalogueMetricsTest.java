@@ -1,10 +1,10 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import kamon.Kamon;
 import kamon.metric.Gauge;
@@ -18,12 +18,12 @@ import org.junit.jupiter.api.io.TempDir;
 class CatalogueMetricsTest {
   @Test
   void topicsBeyondTheLimitShareTheirSeriesAndADeletedOneIsEmpty(@TempDir Path directory) {
-    try (var buses = new MemoryBuses()) {
+    try (var buses = new TestBuses()) {
       EventBus keeper = buses.start("eu", Catalogues.keeperIn(directory));
       TagSet peer = TagSet.of("peer", Metrics.peerTag(keeper.peer().id()));
       for (int i = 0; i < 260; i++) {
-        Poll.done(Catalogues.declare(keeper, "t" + i));
-        Poll.done(keeper.topic("t" + i, Codec.utf8()).durable().publish("event"));
+        Wait.value(Catalogues.declare(keeper, "t" + i));
+        Wait.value(keeper.topic("t" + i, Codec.utf8()).durable().publish("event"));
       }
 
       await(1, MetricNames.KEEPER_EVENTS, peer.withTag("topic", "t0"));
@@ -31,7 +31,7 @@ class CatalogueMetricsTest {
       await(1, MetricNames.KEEPER_GROUP_IS_LEADER, peer);
       await(1, MetricNames.KEEPER_GROUP_PRESENT, peer);
 
-      Poll.done(Catalogues.catalogueOf(keeper).delete("t0"));
+      Wait.value(Catalogues.catalogueOf(keeper).delete("t0"));
       await(0, MetricNames.KEEPER_EVENTS, peer.withTag("topic", "t0"));
       await(259, MetricNames.LIMITS_HELD, peer.withTag("limit", "durable.topics"));
     }
@@ -39,6 +39,6 @@ class CatalogueMetricsTest {
 
   private static void await(double value, String name, TagSet tags) {
     var gauge = (Gauge.Volatile) Kamon.gauge(name).withTags(tags);
-    Poll.until(name + tags + " is " + value, () -> gauge.snapshot(false) == value);
+    Wait.until(name + tags + " is " + value, () -> gauge.snapshot(false) == value);
   }
 }

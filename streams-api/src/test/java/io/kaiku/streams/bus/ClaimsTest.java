@@ -1,18 +1,19 @@
 package io.kaiku.streams.bus;
 
 import static io.kaiku.streams.bus.Catalogues.keeperIn;
-import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static io.kaiku.streams.testing.TestServices.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.services.GatewayCalls;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import io.kaiku.uplink.actor.Destinations;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
@@ -34,15 +35,15 @@ class ClaimsTest {
       other may keep, serve, consume *
       """;
 
-  private final MemoryBuses buses = new MemoryBuses();
-  private ServiceNetwork network;
+  private final TestBuses buses = new TestBuses();
+  private TestServices network;
   private Path directory;
   private EventBus admin;
 
   @BeforeEach
   void start(@TempDir Path temporary) throws Exception {
     directory = temporary;
-    network = new ServiceNetwork(buses, directory);
+    network = new TestServices(buses, directory);
     admin = network.start("admin", "");
     apply(admin, POLICY);
   }
@@ -74,7 +75,8 @@ class ClaimsTest {
           new Case(
               "serve prices",
               () ->
-                  Poll.done(prices(admin).request("").handle((reply, failure) -> failure == null)));
+                  Wait.value(
+                      prices(admin).request("").handle((reply, failure) -> failure == null)));
       case GATEWAY ->
           new Case(
               "serve prices", () -> !new GatewayCalls(observer.services(), 1).offers().isEmpty());
@@ -94,7 +96,7 @@ class ClaimsTest {
               () -> admin.isDurable("orders") || durable.isKeeper("orders", claimant.peer().id()));
       case CATALOGUE ->
           new Case(
-              "keep logs", () -> Boolean.TRUE.equals(Poll.done(durable.knownTopics().refresh())));
+              "keep logs", () -> Boolean.TRUE.equals(Wait.value(durable.knownTopics().refresh())));
       case ORDERING_KEEPER -> new Case("keep logs", durable.catalogue()::knowsCatalogue);
     };
   }
@@ -116,13 +118,13 @@ class ClaimsTest {
     for (Claim.Kind kind : Claim.Kind.values()) {
       Case claim = caseOf(kind, claimant);
       apply(admin, POLICY + "reports may " + claim.grant, claimant);
-      Poll.until(kind + " counts with its right", claim.hasEffect);
+      Wait.until(kind + " counts with its right", claim.hasEffect);
 
       apply(admin, POLICY, claimant);
       assertThat(claim.hasEffect.getAsBoolean()).as("%s without its right", kind).isFalse();
 
       apply(admin, POLICY + "mode audit", claimant);
-      Poll.until(kind + " counts in audit mode", claim.hasEffect);
+      Wait.until(kind + " counts in audit mode", claim.hasEffect);
     }
   }
 

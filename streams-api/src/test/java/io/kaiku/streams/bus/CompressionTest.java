@@ -2,10 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Counts the bytes of real connections within and between data centres. */
 class CompressionTest {
-  @AutoClose private static final MemoryBuses BUSES = new MemoryBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private static final String EVENT = "{\"status\":\"paid\"}".repeat(20_000);
 
@@ -43,13 +43,13 @@ class CompressionTest {
                   }
                 });
     EventTopic<String> topic = from.topic(name, Codec.utf8(), rules);
-    Poll.done(topic.ready());
-    Poll.until(
+    Wait.value(topic.ready());
+    Wait.until(
         "the link has had an acknowledgement",
-        () -> !Poll.done(topic.publish("")).received().isEmpty());
+        () -> !Wait.value(topic.publish("")).received().isEmpty());
     long before = bytesSent(from, to);
-    Poll.done(topic.publish(EVENT));
-    assertThat(Poll.done(received)).isEqualTo(EVENT);
+    Wait.value(topic.publish(EVENT));
+    assertThat(Wait.value(received)).isEqualTo(EVENT);
     return bytesSent(from, to) - before;
   }
 
@@ -76,17 +76,17 @@ class CompressionTest {
     EventBus client = BUSES.start("us", "", keeper);
     DurableTopic<String> orders = client.topic("orders", Codec.utf8()).durable();
     List<String> received = new CopyOnWriteArrayList<>();
-    Poll.done(orders.consumer("billing").start(message -> received.add(message.value())).ready());
+    Wait.value(orders.consumer("billing").start(message -> received.add(message.value())).ready());
 
     for (int i = 0; i < 10; i++) {
-      Poll.done(orders.publish(EVENT));
+      Wait.value(orders.publish(EVENT));
     }
 
-    Poll.until("all events arrive", () -> received.size() == 10);
+    Wait.until("all events arrive", () -> received.size() == 10);
     assertThat(received).containsOnly(EVENT);
     assertThat(List.of(bytesSent(client, keeper), bytesSent(keeper, client)))
         .allMatch(bytes -> bytes < 5L * EVENT.length());
-    Poll.done(client.stop());
-    Poll.done(keeper.stop());
+    Wait.value(client.stop());
+    Wait.value(keeper.stop());
   }
 }

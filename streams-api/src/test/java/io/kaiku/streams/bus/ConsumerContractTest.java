@@ -3,12 +3,12 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.ConsumerContract;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ConsumerHandle;
 import io.kaiku.streams.topic.Overflow;
@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Runs the contract for each kind of consumer. The tests share buses, and each has a topic. */
 @Execution(ExecutionMode.SAME_THREAD) // The byte limits are measured on a shared connection.
 class ConsumerContractTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final AtomicInteger LIVE_TOPICS = new AtomicInteger();
   private static final EventBus LONE = BUSES.start("eu", "");
 
@@ -71,7 +71,7 @@ class ConsumerContractTest {
 
       consumer.close();
       released.complete(null);
-      Poll.done(consumer.ended());
+      Wait.value(consumer.ended());
 
       assertThat(handled).containsExactly(1);
       assertThat(counts()).isEqualTo(new Subscription.Counts(3, 1, 2, 0, 0));
@@ -89,7 +89,7 @@ class ConsumerContractTest {
             assertThat(message.value() != 4 || message.attempt() == 2).isTrue();
           });
       publish("a", 1);
-      Poll.done(blocked);
+      Wait.value(blocked);
       publish("a", 2, 3, 4, 5);
       awaitBuffer(1, 2, 2);
 
@@ -124,7 +124,7 @@ class ConsumerContractTest {
       buffer = Buffer.spilling().withBytes(20_000);
       start(message -> released.get());
 
-      numbers(1, 4).forEach(number -> Poll.done(send("k" + number, payload(number, 10_000))));
+      numbers(1, 4).forEach(number -> Wait.value(send("k" + number, payload(number, 10_000))));
 
       awaitBuffer(2, 0, 2);
     }
@@ -143,15 +143,15 @@ class ConsumerContractTest {
                     reloaded.complete(!Thread.interrupted());
                   })
               .start(this::blockFirst);
-      Poll.done(send("a", payload(2, 2_000)));
-      Poll.done(blocked);
+      Wait.value(send("a", payload(2, 2_000)));
+      Wait.value(blocked);
 
       publish("a", 1, 3);
 
       // Event 3 starts when event 1 has timed out, whose call began after the callback.
       awaitBuffer(2, 1, 0);
       released.complete(null);
-      assertThat(Poll.done(reloaded)).isTrue();
+      assertThat(Wait.value(reloaded)).isTrue();
     }
 
     @Test
@@ -168,7 +168,7 @@ class ConsumerContractTest {
                     handled.add(message.value());
                   });
       numbers(1, 5)
-          .forEach(number -> Poll.done(own.publish(number, Meta.key(number < 5 ? "a" : "b"))));
+          .forEach(number -> Wait.value(own.publish(number, Meta.key(number < 5 ? "a" : "b"))));
 
       bus.close();
 
@@ -181,13 +181,13 @@ class ConsumerContractTest {
       EventBus bus = BUSES.start("eu", "kaiku.streams.shutdown-timeout = 50ms");
       EventTopic<Integer> own = bus.topic("own", NUMBERS);
       consumer = own.consumer().concurrency(2).start(this::blockFirst);
-      numbers(1, 3).forEach(number -> Poll.done(own.publish(number, Meta.key("a"))));
-      Poll.done(blocked);
+      numbers(1, 3).forEach(number -> Wait.value(own.publish(number, Meta.key("a"))));
+      Wait.value(blocked);
 
       bus.close();
       released.complete(null);
 
-      Poll.done(consumer.ended());
+      Wait.value(consumer.ended());
       assertThat(counts()).isEqualTo(new Subscription.Counts(3, 1, 2, 0, 0));
     }
   }
@@ -215,7 +215,7 @@ class ConsumerContractTest {
 
       publish(numbers(1, 500), number -> "a");
 
-      Poll.done(consumer.ended());
+      Wait.value(consumer.ended());
       assertThat(counts())
           .isEqualTo(new Subscription.Counts(handled.size(), handled.size(), 0, 0, 0));
     }
@@ -296,7 +296,7 @@ class ConsumerContractTest {
     }
 
     final List<LogStatus.Subscription> subscriptions() {
-      return Poll.done(payloads.status()).subscriptions();
+      return Wait.value(payloads.status()).subscriptions();
     }
   }
 
@@ -335,7 +335,7 @@ class ConsumerContractTest {
 
     @Override
     protected void awaitCounts(int finished, int running, int waiting) {
-      Poll.until(
+      Wait.until(
           running + " events are running and " + waiting + " queued",
           () -> {
             LogStatus.Subscription status = subscriptions().getFirst();

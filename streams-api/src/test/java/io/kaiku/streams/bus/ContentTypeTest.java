@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Int32Value;
 import com.google.protobuf.StringValue;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.net.URI;
 import java.time.Instant;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 class ContentTypeTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @AfterAll
   static void close() {
@@ -37,8 +37,8 @@ class ContentTypeTest {
             .consumer()
             .onUnreadable(unreadable -> result.complete(unreadable.why().getMessage()))
             .start(result::complete)) {
-      Poll.done(bus.topic("t", writer).publish(event, meta));
-      return Poll.done(result);
+      Wait.value(bus.topic("t", writer).publish(event, meta));
+      return Wait.value(result);
     }
   }
 
@@ -112,8 +112,8 @@ class ContentTypeTest {
         bus.topic("small", Codec.utf8(), TopicRules.signed().withMaxBytes(10));
     small.consumer().start(result::complete);
 
-    Poll.done(small.publish("0123456789"));
-    assertThat(Poll.done(result).headers()).isEmpty();
+    Wait.value(small.publish("0123456789"));
+    assertThat(Wait.value(result).headers()).isEmpty();
   }
 
   @Test

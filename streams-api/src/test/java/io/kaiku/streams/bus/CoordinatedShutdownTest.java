@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,8 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A bus in an actor system that the application ends without closing the bus. */
 class CoordinatedShutdownTest {
-  @AutoClose private final MemoryBuses fleet = new MemoryBuses();
-  @AutoClose private final MemoryBuses replica = new MemoryBuses();
+  @AutoClose private final TestBuses fleet = new TestBuses();
+  @AutoClose private final TestBuses replica = new TestBuses();
 
   private static CompletionStage<String> call(EventBus bus, String name) {
     return bus.requests(name, Codec.utf8(), Codec.utf8()).request("tea");
@@ -42,9 +42,9 @@ class CoordinatedShutdownTest {
   private static void awaitOffers(EventBus caller, EventBus server) {
     String name = "ready-" + server.id();
     respond(server, name, () -> {});
-    Poll.until(
+    Wait.until(
         "the offer has arrived",
-        () -> Poll.done(call(caller, name).handle((response, failure) -> failure == null)));
+        () -> Wait.value(call(caller, name).handle((response, failure) -> failure == null)));
   }
 
   private void addTask(String phase, Runnable task) {
@@ -72,18 +72,18 @@ class CoordinatedShutdownTest {
     for (int i = 0; i < 10; i++) {
       calls.add(call(caller, "prices"));
     }
-    Poll.until("all calls run", () -> running.get() == calls.size());
+    Wait.until("all calls run", () -> running.get() == calls.size());
     respond(staying, "prices", () -> {});
     awaitOffers(caller, staying);
     addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), () -> finish.complete(true));
 
     replica.system().terminate();
     while (!replica.system().getWhenTerminated().toCompletableFuture().isDone()) {
-      assertThat(Poll.done(call(caller, "prices"))).isEqualTo("tea");
+      assertThat(Wait.value(call(caller, "prices"))).isEqualTo("tea");
     }
 
-    assertThat(calls).allMatch(response -> Poll.done(response).equals("tea"));
-    assertThat(Poll.done(leaving.peer().stopped())).isEqualTo(Done.done());
+    assertThat(calls).allMatch(response -> Wait.value(response).equals("tea"));
+    assertThat(Wait.value(leaving.peer().stopped())).isEqualTo(Done.done());
   }
 
   @Test
@@ -98,18 +98,18 @@ class CoordinatedShutdownTest {
     var source = orders.consumer("billing").source().map(AcknowledgeableMessage::acknowledge);
     var acknowledged = new CompletableFuture<Boolean>();
     var first = source.runForeach(acknowledged::complete, replica.system());
-    Poll.done(orders.publish("tea").thenCompose(stored -> acknowledged));
+    Wait.value(orders.publish("tea").thenCompose(stored -> acknowledged));
     var restarted = new CompletableFuture<List<Boolean>>();
     addTask(
         CoordinatedShutdown.PhaseClusterShutdown(),
         () -> {
-          Poll.done(first.thenCompose(done -> orders.publish("jam")));
-          restarted.complete(Poll.done(source.runWith(Sink.seq(), replica.system())));
+          Wait.value(first.thenCompose(done -> orders.publish("jam")));
+          restarted.complete(Wait.value(source.runWith(Sink.seq(), replica.system())));
         });
 
     replica.system().terminate();
 
-    assertThat(Poll.done(restarted)).isEmpty();
+    assertThat(Wait.value(restarted)).isEmpty();
   }
 
   @Test
@@ -121,11 +121,11 @@ class CoordinatedShutdownTest {
     var response = new CompletableFuture<String>();
     addTask(
         CoordinatedShutdown.PhaseClusterShutdown(),
-        () -> response.complete(Poll.done(call(leaving, "prices"))));
+        () -> response.complete(Wait.value(call(leaving, "prices"))));
 
     replica.system().terminate();
 
-    Poll.done(replica.system().getWhenTerminated());
+    Wait.value(replica.system().getWhenTerminated());
     assertThat(response).isCompletedWithValue("tea");
   }
 }

@@ -2,8 +2,9 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -14,8 +15,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.IntStream;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -25,17 +24,17 @@ class DataCentresTest {
   private static final int EVENTS = 100;
 
   private final Map<EventBus, Collection<Event<String>>> received = new LinkedHashMap<>();
-  private ActorSystem<Void> system;
+  private TestBuses network;
   private List<EventBus> buses;
 
   @BeforeEach
   void start() {
-    system = ActorSystem.create(Behaviors.empty(), "centres");
+    network = new TestBuses();
     buses = new ArrayList<>();
-    buses.add(TestBuses.start(system, "eu", ""));
+    buses.add(network.onLoopback("eu", ""));
     String seed = TestBuses.hostAndPort(buses.getFirst());
     for (String dataCentre : List.of("eu", "us", "us", "ap", "ap")) {
-      buses.add(TestBuses.start(system, dataCentre, "", seed));
+      buses.add(network.onLoopback(dataCentre, "", seed));
     }
     for (EventBus bus : buses) {
       Collection<Event<String>> events = new ConcurrentLinkedQueue<>();
@@ -47,7 +46,7 @@ class DataCentresTest {
   @AfterEach
   void stop() {
     buses.forEach(EventBus::close);
-    system.terminate();
+    network.close();
   }
 
   @Test
@@ -59,7 +58,7 @@ class DataCentresTest {
     EventBus seed = buses.removeFirst();
     seed.close();
     for (EventBus bus : buses) {
-      Poll.until(
+      Wait.until(
           "the seed is gone",
           () -> !bus.topic("news", Codec.utf8()).raw().peers().peers().contains(seed.peer().id()));
     }
@@ -70,9 +69,9 @@ class DataCentresTest {
   /** Waits until all peers are connected to each other and know each other's data centre. */
   private void awaitFullMesh(int others) {
     for (EventBus bus : buses) {
-      Poll.done(bus.topic("news", Codec.utf8()).ready(others, Duration.ofSeconds(60)));
+      Wait.value(bus.topic("news", Codec.utf8()).ready(others, Duration.ofSeconds(60)));
       for (EventBus other : buses) {
-        Poll.until(
+        Wait.until(
             "the data centre is known",
             () -> other == bus || !bus.peer().dataCentre(other.peer().id()).isEmpty());
       }
@@ -83,15 +82,15 @@ class DataCentresTest {
     for (EventBus bus : buses) {
       EventTopic<String> topic = bus.topic("news", Codec.utf8());
       int firstHop = bus == buses.getFirst() && buses.size() == 5 ? 2 : 3;
-      Poll.until(
+      Wait.until(
           "one copy goes into each other data centre",
           () -> {
-            Published probe = Poll.done(topic.publish("probe"));
+            Published probe = Wait.value(topic.publish("probe"));
             return probe.received().size() + probe.sent().size() == firstHop;
           });
       Set<String> acknowledged = new HashSet<>();
       for (int i = 0; i < EVENTS; i++) {
-        Published published = Poll.done(topic.publish(text + " " + i));
+        Published published = Wait.value(topic.publish(text + " " + i));
         assertThat(
                 published.received().size()
                     + published.sent().size()) // sent() holds the peers that acknowledge late.
@@ -107,7 +106,7 @@ class DataCentresTest {
     for (EventBus reader : alive) {
       for (EventBus writer : alive) {
         if (reader != writer) {
-          Poll.until("all of " + text, () -> eventsOf(reader, writer, text).size() >= EVENTS);
+          Wait.until("all of " + text, () -> eventsOf(reader, writer, text).size() >= EVENTS);
           assertThat(eventsOf(reader, writer, text))
               .containsExactlyInAnyOrderElementsOf(
                   IntStream.range(0, EVENTS).mapToObj(i -> text + " " + i).toList());

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -26,7 +26,7 @@ class DeclarationQueueTest {
     assertThat(sent).hasSize(DeclarationQueue.MAX_RUNNING);
 
     sent.get(0).complete(true);
-    Poll.done(results.get(0));
+    Wait.value(results.get(0));
     sent.get(1).completeExceptionally(new IllegalArgumentException("it is invalid"));
     assertThat(Orders.failureOf(results.get(1))).hasMessage("it is invalid");
     assertThat(sent).hasSize(DeclarationQueue.MAX_RUNNING + 2);

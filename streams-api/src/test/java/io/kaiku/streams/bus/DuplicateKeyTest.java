@@ -1,10 +1,11 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -27,7 +28,7 @@ class DuplicateKeyTest {
         EventBus first = replica(seed)) {
       Set<String> atSeed = subscribe(seed);
       Set<String> atFirst = subscribe(first);
-      Poll.done(topic(first).ready(1, Duration.ofSeconds(60)));
+      Wait.value(topic(first).ready(1, Duration.ofSeconds(60)));
       try (EventBus second = replica(seed)) {
         Set<String> atSecond = subscribe(second);
         log.awaitLine(SHARED.peerId().toString(), "another process is using the key of this peer");
@@ -59,10 +60,10 @@ class DuplicateKeyTest {
 
   /** Publishes repeatedly, because events are lost until the link has recovered. */
   private static void awaitDelivery(EventBus publisher, String text, Set<String> received) {
-    Poll.until(
+    Wait.until(
         "delivery of the event " + text,
         () -> {
-          Poll.done(topic(publisher).publish(text).handle((published, failure) -> text));
+          Wait.value(topic(publisher).publish(text).handle((published, failure) -> text));
           return received.contains(text);
         });
   }

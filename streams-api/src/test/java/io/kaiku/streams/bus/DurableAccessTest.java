@@ -3,13 +3,13 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
 import java.nio.file.Path;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock(CapturedLog.LOCK)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DurableAccessTest {
-  private final MemoryBuses buses = new MemoryBuses();
+  private final TestBuses buses = new TestBuses();
   private static final Codec<Integer> CODEC = Codec.json(Integer.class);
   private static final String FORWARDING = "durable.topic.forward-live = on\n";
 
@@ -90,9 +90,9 @@ class DurableAccessTest {
   void listsInCodeOutlastARestartOfTheKeeperUntilOtherRulesReplaceThem() {
     EventBus outsider = buses.start("eu", "");
     EventBus before = keeper("", outsider);
-    Poll.done(open(before, only(before)).publish(1));
+    Wait.value(open(before, only(before)).publish(1));
     assertExcluded(outsider);
-    Poll.done(before.stop());
+    Wait.value(before.stop());
 
     EventBus after = keeper("", outsider);
     assertExcluded(outsider);
@@ -113,9 +113,9 @@ class DurableAccessTest {
             .following()
             .forEach(message -> seen.add(message.value()));
     Orders.publish(keeper, 1, 1);
-    Poll.until("the replay has caught up", () -> !seen.isEmpty());
+    Wait.until("the replay has caught up", () -> !seen.isEmpty());
 
-    Poll.done(open(keeper, only(keeper)).publish(2));
+    Wait.value(open(keeper, only(keeper)).publish(2));
 
     assertThat(Orders.failureOf(following)).hasMessageContaining("access list");
     assertThat(seen).containsExactly(1);
@@ -146,8 +146,8 @@ class DurableAccessTest {
 
     var refused = open(wary, TopicRules.signed().withPublishers(ids(wary))).publish(1);
     var unread = Orders.of(wary).replay(Start.beginning()).forEach(message -> {});
-    Poll.done(open(naming, TopicRules.signed().withPublishers(ids(naming, keeper))).publish(2));
-    Poll.done(open(configured, TopicRules.signed().withPublishers(ids(configured))).publish(3));
+    Wait.value(open(naming, TopicRules.signed().withPublishers(ids(naming, keeper))).publish(2));
+    Wait.value(open(configured, TopicRules.signed().withPublishers(ids(configured))).publish(3));
 
     assertThat(List.of(refused, unread))
         .allSatisfy(
@@ -179,9 +179,9 @@ class DurableAccessTest {
         .hasMessageContainingAll(keeper.id(), "kaiku.streams.topics.orders.subscribers");
 
     var unused = open(keeper, only(shop, keeper));
-    Poll.until(
+    Wait.until(
         "the publisher has learned of the list",
-        () -> Poll.done(orders.publish(2).handle((stored, failure) -> failure == null)));
+        () -> Wait.value(orders.publish(2).handle((stored, failure) -> failure == null)));
     assertThat(Orders.replay(keeper)).containsExactly(2);
   }
 
@@ -191,7 +191,7 @@ class DurableAccessTest {
     EventBus outsider = buses.start("eu", "", keeper);
     Orders.publish(outsider, 1, 1);
     DurableTopic<Integer> orders = open(keeper, only(keeper));
-    Poll.done(orders.publish(2));
+    Wait.value(orders.publish(2));
 
     assertThat(Orders.failureOf(orders.replay(Start.beginning()).forEach(message -> {})))
         .hasMessageContainingAll(outsider.id(), "not among the publishers")
@@ -207,8 +207,8 @@ class DurableAccessTest {
     var letter = new CompletableFuture<DeadLetter>();
     orders.consumer("billing").start(message -> handled.add(message.value()));
     orders.deadLetters("billing").start(message -> letter.complete(message.value()));
-    assertThat(Poll.done(letter).reason()).contains(outsider.id(), "not among the publishers");
-    Poll.until("the listed author's event is handled", () -> !handled.isEmpty());
+    assertThat(Wait.value(letter).reason()).contains(outsider.id(), "not among the publishers");
+    Wait.until("the listed author's event is handled", () -> !handled.isEmpty());
     assertThat(handled).containsExactly(2);
   }
 
@@ -219,7 +219,7 @@ class DurableAccessTest {
     EventBus keeper = keeper(list("streams.topics.orders.publishers", retired), retired);
     Orders.publish(retired, 1, 1);
     for (int restart = 0; restart < 2; restart++) {
-      Poll.done(keeper.stop());
+      Wait.value(keeper.stop());
       keeper = keeper(list("streams.topics.orders.publishers", keeper), reader);
     }
 
@@ -243,7 +243,7 @@ class DurableAccessTest {
     try (var log = new CapturedLog()) {
       EventBus keeper =
           keeper(FORWARDING + list("streams.topics.orders.subscribers", shop, outsider), shop);
-      Poll.done(open(shop, only(shop, keeper)).publish(1));
+      Wait.value(open(shop, only(shop, keeper)).publish(1));
       var unused = shop.peer().topic("orders").join();
 
       log.awaitLine(keeper.id(), "another list of readers for topic orders");
@@ -261,7 +261,7 @@ class DurableAccessTest {
       var unused = outsider.peer().topic("orders").join();
       Topic kept = keeper.peer().topic("orders");
 
-      Poll.until(
+      Wait.until(
           "the keeper has reacted",
           () ->
               kept.peers().joined()
@@ -272,7 +272,7 @@ class DurableAccessTest {
                                   && line.contains("orders.forward-live")));
 
       assertThat(kept.peers().joined()).isFalse();
-      assertThat(Poll.done(restricted.publish(1)).received()).isEmpty();
+      assertThat(Wait.value(restricted.publish(1)).received()).isEmpty();
     }
   }
 
@@ -286,10 +286,10 @@ class DurableAccessTest {
 
       Orders.publish(shop, 1, 20);
 
-      Poll.until("all events have arrived", () -> seen.size() == 20);
+      Wait.until("all events have arrived", () -> seen.size() == 20);
       assertThat(seen).isEqualTo(Orders.numbers(1, 20));
       subscription.close();
-      Poll.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
+      Wait.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
     }
   }
 
@@ -300,30 +300,30 @@ class DurableAccessTest {
         buses.start("eu", Orders.keptIn(directory.resolve("second")) + FORWARDING, first);
     var joined = buses.start("eu", "", first, second).peer().topic("orders").join();
     List<Topic> topics = List.of(first.peer().topic("orders"), second.peer().topic("orders"));
-    topics.forEach(topic -> Poll.done(topic.ready(2, Duration.ofMinutes(1))));
-    Poll.until(
+    topics.forEach(topic -> Wait.value(topic.ready(2, Duration.ofMinutes(1))));
+    Wait.until(
         "the keepers know each other",
         () -> PeerAccess.durableOf(first.peer()).isKeeper("orders", second.peer().id()));
 
     joined.close();
 
-    Poll.until("both have left", () -> topics.stream().noneMatch(topic -> topic.peers().joined()));
+    Wait.until("both have left", () -> topics.stream().noneMatch(topic -> topic.peers().joined()));
   }
 
   @Test
   void aRestartedKeeperForwardsNothingBeforeItHasItsListOfSubscribersAgain() {
     EventBus before = keeper("");
-    Poll.done(open(before, only(before)).publish(1));
-    Poll.done(before.stop());
+    Wait.value(open(before, only(before)).publish(1));
+    Wait.value(before.stop());
     EventBus keeper = keeper(FORWARDING + "durable.keep = [orders, news]");
     EventBus screen = buses.start("eu", "", keeper);
 
     var unused = screen.peer().topic("orders").join();
     unused = screen.peer().topic("news").join();
-    Poll.done(screen.topic("news", CODEC).ready());
+    Wait.value(screen.topic("news", CODEC).ready());
     assertThat(keeper.peer().topic("orders").peers().joined()).isFalse();
 
     var unusedTopic = open(keeper, only(keeper, screen));
-    Poll.done(screen.topic("orders", CODEC).ready());
+    Wait.value(screen.topic("orders", CODEC).ready());
   }
 }

@@ -2,10 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Kills each actor of durable topics while events are published. */
 @Tag("system")
 class DurableActorCrashTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
 
@@ -51,7 +51,7 @@ class DurableActorCrashTest {
     Set<Integer> handled = ConcurrentHashMap.newKeySet();
     Set<Integer> acknowledged = ConcurrentHashMap.newKeySet();
     DurableTopic<Integer> orders = Orders.of(shop);
-    Poll.done(orders.consumer("billing").start(message -> handled.add(message.value())).ready());
+    Wait.value(orders.consumer("billing").start(message -> handled.add(message.value())).ready());
     var published = new AtomicInteger();
     List<CompletionStage<Boolean>> results = new ArrayList<>();
     Runnable publish =
@@ -70,20 +70,20 @@ class DurableActorCrashTest {
             Map.entry(shop, "/publisher-*"),
             Map.entry(shop, "/member-*"),
             Map.entry(shop, ""))) {
-      Poll.until(
+      Wait.until(
           "an event is acknowledged",
           () -> {
             publish.run();
-            return Poll.done(results.getLast());
+            return Wait.value(results.getLast());
           });
       ActorRef actor = actorOf(victim.getKey(), victim.getValue());
       IntStream.range(0, 100).forEach(i -> publish.run());
-      Poll.done(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
+      Wait.value(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
     }
     publish.run();
 
-    results.forEach(Poll::done);
-    Poll.until("all acknowledged events are handled", () -> handled.containsAll(acknowledged));
+    results.forEach(Wait::value);
+    Wait.until("all acknowledged events are handled", () -> handled.containsAll(acknowledged));
     assertThat(acknowledged).contains(published.get());
     assertThat(Orders.replay(keeper)).doesNotHaveDuplicates().containsAll(acknowledged);
   }
@@ -93,15 +93,15 @@ class DurableActorCrashTest {
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "", keeper);
     Set<Integer> handled = ConcurrentHashMap.newKeySet();
-    Poll.done(
+    Wait.value(
         Orders.of(shop).consumer("billing").start(message -> handled.add(message.value())).ready());
     Object heartbeat = field(PeerAccess.durableOf(shop.peer()), "heartbeat");
-    Poll.until("the consumer is renewed", () -> renewedSlot(heartbeat).isPresent());
-    Poll.done(Orders.of(keeper).publish(7));
-    Poll.until("it handles an event", () -> handled.contains(7));
-    Poll.until("it is renewed again", () -> renewedSlot(heartbeat).isPresent());
+    Wait.until("the consumer is renewed", () -> renewedSlot(heartbeat).isPresent());
+    Wait.value(Orders.of(keeper).publish(7));
+    Wait.until("it handles an event", () -> handled.contains(7));
+    Wait.until("it is renewed again", () -> renewedSlot(heartbeat).isPresent());
 
-    Poll.done(Patterns.gracefulStop(actorOf(shop, "/member-*"), Duration.ofMinutes(1)));
+    Wait.value(Patterns.gracefulStop(actorOf(shop, "/member-*"), Duration.ofMinutes(1)));
 
     assertThat(renewedSlot(heartbeat)).isEmpty();
   }
@@ -110,13 +110,13 @@ class DurableActorCrashTest {
   void aConsumerGivesUpItsTurnWhenItsActorEnds() {
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "", keeper);
-    Poll.done(Orders.of(shop).consumer("billing").start(message -> {}).ready());
+    Wait.value(Orders.of(shop).consumer("billing").start(message -> {}).ready());
     Object joins = field(PeerAccess.durableOf(shop.peer()), "joins");
-    Poll.until("the first turn has ended", () -> !hasTurns(joins));
+    Wait.until("the first turn has ended", () -> !hasTurns(joins));
     keeper.close();
-    Poll.until("the consumer has another turn", () -> hasTurns(joins));
+    Wait.until("the consumer has another turn", () -> hasTurns(joins));
 
-    Poll.done(Patterns.gracefulStop(actorOf(shop, "/member-*"), Duration.ofMinutes(1)));
+    Wait.value(Patterns.gracefulStop(actorOf(shop, "/member-*"), Duration.ofMinutes(1)));
 
     assertThat(hasTurns(joins)).isFalse();
   }
@@ -144,7 +144,7 @@ class DurableActorCrashTest {
   }
 
   private static ActorRef actorOf(EventBus bus, String child) {
-    return Poll.done(
+    return Wait.value(
         Adapter.toClassic(BUSES.system())
             .actorSelection("/system/kaiku-" + bus.id() + "-*/durable_topics" + child)
             .resolveOne(Duration.ofMinutes(1)));
@@ -152,15 +152,15 @@ class DurableActorCrashTest {
 
   @Test
   void theEndOfTheActorSystemEndsAllClientsAndReleasesTheStore() {
-    try (var own = new MemoryBuses()) {
+    try (var own = new TestBuses()) {
       DurableTopic<Integer> orders = Orders.of(own.start("eu", Orders.keptIn(directory)));
       DurableConsumer consumer = orders.consumer("billing").start(message -> {});
-      Poll.done(consumer.ready());
+      Wait.value(consumer.ready());
 
       own.system().terminate();
 
-      Poll.done(consumer.ended());
-      Poll.done(own.system().getWhenTerminated()); // The phases before can still publish.
+      Wait.value(consumer.ended());
+      Wait.value(own.system().getWhenTerminated()); // The phases before can still publish.
       assertThat(Orders.failureOf(orders.publish(1)))
           .isInstanceOf(DurableException.NotStored.class);
     }

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.QueueGroupHistoryChecker;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs named subscriptions against a lone keeper. */
 class DurableConsumerTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
 
@@ -65,7 +65,7 @@ class DurableConsumerTest {
   }
 
   private void awaitHandled(int count) {
-    Poll.until(count + " events are handled", () -> handled.size() >= count);
+    Wait.until(count + " events are handled", () -> handled.size() >= count);
   }
 
   @Test
@@ -76,14 +76,14 @@ class DurableConsumerTest {
     awaitHandled(1_000);
     billing.close();
     Orders.publish(keeper, 1_001, 3_000);
-    assertThat(Poll.done(Orders.of(keeper).status()).subscriptions())
+    assertThat(Wait.value(Orders.of(keeper).status()).subscriptions())
         .singleElement()
         .satisfies(
             subscription -> {
               assertThat(subscription.lag()).isEqualTo(2_000);
               assertThat(subscription.oldest()).isPresent();
             });
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
     startKeeper();
 
     bill(BUSES.start("eu", "", keeper));
@@ -113,7 +113,7 @@ class DurableConsumerTest {
     var published = new AtomicInteger();
     Consumer<BooleanSupplier> publishUntil =
         condition ->
-            Poll.until(
+            Wait.until(
                 "the members have changed",
                 () -> {
                   for (int i = 0; i < 20; i++) {
@@ -131,7 +131,7 @@ class DurableConsumerTest {
     publishUntil.accept(() -> working.contains(2));
     publishUntil.accept(first.stop().toCompletableFuture()::isDone);
 
-    Poll.until("all events are handled", () -> checker.verdict().unhandled() == 0);
+    Wait.until("all events are handled", () -> checker.verdict().unhandled() == 0);
     assertThat(checker.verdict()).matches(QueueGroupHistoryChecker.Verdict::isExactlyOnce);
   }
 
@@ -139,9 +139,9 @@ class DurableConsumerTest {
   void aFailingEventIsRetriedAndBecomesADeadLetterWhileOtherKeysGoOn() {
     DurableTopic<Integer> orders = Orders.of(keeper);
     List<Integer> attempts = new CopyOnWriteArrayList<>();
-    Stored poison = Poll.done(orders.publish(1, Meta.key("bad").header("tenant", "acme")));
-    Poll.done(orders.publish(2, Meta.key("bad")));
-    Poll.done(orders.publish(3, Meta.key("good")));
+    Stored poison = Wait.value(orders.publish(1, Meta.key("bad").header("tenant", "acme")));
+    Wait.value(orders.publish(2, Meta.key("bad")));
+    Wait.value(orders.publish(3, Meta.key("good")));
 
     orders
         .consumer("billing")
@@ -156,7 +156,7 @@ class DurableConsumerTest {
 
     var letter = new CompletableFuture<DeadLetter>();
     orders.deadLetters("billing").start(message -> letter.complete(message.value()));
-    assertThat(Poll.done(letter))
+    assertThat(Wait.value(letter))
         .satisfies(
             dead -> {
               assertThat(
@@ -202,7 +202,7 @@ class DurableConsumerTest {
 
     var letter = new CompletableFuture<DeadLetter>();
     orders.deadLetters("billing").start(message -> letter.complete(message.value()));
-    assertThat(Poll.done(letter))
+    assertThat(Wait.value(letter))
         .returns(3, DeadLetter::attempts)
         .returns("java.lang.IllegalArgumentException: invalid", DeadLetter::reason);
   }
@@ -212,7 +212,7 @@ class DurableConsumerTest {
     DurableTopic<String> texts = keeper.topic("orders", Codec.utf8()).durable();
     Stream.of("not a number", "1")
         .map(text -> texts.publish(text, Meta.key("one")))
-        .forEach(Poll::done);
+        .forEach(Wait::value);
 
     Orders.of(keeper)
         .consumer("billing")
@@ -229,7 +229,7 @@ class DurableConsumerTest {
             .map(Message::value)
             .take(2)
             .runWith(Sink.seq(), BUSES.system());
-    assertThat(Poll.done(letters))
+    assertThat(Wait.value(letters))
         .satisfiesExactly(
             first ->
                 assertThat(first.attempts() + " " + first.reason())
@@ -245,13 +245,13 @@ class DurableConsumerTest {
     Orders.publish(keeper, 1, 2);
     DurableConsumer consumer =
         orders.consumer("billing").from(Start.now()).start(message -> handled.add(message.value()));
-    Poll.done(consumer.ready());
+    Wait.value(consumer.ready());
     Orders.publish(keeper, 3, 3);
     awaitHandled(1);
 
-    Poll.done(orders.resetSubscription("billing", Start.beginning()));
+    Wait.value(orders.resetSubscription("billing", Start.beginning()));
     awaitHandled(4);
-    Poll.done(orders.deleteSubscription("billing"));
+    Wait.value(orders.deleteSubscription("billing"));
 
     assertThat(handled).containsExactly(3, 1, 2, 3);
     assertThat(Orders.failureOf(consumer.ended()))
@@ -265,9 +265,9 @@ class DurableConsumerTest {
   @Test
   void allConsumersMustHaveTheSubjectsOfTheSubscription() {
     DurableTopic<Integer> orders = Orders.of(keeper);
-    Poll.done(orders.createSubscription("billing", Start.beginning(), "us.*", "eu.*"));
-    Poll.done(orders.publish(1, Meta.none().subject("ap.placed")));
-    Poll.done(orders.publish(2, Meta.none().subject("eu.placed")));
+    Wait.value(orders.createSubscription("billing", Start.beginning(), "us.*", "eu.*"));
+    Wait.value(orders.publish(1, Meta.none().subject("ap.placed")));
+    Wait.value(orders.publish(2, Meta.none().subject("eu.placed")));
 
     assertThat(Orders.failureOf(bill(keeper).ready()))
         .hasMessageContaining("filters by the subjects [eu.*, us.*]");
@@ -294,7 +294,7 @@ class DurableConsumerTest {
                   consumer.join().close();
                   throw new CancellationException();
                 }));
-    Poll.done(consumer.join().ended());
+    Wait.value(consumer.join().ended());
 
     bill(keeper);
 
@@ -305,10 +305,10 @@ class DurableConsumerTest {
 
   @Test
   void aGapIsReportedUntilACallHasSucceeded() throws IOException {
-    Poll.done(Orders.of(keeper).publish(111_111_111));
-    Poll.done(Orders.of(keeper).publish(2));
+    Wait.value(Orders.of(keeper).publish(111_111_111));
+    Wait.value(Orders.of(keeper).publish(2));
     assertThat(Orders.replay(keeper)).hasSize(2);
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
     try (var files = Files.walk(directory)) {
       Path segment =
           files.filter(file -> file.toString().endsWith(".segment")).findFirst().orElseThrow();
@@ -332,16 +332,16 @@ class DurableConsumerTest {
                   }
                 });
     // A subscription that is created after the loss begins behind it, and has missed nothing.
-    Poll.done(consumer.ready());
-    Poll.until(
+    Wait.value(consumer.ready());
+    Wait.until(
         "the event after the gap is retried",
         () -> {
-          Poll.done(Orders.of(keeper).giveUpUnavailable());
+          Wait.value(Orders.of(keeper).giveUpUnavailable());
           return gaps.size() == 2;
         });
     Orders.publish(keeper, 3, 3);
 
-    Poll.until("the next event is handled", () -> gaps.size() == 3);
+    Wait.until("the next event is handled", () -> gaps.size() == 3);
     assertThat(gaps).containsExactly(1L, 1L, 0L);
   }
 
@@ -350,7 +350,7 @@ class DurableConsumerTest {
     byte[] attributes = new EventAttributes("x".repeat(400), "", Map.of()).encode().toArray();
     Arrays.fill(attributes, attributes.length - 400, attributes.length, (byte) 0xff);
     DurableTopic<Integer> orders = Orders.of(keeper);
-    Poll.done(
+    Wait.value(
         orders.publish(
             () -> new Batch.Entry(Bytes.wrap(attributes), Bytes.utf8("not a number")),
             () -> orders.runtime.module().publisher("orders", orders.runtime.pubSub()),
@@ -361,6 +361,6 @@ class DurableConsumerTest {
 
     var letter = new CompletableFuture<DeadLetter>();
     orders.deadLetters("billing").start(message -> letter.complete(message.value()));
-    assertThat(Poll.done(letter).bytes().utf8()).isEqualTo("not a number");
+    assertThat(Wait.value(letter).bytes().utf8()).isEqualTo("not a number");
   }
 }

@@ -1,9 +1,9 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.netty.testing.TckAdapter;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckEnvironment;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.UUID;
 import java.util.concurrent.Flow;
@@ -18,7 +18,7 @@ import org.reactivestreams.tck.flow.FlowPublisherVerification;
 /** Runs the Reactive Streams TCK on named subscriptions. */
 @Tag("long")
 class DurablePublisherTckTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private static Path directory;
 
@@ -31,7 +31,7 @@ class DurablePublisherTckTest {
   Stream<DynamicTest> aSubscription() {
     DurableTopic<Integer> orders =
         Orders.of(BUSES.start("", Orders.keptIn(directory) + "streams.shutdown-timeout = 2s"));
-    Orders.numbers(1, 200).stream().map(orders::publish).toList().forEach(Poll::done);
+    Orders.numbers(1, 200).stream().map(orders::publish).toList().forEach(Wait::value);
     return TckAdapter.rules(() -> new Verification(orders));
   }
 

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Publishes to a lone keeper, and reads from it. */
 class DurableTopicTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
 
@@ -56,13 +56,13 @@ class DurableTopicTest {
   void oneServiceKeepsItsOwnTopicAcrossARestartWithOtherSettings() {
     EventBus before = keeper("");
     Orders.publish(before, 1, 3_000);
-    Poll.done(before.stop());
+    Wait.value(before.stop());
 
     EventBus after = keeper("durable.topic.max-age = 30d");
     Orders.publish(after, 3_001, 3_010);
 
     assertThat(Orders.replay(after)).isEqualTo(Orders.numbers(1, 3_010));
-    LogStatus status = Poll.done(Orders.of(after).status());
+    LogStatus status = Wait.value(Orders.of(after).status());
     assertThat(status.version()).isEqualTo(2);
     assertThat(status.maxAge()).isEqualTo(Duration.ofDays(30));
     assertThat(status.keepers())
@@ -81,7 +81,7 @@ class DurableTopicTest {
   void aSinkCompletesWhenAllItsEventsAreStoredInOrder() {
     EventBus keeper = keeper("");
 
-    Poll.done(Source.range(1, 500).runWith(Orders.of(keeper).sink(), BUSES.system()));
+    Wait.value(Source.range(1, 500).runWith(Orders.of(keeper).sink(), BUSES.system()));
 
     assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 500));
   }
@@ -90,7 +90,7 @@ class DurableTopicTest {
   void aServiceListsTheDurableTopicsThatItKeepsConfiguresOrUses() {
     EventBus keeper = keeper("");
     EventBus shop = BUSES.start("eu", "durable.topics.audit {}", keeper);
-    Poll.until("the announcement has arrived", () -> shop.isDurable("orders"));
+    Wait.until("the announcement has arrived", () -> shop.isDurable("orders"));
     assertThat(shop.durableTopics()).containsExactly("audit");
 
     var unused = shop.topic("orders", Codec.utf8());
@@ -109,7 +109,7 @@ class DurableTopicTest {
     Files.move(directory.resolve("events"), directory.resolve("unmounted"));
     var unused = Orders.of(keeper).publish(1);
 
-    Poll.until("the store has failed", () -> keeper.storeFailure().isPresent());
+    Wait.until("the store has failed", () -> keeper.storeFailure().isPresent());
   }
 
   @Test
@@ -118,12 +118,12 @@ class DurableTopicTest {
     EventBus shop = BUSES.start("us", "", hub);
 
     Stored stored =
-        Poll.done(
+        Wait.value(
             Orders.of(shop)
                 .publish(7, Meta.key("a").subject("eu.placed").header("tenant", "acme")));
 
     List<Message<Integer>> messages = new ArrayList<>();
-    Poll.done(Orders.of(hub).replay(Start.beginning()).forEach(messages::add));
+    Wait.value(Orders.of(hub).replay(Start.beginning()).forEach(messages::add));
     assertThat(messages)
         .singleElement()
         .satisfies(
@@ -149,14 +149,14 @@ class DurableTopicTest {
     EventBus shop = BUSES.start("eu", "", keeper);
     List<Integer> live = new CopyOnWriteArrayList<>();
     Orders.of(keeper).live().subscribe(event -> live.add(event.value()));
-    Poll.done(Orders.of(shop).live().ready());
+    Wait.value(Orders.of(shop).live().ready());
 
     for (int number = 1; number <= 100; number++) {
       Orders.publish(shop, number, number);
-      Poll.done(Orders.of(shop).live().publish(-number));
+      Wait.value(Orders.of(shop).live().publish(-number));
     }
 
-    Poll.until("all events have arrived", () -> live.size() == 200);
+    Wait.until("all events have arrived", () -> live.size() == 200);
     assertThat(live.stream().filter(number -> number > 0)).isEqualTo(Orders.numbers(1, 100));
     assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 100));
   }
@@ -171,7 +171,7 @@ class DurableTopicTest {
 
     shop.close();
 
-    results.forEach(Poll::done);
+    results.forEach(Wait::value);
     assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 500));
     assertThat(Orders.failureOf(orders.publish(0))).isInstanceOf(DurableException.NotStored.class);
     assertThat(Orders.failureOf(orders.status())).isInstanceOf(KaikuException.Stopped.class);
@@ -184,13 +184,13 @@ class DurableTopicTest {
     EventBus keeper = keeper("");
     EventBus shop = BUSES.start("eu", "", keeper);
     Orders.publish(shop, 1, 10);
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
     List<CompletionStage<Stored>> waiting =
         Orders.numbers(11, 20).stream().map(Orders.of(shop)::publish).toList();
 
     keeper("", shop);
 
-    waiting.forEach(Poll::done);
+    waiting.forEach(Wait::value);
     assertThat(Orders.replay(shop)).isEqualTo(Orders.numbers(1, 20));
   }
 
@@ -198,10 +198,10 @@ class DurableTopicTest {
   void aReplayStartsAtATimeFiltersAndFollows() {
     EventBus bus = keeper("");
     DurableTopic<Integer> orders = Orders.of(bus);
-    Instant first = Poll.done(orders.publish(1)).publishedAt();
-    Poll.until(
-        "the clock has advanced", () -> Poll.done(orders.publish(0)).publishedAt().isAfter(first));
-    Poll.done(orders.publish(2, Meta.none().subject("eu.placed")));
+    Instant first = Wait.value(orders.publish(1)).publishedAt();
+    Wait.until(
+        "the clock has advanced", () -> Wait.value(orders.publish(0)).publishedAt().isAfter(first));
+    Wait.value(orders.publish(2, Meta.none().subject("eu.placed")));
 
     assertThat(Orders.valuesOf(orders.replay(Start.at(first.plusMillis(1))))).containsExactly(0, 2);
     assertThat(Orders.valuesOf(orders.replay(Start.now()))).isEmpty();
@@ -214,15 +214,15 @@ class DurableTopicTest {
             .map(Message::value)
             .take(2)
             .runWith(Sink.seq(), BUSES.system());
-    Poll.done(orders.publish(3, Meta.none().subject("us.placed")));
-    assertThat(Poll.done(followed)).containsExactly(2, 3);
+    Wait.value(orders.publish(3, Meta.none().subject("us.placed")));
+    assertThat(Wait.value(followed)).containsExactly(2, 3);
   }
 
   @Test
   void anUnreadableEventFailsAReplayUnlessItHasACallback() {
     EventBus bus = keeper("");
-    Poll.done(bus.topic("orders", Codec.utf8()).durable().publish("not a number"));
-    Poll.done(bus.topic("orders", Codec.utf8()).durable().publish("2"));
+    Wait.value(bus.topic("orders", Codec.utf8()).durable().publish("not a number"));
+    Wait.value(bus.topic("orders", Codec.utf8()).durable().publish("2"));
     EventReplay<Integer> replay = Orders.of(bus).replay(Start.beginning());
     List<String> unreadable = new ArrayList<>();
 
@@ -238,7 +238,7 @@ class DurableTopicTest {
     EventBus shop = BUSES.start("eu", "", keeper(""));
     DurableTopic<Bytes> blobs = shop.topic("orders", Codec.bytes()).durable();
     Bytes largest = Bytes.wrap(new byte[TopicConfig.DEFAULT_MAX_DATA_BYTES]);
-    IntStream.range(0, 12).mapToObj(i -> blobs.publish(largest)).toList().forEach(Poll::done);
+    IntStream.range(0, 12).mapToObj(i -> blobs.publish(largest)).toList().forEach(Wait::value);
     blobs
         .consumer("picky")
         .retry(1, Duration.ZERO)
@@ -247,9 +247,9 @@ class DurableTopicTest {
               throw new IllegalStateException("x".repeat(100_000));
             });
 
-    Poll.until(
+    Wait.until(
         "all are dead letters",
-        () -> Poll.done(blobs.deadLetters().status()).keepers().getFirst().events() == 12);
+        () -> Wait.value(blobs.deadLetters().status()).keepers().getFirst().events() == 12);
     assertThat(Orders.valuesOf(blobs.deadLetters().replay(Start.beginning())))
         .hasSize(12)
         .allMatch(letter -> letter.bytes().equals(largest));
@@ -262,17 +262,17 @@ class DurableTopicTest {
     EventBus bus = keeper("durable.topic.max-bytes = 1KiB");
     DurableTopic<Integer> orders = Orders.of(bus);
 
-    Poll.until(
+    Wait.until(
         "an event is refused",
-        () -> Poll.done(orders.publish(1).handle((stored, failure) -> failure != null)));
+        () -> Wait.value(orders.publish(1).handle((stored, failure) -> failure != null)));
 
     assertThat(Orders.failureOf(orders.publish(2)))
         .matches(failure -> failure instanceof DurableException known && !known.isDenied())
         .hasMessageContaining("size limit");
-    assertThat(Poll.done(orders.status()).keepers().getFirst().problem())
+    assertThat(Wait.value(orders.status()).keepers().getFirst().problem())
         .contains("the topic has reached its size limit");
     assertThat(Orders.replay(bus)).isNotEmpty().containsOnly(1);
-    Poll.done(orders.live().publish(3));
+    Wait.value(orders.live().publish(3));
   }
 
   @Test
@@ -297,10 +297,10 @@ class DurableTopicTest {
                 Orders.of(reader).consumer("billing").start(message -> {}).ended(),
                 Orders.of(reader).giveUpUnavailable()))
         .allSatisfy(DurableTopicTest::assertDenied);
-    Poll.done(Orders.of(writer).createSubscription("billing", Start.beginning()));
+    Wait.value(Orders.of(writer).createSubscription("billing", Start.beginning()));
     var handled = new CompletableFuture<Integer>();
     Orders.of(reader).consumer("billing").start(message -> handled.complete(message.value()));
-    assertThat(Poll.done(handled)).isEqualTo(1);
+    assertThat(Wait.value(handled)).isEqualTo(1);
     assertDenied(Orders.of(reader).deleteSubscription("billing"));
     assertDenied(Orders.of(writer).consumer("billing").start(message -> {}).ended());
   }
@@ -316,10 +316,10 @@ class DurableTopicTest {
     EventBus first = keeper("");
     BUSES.start("eu", Orders.keptIn(directory.resolve("second")), first);
 
-    Poll.until(
+    Wait.until(
         "a publish names the conflict",
         () ->
-            Poll.done(
+            Wait.value(
                 Orders.of(first)
                     .publish(1)
                     .handle(

@@ -3,12 +3,12 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.HandlerRole;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Uses of durable topics that do not have the expected effect are logged. */
 @ResourceLock(CapturedLog.LOCK)
 class DurableWarningsTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS =
       BUSES.start("eu", "uplink.serve.enabled = on, durable.topics.readings.max-age = 1d");
 
@@ -73,7 +73,7 @@ class DurableWarningsTest {
         "uplink.serve.enabled = on, node.data-folder = " + ConfigUtil.quoteString(data.toString());
     try (EventBus keeper = BUSES.start("eu", Orders.keptIn(store));
         EventBus relay = BUSES.start("eu", settings, keeper)) {
-      Poll.done(Orders.of(relay).status());
+      Wait.value(Orders.of(relay).status());
     }
 
     try (EventBus relay = BUSES.start("eu", settings);

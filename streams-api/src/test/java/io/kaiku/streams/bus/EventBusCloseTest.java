@@ -6,6 +6,8 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.discovery.pex.core.PeerExchange;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.identify.actor.IdentifyModule;
 import io.kaiku.identify.actor.IdentifySettings;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -17,8 +19,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -68,7 +69,7 @@ class EventBusCloseTest {
             var ignored = topic.publish(event);
           });
     }
-    Poll.until("all have arrived", () -> received.size() == FIVE.size());
+    Wait.until("all have arrived", () -> received.size() == FIVE.size());
     assertThat(received).containsExactlyElementsOf(FIVE);
   }
 
@@ -84,16 +85,16 @@ class EventBusCloseTest {
               allowed.acquire();
               handled.add(event.value());
             });
-    FIVE.forEach(event -> Poll.done(topic.publish(event)));
-    Poll.until("all events are buffered", () -> subscription.counts().offered() == FIVE.size());
+    FIVE.forEach(event -> Wait.value(topic.publish(event)));
+    Wait.until("all events are buffered", () -> subscription.counts().offered() == FIVE.size());
 
     CompletableFuture<Void> closed = CompletableFuture.runAsync(bus::close);
     allowed.release(4);
-    Poll.until("four are handled", () -> handled.size() == 4);
+    Wait.until("four are handled", () -> handled.size() == 4);
     assertThat(closed).isNotDone();
     allowed.release();
 
-    Poll.done(closed);
+    Wait.value(closed);
     assertThat(handled).containsExactlyElementsOf(FIVE);
   }
 
@@ -103,11 +104,11 @@ class EventBusCloseTest {
     EventBus bus = builder().config("kaiku.streams.shutdown-timeout = 100ms").startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
     var subscription = topic.subscribe(event -> never.await());
-    FIVE.forEach(event -> Poll.done(topic.publish(event)));
-    Poll.until("the handler has the first event", () -> subscription.counts().delivered() == 1);
+    FIVE.forEach(event -> Wait.value(topic.publish(event)));
+    Wait.until("the handler has the first event", () -> subscription.counts().delivered() == 1);
 
     try (CapturedLog logged = new CapturedLog()) {
-      Poll.done(CompletableFuture.runAsync(bus::close));
+      Wait.value(CompletableFuture.runAsync(bus::close));
       logged.awaitLine("dropped 4 buffered events of topic t");
     }
     assertThat(subscription.counts().missed()).isEqualTo(4);
@@ -122,10 +123,10 @@ class EventBusCloseTest {
     EventTopic<String> requests = bus.topic("requests", Codec.utf8());
     requests.subscribe(
         event -> {
-          Poll.done(repliesEnded);
-          Poll.done(replies.publish("late"));
+          Wait.value(repliesEnded);
+          Wait.value(replies.publish("late"));
         });
-    Poll.done(requests.publish("x"));
+    Wait.value(requests.publish("x"));
 
     try (CapturedLog logged = new CapturedLog()) {
       bus.close();
@@ -147,19 +148,19 @@ class EventBusCloseTest {
         event -> {
           var ignored = topic.publish(event);
         });
-    assertThat(Poll.done(closed)).isEqualTo("e0");
+    assertThat(Wait.value(closed)).isEqualTo("e0");
   }
 
   @Test
   void startCallbackMayCloseTheBus() {
-    Poll.done(member().start().thenAccept(EventBus::close));
+    Wait.value(member().start().thenAccept(EventBus::close));
   }
 
   @Test
   void publishCallbackMayCloseTheBus() {
     EventBus bus = member().startBlocking();
-    Poll.done(bus.topic("t", Codec.utf8()).publish("x").thenAccept(published -> bus.close()));
-    assertThat(Poll.done(bus.peer().stopped())).isNotNull();
+    Wait.value(bus.topic("t", Codec.utf8()).publish("x").thenAccept(published -> bus.close()));
+    assertThat(Wait.value(bus.peer().stopped())).isNotNull();
   }
 
   /** The stage completes when the wait for the subscriber's data centre times out. */
@@ -170,9 +171,9 @@ class EventBusCloseTest {
     NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
     PeerHandle silent = startSubscriberThatSendsNoMetadata(transports);
     try {
-      Poll.done(bus.peer().connect(silent.self().listenAddresses().getFirst()));
+      Wait.value(bus.peer().connect(silent.self().listenAddresses().getFirst()));
       EventTopic<String> topic = bus.topic("t", Codec.utf8());
-      Poll.done(topic.ready());
+      Wait.value(topic.ready());
       CompletableFuture<Thread> callback = new CompletableFuture<>();
 
       Thread.startVirtualThread(
@@ -187,12 +188,12 @@ class EventBusCloseTest {
                         });
           });
 
-      assertThat(Poll.done(callback)).matches(Thread::isVirtual, "is virtual");
+      assertThat(Wait.value(callback)).matches(Thread::isVirtual, "is virtual");
       assertThat(bus.stop().toCompletableFuture()).isDone();
     } finally {
       bus.close();
-      Poll.done(silent.stop());
-      Poll.done(transports.close());
+      Wait.value(silent.stop());
+      Wait.value(transports.close());
     }
   }
 
@@ -206,7 +207,7 @@ class EventBusCloseTest {
             .withListen(List.of(Multiaddr.of("/ip4/127.0.0.1/tcp/0")));
     Identity identity = Identity.ed25519(Bytes.wrap(new byte[32]));
     PeerHandle peer =
-        Poll.done(
+        Wait.value(
             PeerSupervisor.start(
                 other.peer().system(),
                 new PeerSettings(identity, config, transports, List.of(identify, gossipsub))));
@@ -225,7 +226,7 @@ class EventBusCloseTest {
               bus.close();
               closed.countDown();
             });
-    Poll.until("the bus is closed", () -> closed.getCount() == 0);
+    Wait.until("the bus is closed", () -> closed.getCount() == 0);
   }
 
   /** The stream ends with the ActorSystem, so it must not wait for the system to terminate. */
@@ -235,10 +236,10 @@ class EventBusCloseTest {
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
     var ended =
         topic.source(Buffer.spilling()).runForeach(event -> bus.close(), bus.peer().system());
-    Poll.until("the topic is joined", () -> topic.raw().peers().joined());
-    Poll.done(topic.publish("x"));
-    Poll.done(bus.peer().system().getWhenTerminated());
-    Poll.done(ended.handle((done, failure) -> true));
+    Wait.until("the topic is joined", () -> topic.raw().peers().joined());
+    Wait.value(topic.publish("x"));
+    Wait.value(bus.peer().system().getWhenTerminated());
+    Wait.value(ended.handle((done, failure) -> true));
   }
 
   @Test
@@ -246,7 +247,7 @@ class EventBusCloseTest {
     EventBus bus = member().startBlocking();
     List<CompletableFuture<Void>> closing =
         IntStream.range(0, 10).mapToObj(i -> CompletableFuture.runAsync(bus::close)).toList();
-    closing.forEach(Poll::done);
+    closing.forEach(Wait::value);
     bus.close();
   }
 }

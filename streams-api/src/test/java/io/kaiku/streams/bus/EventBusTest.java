@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
@@ -13,8 +14,8 @@ import io.kaiku.streams.hostile.harness.HostileStream;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawRpc;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.TopicRules;
@@ -35,8 +36,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.AfterAll;
@@ -48,34 +47,34 @@ class EventBusTest {
 
   record Order(String id, long cents) {}
 
-  private static ActorSystem<Void> system;
+  private static TestBuses network;
   private static EventBus eu;
   private static EventBus us;
 
   @BeforeAll
   static void start() {
-    system = ActorSystem.create(Behaviors.empty(), "buses");
+    network = new TestBuses();
     eu = bus("eu", "");
     us = bus("us", "");
-    Poll.done(us.peer().connect(eu.peer().addresses().getFirst()));
+    Wait.value(us.peer().connect(eu.peer().addresses().getFirst()));
   }
 
   @AfterAll
   static void stop() {
     eu.close();
     us.close();
-    system.terminate();
+    network.close();
   }
 
   private static EventBus bus(String dataCentre, String hocon) {
-    return TestBuses.start(system, dataCentre, hocon);
+    return network.onLoopback(dataCentre, hocon);
   }
 
   @Test
   void localhostWorksAsASeed() {
     String port = TestBuses.hostAndPort(eu).split(":", -1)[1];
-    try (EventBus local = TestBuses.start(system, "here", "", "localhost:" + port)) {
-      assertThat(Poll.done(local.peer().seeded())).isEqualTo(eu.peer().id());
+    try (EventBus local = network.onLoopback("here", "", "localhost:" + port)) {
+      assertThat(Wait.value(local.peer().seeded())).isEqualTo(eu.peer().id());
     }
   }
 
@@ -84,13 +83,13 @@ class EventBusTest {
     BlockingQueue<Event<Order>> received = new LinkedBlockingQueue<>();
     // Uses separate buses, because the shared ones would wait for acknowledgements from the data
     // centres of other tests.
-    try (EventBus sender = bus("eu", Poll.ACKNOWLEDGEMENTS);
-        EventBus receiver = TestBuses.start(system, "us", "", TestBuses.hostAndPort(sender));
+    try (EventBus sender = bus("eu", TestBuses.ACKNOWLEDGEMENTS);
+        EventBus receiver = network.onLoopback("us", "", TestBuses.hostAndPort(sender));
         var subscription =
             receiver.topic("orders", Codec.json(Order.class)).subscribe(received::add)) {
       EventTopic<Order> local = sender.topic("orders", Codec.json(Order.class));
-      Poll.done(local.ready());
-      Published published = Poll.done(local.publish(new Order("42", 1_999)));
+      Wait.value(local.ready());
+      Published published = Wait.value(local.publish(new Order("42", 1_999)));
       Event<Order> event = received.poll(30, TimeUnit.SECONDS);
 
       assertThat(published.received()).containsExactly(receiver.id());
@@ -115,7 +114,7 @@ class EventBusTest {
     }
     us.topic("early", Codec.utf8()).subscribe(received::add);
     for (int i = 0; i < 10; i++) {
-      Poll.done(published.get(i));
+      Wait.value(published.get(i));
       assertThat(received.poll(30, TimeUnit.SECONDS).value()).isEqualTo("event " + i);
     }
   }
@@ -127,14 +126,14 @@ class EventBusTest {
       EventTopic<String> topic = alone.topic("alone", Codec.utf8());
       topic.subscribe(received::add);
       for (int i = 0; i < 100; i++) {
-        Published published = Poll.done(topic.publish("event " + i));
+        Published published = Wait.value(topic.publish("event " + i));
         assertThat(published.received()).isEmpty();
         assertThat(published).hasToString("no other peer subscribes to it");
         Event<String> event = received.poll(30, TimeUnit.SECONDS);
         assertThat(event.value()).isEqualTo("event " + i);
         assertThat(event.dataCentre()).isEqualTo("eu");
       }
-      Poll.done(Source.range(1, 100).map(String::valueOf).runWith(topic.sink(), system));
+      Wait.value(Source.range(1, 100).map(String::valueOf).runWith(topic.sink(), network.system()));
     }
   }
 
@@ -143,14 +142,14 @@ class EventBusTest {
     Set<String> received = ConcurrentHashMap.newKeySet();
     try (EventBus small = bus("ap", "kaiku.gossipsub.publish.max-waiting = 10")) {
       us.topic("loop", Codec.utf8()).subscribe(event -> received.add(event.value()));
-      Poll.done(small.peer().connect(us.peer().addresses().getFirst()));
+      Wait.value(small.peer().connect(us.peer().addresses().getFirst()));
       EventTopic<String> topic = small.topic("loop", Codec.utf8());
-      Poll.done(topic.ready());
+      Wait.value(topic.ready());
       for (int i = 0; i < 5_000; i++) {
         var ignored = topic.publish("event " + i);
       }
     }
-    Poll.until("all have arrived", () -> received.size() == 5_000);
+    Wait.until("all have arrived", () -> received.size() == 5_000);
   }
 
   @Test
@@ -160,12 +159,11 @@ class EventBusTest {
         "kaiku.gossipsub.publish.max-waiting = 2, kaiku.streams { publish.max-block = 0,"
             + " shutdown-timeout = 0 }";
     try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-        EventBus busy =
-            TestBuses.start(system, "eu", small, "127.0.0.1:" + silent.getLocalPort())) {
+        EventBus busy = network.onLoopback("eu", small, "127.0.0.1:" + silent.getLocalPort())) {
       EventTopic<String> topic = busy.topic("bounded", Codec.utf8());
       var unused = List.of(topic.publish("1"), topic.publish("2"));
 
-      assertThatThrownBy(() -> Poll.done(topic.publish("3")))
+      assertThatThrownBy(() -> Wait.value(topic.publish("3")))
           .cause()
           .isInstanceOf(KaikuException.BacklogFull.class)
           .hasMessageContaining("kaiku.gossipsub.publish");
@@ -178,8 +176,8 @@ class EventBusTest {
     EventTopic<Order> orders = us.topic("codec", Codec.json(Order.class));
     orders.subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(received));
     EventTopic<Bytes> raw = eu.topic("codec", Codec.bytes());
-    Poll.done(raw.publish(Bytes.utf8("{no json")));
-    Poll.done(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
+    Wait.value(raw.publish(Bytes.utf8("{no json")));
+    Wait.value(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
 
     assertThat(received.poll(30, TimeUnit.SECONDS))
         .isInstanceOfSatisfying(
@@ -200,8 +198,8 @@ class EventBusTest {
     us.topic("careless", new CarelessCodec())
         .subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(received));
     EventTopic<String> text = eu.topic("careless", Codec.utf8());
-    Poll.done(text.publish("no number"));
-    Poll.done(text.publish("7"));
+    Wait.value(text.publish("no number"));
+    Wait.value(text.publish("7"));
 
     assertThat(received.poll(30, TimeUnit.SECONDS))
         .isInstanceOfSatisfying(
@@ -209,7 +207,7 @@ class EventBusTest {
             unreadable ->
                 assertThat(unreadable.why()).hasCauseInstanceOf(NumberFormatException.class));
     assertThat(((Event<Integer>) received.poll(30, TimeUnit.SECONDS)).value()).isEqualTo(7);
-    assertThatThrownBy(() -> Poll.done(eu.topic("careless", new CarelessCodec()).publish(-1)))
+    assertThatThrownBy(() -> Wait.value(eu.topic("careless", new CarelessCodec()).publish(-1)))
         .cause()
         .isInstanceOf(KaikuException.CodecFailed.class);
   }
@@ -241,8 +239,8 @@ class EventBusTest {
           throw new AssertionError("on purpose");
         });
     EventTopic<String> local = eu.topic("throws", Codec.utf8());
-    Poll.done(local.publish("a"));
-    Poll.done(local.publish("b"));
+    Wait.value(local.publish("a"));
+    Wait.value(local.publish("b"));
 
     assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo("a");
     assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo("b");
@@ -252,18 +250,18 @@ class EventBusTest {
   void closeFlushesPendingPublishes() {
     Collection<String> received = new ConcurrentLinkedQueue<>();
     us.topic("last", Codec.utf8()).subscribe(event -> received.add(event.value()));
-    EventBus shortLived = TestBuses.start(system, "ap", "", TestBuses.hostAndPort(us));
+    EventBus shortLived = network.onLoopback("ap", "", TestBuses.hostAndPort(us));
     EventTopic<String> last = shortLived.topic("last", Codec.utf8());
-    Poll.done(last.ready());
+    Wait.value(last.ready());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < 200; i++) {
       published.add(last.publish("event " + i));
     }
     shortLived.close();
 
-    published.forEach(Poll::done);
-    Poll.until("everything arrives", () -> received.size() == 200);
-    assertThatThrownBy(() -> Poll.done(last.publish("too late")))
+    published.forEach(Wait::value);
+    Wait.until("everything arrives", () -> received.size() == 200);
+    assertThatThrownBy(() -> Wait.value(last.publish("too late")))
         .cause()
         .isInstanceOf(KaikuException.Stopped.class);
   }
@@ -277,7 +275,7 @@ class EventBusTest {
     shortLived.close();
 
     for (var waiting : List.of(ready, topic.ready(1, Duration.ofHours(1)))) {
-      assertThatThrownBy(() -> Poll.done(waiting))
+      assertThatThrownBy(() -> Wait.value(waiting))
           .cause()
           .isInstanceOf(KaikuException.Stopped.class);
     }
@@ -315,14 +313,14 @@ class EventBusTest {
       RawProtobuf labels = RawProtobuf.message().number(1, 1).text(2, "labels");
       RawProtobuf hello = RawProtobuf.message().message(RawRpc.SUBSCRIPTION, labels);
       silent.open(ackProtocol).write(RawProtobuf.delimited(hello.toArray()));
-      Poll.done(shortLived.topic("labels", Codec.utf8()).ready());
+      Wait.value(shortLived.topic("labels", Codec.utf8()).ready());
       var published =
           shortLived.topic("labels", Codec.utf8()).publish("the event").toCompletableFuture();
       assertThat(acknowledged.await(30, TimeUnit.SECONDS)).isTrue();
       assertThat(published).isNotDone();
       shortLived.close();
 
-      assertThat(Poll.done(published).dataCentres()).isEmpty();
+      assertThat(Wait.value(published).dataCentres()).isEmpty();
     }
   }
 
@@ -330,12 +328,12 @@ class EventBusTest {
   void sourcesAndSinksAreStreams() {
     EventTopic<String> remote = us.topic("streams", Codec.utf8());
     CompletionStage<List<Delivery<String>>> received =
-        remote.source(Buffer.spilling()).take(100).runWith(Sink.seq(), system);
+        remote.source(Buffer.spilling()).take(100).runWith(Sink.seq(), network.system());
     EventTopic<String> local = eu.topic("streams", Codec.utf8());
 
-    Poll.done(Source.range(1, 100).map(String::valueOf).runWith(local.sink(), system));
+    Wait.value(Source.range(1, 100).map(String::valueOf).runWith(local.sink(), network.system()));
 
-    assertThat(Poll.done(received))
+    assertThat(Wait.value(received))
         .hasSize(100)
         .allSatisfy(delivery -> assertThat(delivery).isInstanceOf(Event.class));
   }
@@ -344,7 +342,7 @@ class EventBusTest {
   void readyMeansThatThereIsAMesh() {
     EventTopic<String> local = eu.topic("ready", Codec.utf8());
     EventTopic<String> remote = us.topic("ready", Codec.utf8());
-    assertThatThrownBy(() -> Poll.done(local.ready(1, Duration.ofMillis(20))))
+    assertThatThrownBy(() -> Wait.value(local.ready(1, Duration.ofMillis(20))))
         .cause()
         .isInstanceOf(KaikuException.NotReady.class)
         .hasMessageContaining("0 connected peers subscribe to ready, of 1 wanted");
@@ -352,9 +350,9 @@ class EventBusTest {
     var ever = local.ready(1, Duration.ofSeconds(Long.MAX_VALUE));
     local.subscribe(event -> {});
     remote.subscribe(event -> {});
-    assertThat(Poll.done(withinAYear)).isNotNull();
-    assertThat(Poll.done(ever)).isNotNull();
-    assertThat(Poll.done(local.ready()).mesh()).containsExactly(us.peer().id());
+    assertThat(Wait.value(withinAYear)).isNotNull();
+    assertThat(Wait.value(ever)).isNotNull();
+    assertThat(Wait.value(local.ready()).mesh()).containsExactly(us.peer().id());
   }
 
   @Test
@@ -366,7 +364,7 @@ class EventBusTest {
     local.subscribe(
         Buffer.of(Overflow.DROP_OLDEST).withoutOwn(), event -> own.add("not " + event.value()));
     local.subscribe(event -> own.add(event.value()));
-    Poll.done(local.publish("x"));
+    Wait.value(local.publish("x"));
 
     assertThat(others.poll(30, TimeUnit.SECONDS)).isEqualTo("x");
     assertThat(own.poll(30, TimeUnit.SECONDS)).isEqualTo("x");
@@ -377,7 +375,7 @@ class EventBusTest {
   void unsignedEventHasNoPublisher() throws InterruptedException {
     BlockingQueue<Event<String>> received = new LinkedBlockingQueue<>();
     us.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).subscribe(received::add);
-    Poll.done(eu.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).publish("x"));
+    Wait.value(eu.topic("unsigned", Codec.utf8(), TopicRules.unsigned()).publish("x"));
 
     Event<String> event = received.poll(30, TimeUnit.SECONDS);
     assertThat(event.value()).isEqualTo("x");
@@ -402,7 +400,7 @@ class EventBusTest {
     EventTopic<Bytes> topic =
         eu.topic("large", Codec.bytes(), TopicRules.signed().withMaxBytes(100));
 
-    assertThatThrownBy(() -> Poll.done(topic.publish(Bytes.wrap(new byte[101]))))
+    assertThatThrownBy(() -> Wait.value(topic.publish(Bytes.wrap(new byte[101]))))
         .cause()
         .isInstanceOf(KaikuException.PublishRefused.class)
         .hasMessageContaining("100");

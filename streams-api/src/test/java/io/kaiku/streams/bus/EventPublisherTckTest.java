@@ -1,10 +1,10 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckEnvironment;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import java.util.concurrent.Flow;
@@ -19,7 +19,7 @@ import org.reactivestreams.tck.flow.FlowPublisherVerification;
 
 /** Runs the Reactive Streams TCK on the publishers of a topic. */
 class EventPublisherTckTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final Buffer BUFFER = Buffer.of(Overflow.FAIL);
 
   @AfterAll
@@ -65,7 +65,7 @@ class EventPublisherTckTest {
         EventTopic<String> topic = bus.topic("tck", Codec.utf8());
         publisherOf.apply(topic, BUFFER).subscribe(subscriber);
         LongStream.range(0, Math.min(elements, MAX_EVENTS))
-            .forEach(i -> Poll.done(topic.publish("event " + i)));
+            .forEach(i -> Wait.value(topic.publish("event " + i)));
         var unused = bus.stop();
       };
     }
@@ -75,7 +75,7 @@ class EventPublisherTckTest {
       EventTopic<String> topic = BUSES.start("", "").topic("tck", Codec.utf8());
       return subscriber -> {
         publisherOf.apply(topic, BUFFER.withBytes(257)).subscribe(subscriber);
-        Poll.done(topic.publish("more than the buffer holds"));
+        Wait.value(topic.publish("more than the buffer holds"));
       };
     }
   }

@@ -1,9 +1,9 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.netty.testing.TckAdapter;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckEnvironment;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
@@ -18,7 +18,7 @@ import org.reactivestreams.tck.flow.FlowPublisherVerification;
 @Tag("long")
 class EventReplayTckTest {
   private static final int EVENTS = 200;
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private static Path directory;
 
@@ -33,7 +33,7 @@ class EventReplayTckTest {
     Orders.numbers(1, EVENTS).stream()
         .map(number -> orders.publish(number, Meta.none().subject("n" + number)))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
     return TckAdapter.rules(() -> new Verification(orders));
   }
 

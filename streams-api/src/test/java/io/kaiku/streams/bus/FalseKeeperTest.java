@@ -3,16 +3,17 @@ package io.kaiku.streams.bus;
 import static io.kaiku.streams.bus.Catalogues.catalogueOf;
 import static io.kaiku.streams.bus.Catalogues.declare;
 import static io.kaiku.streams.bus.Catalogues.keeperIn;
-import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static io.kaiku.streams.testing.TestServices.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import io.kaiku.uplink.actor.Destinations;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -37,15 +38,15 @@ class FalseKeeperTest {
       reports may keep logs
       """;
 
-  private final MemoryBuses buses = new MemoryBuses();
-  private ServiceNetwork network;
+  private final TestBuses buses = new TestBuses();
+  private TestServices network;
   private Path directory;
   private EventBus admin;
 
   @BeforeEach
   void start(@TempDir Path temporary) throws Exception {
     directory = temporary;
-    network = new ServiceNetwork(buses, directory);
+    network = new TestServices(buses, directory);
     admin = network.start("admin", "");
     apply(admin, POLICY);
   }
@@ -75,15 +76,15 @@ class FalseKeeperTest {
     EventBus keeper = network.start("keeper", keeperIn(directory.resolve("store")), admin);
     startReports("", keeper).close();
 
-    assertThat(Poll.done(declare(keeper, "orders"))).isPresent();
+    assertThat(Wait.value(declare(keeper, "orders"))).isPresent();
   }
 
   @Test
   void theTopicIsNotListedFromItsCatalogue() throws Exception {
     startReports(Orders.ORDERED + "durable.catalogue.enabled = on", admin);
-    Poll.done(declare(admin, "logs"));
+    Wait.value(declare(admin, "logs"));
 
-    assertThat(Poll.done(catalogueOf(admin).list()))
+    assertThat(Wait.value(catalogueOf(admin).list()))
         .extracting(TopicEntry::name)
         .containsExactly("logs");
     assertThat(admin.isDurable("orders")).isFalse();
@@ -103,7 +104,7 @@ class FalseKeeperTest {
     EventBus restarted = network.start("admin", settings);
     assertThat(routeAt(restarted)).isEqualTo(Destinations.Way.PLAIN);
     apply(restarted, POLICY + "reports may keep orders");
-    Poll.until("the relay declines", () -> routeAt(restarted) instanceof Destinations.Declined);
+    Wait.until("the relay declines", () -> routeAt(restarted) instanceof Destinations.Declined);
     apply(restarted, POLICY);
     assertThat(routeAt(restarted)).isEqualTo(Destinations.Way.PLAIN);
   }
@@ -117,7 +118,7 @@ class FalseKeeperTest {
     EventBus reports =
         network.start("reports", Orders.keptIn(directory.resolve("data")) + settings, neighbour);
     var unused = reports.requests("marker", Codec.utf8(), Codec.utf8()).respond(request -> "");
-    Poll.done(
+    Wait.value(
         neighbour.requests("marker", Codec.utf8(), Codec.utf8()).ready(1, Duration.ofMinutes(1)));
     return reports;
   }

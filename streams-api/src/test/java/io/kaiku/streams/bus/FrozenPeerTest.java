@@ -3,8 +3,9 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
@@ -42,25 +43,26 @@ class FrozenPeerTest {
       healthy.topic("t", Codec.utf8()).subscribe(event -> received.add(event.value()));
       frozen = startSubscriber(TestBuses.hostAndPort(publisher));
       EventTopic<String> topic = publisher.topic("t", Codec.utf8());
-      Poll.done(topic.ready(2, Duration.ofMinutes(1)));
-      Poll.until(
-          "both peers acknowledge", () -> Poll.done(topic.publish("hello")).received().size() == 2);
+      Wait.value(topic.ready(2, Duration.ofMinutes(1)));
+      Wait.until(
+          "both peers acknowledge",
+          () -> Wait.value(topic.publish("hello")).received().size() == 2);
 
       signal("STOP", frozen);
 
-      Poll.until(
+      Wait.until(
           "the frozen peer stops acknowledging",
-          () -> Poll.done(topic.publish("silence")).received().size() == 1);
+          () -> Wait.value(topic.publish("silence")).received().size() == 1);
       for (int i = 0; i < EVENTS; i++) {
-        Published published = Poll.done(topic.publish("event " + i));
+        Published published = Wait.value(topic.publish("event " + i));
         assertThat(published.received()).containsExactly(healthy.id());
         assertThat(published.sent()).hasSize(1).doesNotContain(healthy.id());
       }
-      Poll.until("the healthy peer has all events", () -> received.size() == EVENTS + 2);
+      Wait.until("the healthy peer has all events", () -> received.size() == EVENTS + 2);
       signal("CONT", frozen);
-      Poll.until(
+      Wait.until(
           "the thawed peer acknowledges again",
-          () -> Poll.done(topic.publish("back")).received().size() == 2);
+          () -> Wait.value(topic.publish("back")).received().size() == 2);
     } finally {
       if (frozen != null) {
         frozen.destroyForcibly();

@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.postgres.PostgresServer;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.TestDatabase;
 import java.nio.file.Path;
 import java.sql.SQLException;
@@ -22,7 +22,7 @@ abstract class JdbcFixture {
       (message, connection) -> TestDatabase.book(connection, message.value());
 
   PostgresServer server;
-  MemoryBuses buses;
+  TestBuses buses;
 
   @TempDir Path directory;
   TestDatabase database;
@@ -31,7 +31,7 @@ abstract class JdbcFixture {
   @BeforeAll
   void startServer(@TempDir Path data) throws Exception {
     server = new PostgresServer(data);
-    buses = new MemoryBuses();
+    buses = new TestBuses();
   }
 
   @AfterAll
@@ -74,10 +74,10 @@ abstract class JdbcFixture {
 
   /** Waits until the position of the only subscription has passed all events. */
   static void awaitCaughtUp(EventBus bus) {
-    Poll.until(
+    Wait.until(
         "the subscription has caught up",
         () ->
-            Poll.done(Orders.of(bus).status()).subscriptions().stream()
+            Wait.value(Orders.of(bus).status()).subscriptions().stream()
                 .anyMatch(subscription -> subscription.lag() == 0));
   }
 

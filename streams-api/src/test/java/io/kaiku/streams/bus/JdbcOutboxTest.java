@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import io.kaiku.streams.testing.Traces;
 import java.sql.Connection;
@@ -54,7 +54,7 @@ class JdbcOutboxTest extends JdbcFixture {
   }
 
   void awaitRows(int count) {
-    Poll.until(count + " rows are left", () -> database.count("kaiku_outbox") == count);
+    Wait.until(count + " rows are left", () -> database.count("kaiku_outbox") == count);
   }
 
   @Test
@@ -68,7 +68,7 @@ class JdbcOutboxTest extends JdbcFixture {
 
     commit("k", 1);
 
-    assertThat(traces.pathTo(Poll.done(handled)))
+    assertThat(traces.pathTo(Wait.value(handled)))
         .containsExactly("publish orders", "process orders");
   }
 
@@ -89,7 +89,7 @@ class JdbcOutboxTest extends JdbcFixture {
     awaitRows(0);
 
     List<Message<Integer>> stored = new ArrayList<>();
-    Poll.done(Orders.of(keeper).replay(Start.beginning()).forEach(stored::add));
+    Wait.value(Orders.of(keeper).replay(Start.beginning()).forEach(stored::add));
     assertThat(stored)
         .singleElement()
         .returns(2, Message::value)
@@ -125,7 +125,7 @@ class JdbcOutboxTest extends JdbcFixture {
     try (Connection blocker = begin()) {
       TestDatabase.execute(blocker, "SELECT FROM kaiku_outbox FOR UPDATE");
       outbox.startRelay();
-      Poll.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+      Wait.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
       killActiveRelay();
     }
 
@@ -161,7 +161,7 @@ class JdbcOutboxTest extends JdbcFixture {
           written.add(writers.submit(() -> commitEach(first, first + 24)));
         }
         int before = 100 * round;
-        Poll.until("a relay is at work", () -> database.count("ledger") > before);
+        Wait.until("a relay is at work", () -> database.count("ledger") > before);
         if (round == 1) {
           relays.getFirst().close();
         }
@@ -209,8 +209,8 @@ class JdbcOutboxTest extends JdbcFixture {
       awaitRows(0);
       TestDatabase.execute(blocker, "BEGIN; LOCK kaiku_batches IN SHARE MODE");
       commit("one", 2, 3);
-      Poll.until("the keeper waits", () -> store.sessions("wait_event_type = 'Lock'") == 1);
-      Poll.until("the relay has failed", () -> database.sessions(ACTIVE_RELAY) == 0);
+      Wait.until("the keeper waits", () -> store.sessions("wait_event_type = 'Lock'") == 1);
+      Wait.until("the relay has failed", () -> database.sessions(ACTIVE_RELAY) == 0);
 
       TestDatabase.execute(blocker, "ROLLBACK");
 
@@ -303,11 +303,11 @@ class JdbcOutboxTest extends JdbcFixture {
   @Tag("long")
   void aRelayStopsWithItsPeer() throws Exception {
     outbox.startRelay();
-    Poll.until("the relay is active", () -> database.sessions(ACTIVE_RELAY) == 1);
+    Wait.until("the relay is active", () -> database.sessions(ACTIVE_RELAY) == 1);
 
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
 
-    Poll.until("it has released the lock", () -> database.sessions(ACTIVE_RELAY) == 0);
+    Wait.until("it has released the lock", () -> database.sessions(ACTIVE_RELAY) == 0);
   }
 
   @Test

@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import static io.kaiku.streams.testing.TestDatabase.book;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,7 +29,7 @@ class JdbcPositionsTest extends JdbcFixture {
 
   /** Stops the keeper, and copies it with its key and its store. */
   private void backUp(String name) throws IOException {
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
     Path from = directory.resolve("keeper");
     try (Stream<Path> files = Files.walk(from)) {
       for (Path file : files.toList()) {
@@ -41,7 +41,7 @@ class JdbcPositionsTest extends JdbcFixture {
 
   void publishWithOneKey(int... numbers) {
     for (int number : numbers) {
-      Poll.done(Orders.of(keeper).publish(number, Meta.key("one")));
+      Wait.value(Orders.of(keeper).publish(number, Meta.key("one")));
     }
   }
 
@@ -51,8 +51,8 @@ class JdbcPositionsTest extends JdbcFixture {
   void anIdThatIsPassedOnToAnotherEventIsReported() {
     keeper = buses.start("eu", keptIn("forgetful") + "durable.topic.deduplication-window = 0");
     Meta meta = Meta.key("one").header(JdbcPositions.ID_HEADER, "reused");
-    Poll.done(Orders.of(keeper).publish(1, meta));
-    Poll.done(Orders.of(keeper).publish(2, meta));
+    Wait.value(Orders.of(keeper).publish(1, meta));
+    Wait.value(Orders.of(keeper).publish(2, meta));
 
     try (var log = new CapturedLog()) {
       consume(keeper, BOOK);
@@ -90,11 +90,11 @@ class JdbcPositionsTest extends JdbcFixture {
   @Test
   void aRestoredKeeperRepeatsNoEffect() throws IOException {
     Orders.publish(keeper, 1, 20);
-    Poll.done(Orders.of(keeper).createSubscription("ledger", Start.beginning()));
+    Wait.value(Orders.of(keeper).createSubscription("ledger", Start.beginning()));
     backUp("backup");
     consume(keeper, BOOK);
     awaitCaughtUp(keeper);
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
 
     keeper = keeperIn("backup");
     Orders.publish(keeper, 21, 30);
@@ -108,7 +108,7 @@ class JdbcPositionsTest extends JdbcFixture {
   @Tag("long")
   void aResetAppliesExactlyTheEventsThatTheDatabaseLacks() {
     publishWithOneKey(1, 2);
-    Poll.done(Orders.of(keeper).createSubscription("ledger", Start.now()));
+    Wait.value(Orders.of(keeper).createSubscription("ledger", Start.now()));
     consume(keeper, BOOK);
     publishWithOneKey(3);
     awaitCaughtUp(keeper);
@@ -121,7 +121,7 @@ class JdbcPositionsTest extends JdbcFixture {
     publishWithOneKey(5);
     awaitCaughtUp(keeper);
 
-    Poll.done(Orders.of(keeper).resetSubscription("ledger", Start.beginning()));
+    Wait.value(Orders.of(keeper).resetSubscription("ledger", Start.beginning()));
 
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(3, 5, 1, 2, 4);
@@ -131,7 +131,7 @@ class JdbcPositionsTest extends JdbcFixture {
   @Tag("long")
   void aDeadLetterIsNotAppliedByARedeliveryButOnceWhenItIsPublishedAgain() throws IOException {
     var id = Meta.key("one").header(JdbcPositions.ID_HEADER, "first");
-    Poll.done(Orders.of(keeper).publish(1, id));
+    Wait.value(Orders.of(keeper).publish(1, id));
     publishWithOneKey(2);
     backUp("backup");
     consume(
@@ -141,7 +141,7 @@ class JdbcPositionsTest extends JdbcFixture {
           assertThat(message.value()).isEven();
         });
     awaitCaughtUp(keeper);
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
 
     keeper = keeperIn("backup");
     consume(keeper, BOOK);
@@ -153,7 +153,7 @@ class JdbcPositionsTest extends JdbcFixture {
         .map(DeadLetter::reason)
         .containsExactly("an earlier delivery has been given up");
     for (int copy = 0; copy < 2; copy++) {
-      Poll.done(Orders.of(keeper).publish(1, letters.getFirst().meta()));
+      Wait.value(Orders.of(keeper).publish(1, letters.getFirst().meta()));
     }
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(2, 1);
@@ -172,12 +172,12 @@ class JdbcPositionsTest extends JdbcFixture {
         });
     awaitCaughtUp(keeper);
     List<Message<DeadLetter>> letters = new ArrayList<>();
-    Poll.done(Orders.of(keeper).deadLetters().replay(Start.beginning()).forEach(letters::add));
+    Wait.value(Orders.of(keeper).deadLetters().replay(Start.beginning()).forEach(letters::add));
 
     isFixed.set(true);
-    Poll.done(Orders.of(keeper).retryDeadLetters(letters));
-    Poll.until("it is applied", () -> database.ledger().contains(1));
-    Poll.done(Orders.of(keeper).resetSubscription("ledger", Start.beginning()));
+    Wait.value(Orders.of(keeper).retryDeadLetters(letters));
+    Wait.until("it is applied", () -> database.ledger().contains(1));
+    Wait.value(Orders.of(keeper).resetSubscription("ledger", Start.beginning()));
 
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(2, 1);
@@ -192,13 +192,13 @@ class JdbcPositionsTest extends JdbcFixture {
         .retry(1, Duration.ZERO)
         .start(message -> assertThat(message.value()).isEven());
     awaitCaughtUp(keeper);
-    Poll.done(Orders.of(keeper).deleteSubscription("audit"));
+    Wait.value(Orders.of(keeper).deleteSubscription("audit"));
     consume(keeper, BOOK);
 
-    Poll.done(Orders.of(keeper).publish(1, deadLetters(keeper).getFirst().meta()));
+    Wait.value(Orders.of(keeper).publish(1, deadLetters(keeper).getFirst().meta()));
     publishWithOneKey(2);
 
-    Poll.until("the last event is applied", () -> database.ledger().contains(2));
+    Wait.until("the last event is applied", () -> database.ledger().contains(2));
     assertThat(database.ledger()).containsExactly(1, 2);
   }
 
@@ -271,13 +271,13 @@ class JdbcPositionsTest extends JdbcFixture {
               }
               book(connection, message.value());
             });
-    Poll.done(inHandler);
+    Wait.value(inHandler);
 
     server.kill();
     try {
       connections.set(0);
       killed.complete(true);
-      Poll.until("it has failed to connect several times", () -> connections.get() > 3);
+      Wait.until("it has failed to connect several times", () -> connections.get() > 3);
     } finally {
       server.restart();
     }

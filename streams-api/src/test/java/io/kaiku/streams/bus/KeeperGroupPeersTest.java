@@ -11,11 +11,11 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.postgres.PostgresServer;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Changes groups of real peers with real logs, while two replicas publish in turn. */
 class KeeperGroupPeersTest {
 
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   private final Map<PeerId, Path> volumes = new HashMap<>();
   private final Map<PeerId, EventBus> keepers = new HashMap<>();
@@ -61,16 +61,16 @@ class KeeperGroupPeersTest {
     CatalogueClient catalogue = catalogueOf(shop);
     List<PeerId> ids = identities(3);
     start(ids.getFirst(), "", shop);
-    Poll.done(declare(shop, "orders"));
+    Wait.value(declare(shop, "orders"));
     var traffic = new Traffic(shop);
     List<PeerId> others = ids.subList(1, 3);
     others.forEach(id -> start(id, listing(ids), shop));
 
-    Poll.done(catalogue.found(ids.getFirst(), planOf(ids), text -> {}));
+    Wait.value(catalogue.found(ids.getFirst(), planOf(ids), text -> {}));
     traffic.awaitMore();
-    Poll.done(keepers.remove(ids.getFirst()).stop());
+    Wait.value(keepers.remove(ids.getFirst()).stop());
     GroupStatus changed =
-        Poll.done(catalogue.changePlan(others.getFirst(), plan -> planOf(others), text -> {}));
+        Wait.value(catalogue.changePlan(others.getFirst(), plan -> planOf(others), text -> {}));
 
     assertThat(changed.roster().members()).containsOnlyKeys(others);
     traffic.stopAndCheckFrom(1);
@@ -83,37 +83,37 @@ class KeeperGroupPeersTest {
     CatalogueClient catalogue = catalogueOf(shop);
     List<PeerId> ids = identities(4);
     start(ids.getFirst(), "", shop);
-    Poll.done(declare(shop, "orders"));
+    Wait.value(declare(shop, "orders"));
     var traffic = new Traffic(shop);
 
     List<PeerId> three = ids.subList(0, 3);
     three.subList(1, 3).forEach(id -> start(id, listing(three), shop));
-    GroupStatus founded = Poll.done(catalogue.found(ids.getFirst(), planOf(three), text -> {}));
+    GroupStatus founded = Wait.value(catalogue.found(ids.getFirst(), planOf(three), text -> {}));
     assertThat(founded.roster().members()).containsOnlyKeys(three);
     traffic.awaitMore();
 
     PeerId leader = founded.leader().peer();
-    Poll.done(keepers.remove(leader).stop());
+    Wait.value(keepers.remove(leader).stop());
     List<PeerId> next = ids.stream().filter(id -> !id.equals(leader)).toList();
-    assertThat(Poll.done(catalogue.groups()))
+    assertThat(Wait.value(catalogue.groups()))
         .singleElement()
         .satisfies(group -> assertThat(group.leader().peer()).isIn(next));
     traffic.awaitMore();
 
     start(ids.getLast(), listing(next), shop);
     GroupStatus replaced =
-        Poll.done(catalogue.changePlan(next.getFirst(), plan -> planOf(next), text -> {}));
+        Wait.value(catalogue.changePlan(next.getFirst(), plan -> planOf(next), text -> {}));
     assertThat(replaced.roster().members()).containsOnlyKeys(next);
     traffic.awaitMore();
 
     for (PeerId member : next) {
-      Poll.done(keepers.remove(member).stop());
+      Wait.value(keepers.remove(member).stop());
       start(member, listing(next), shop);
-      Poll.done(catalogue.changePlan(member, plan -> plan, text -> {}));
+      Wait.value(catalogue.changePlan(member, plan -> plan, text -> {}));
       traffic.awaitMore();
     }
-    Poll.done(declare(shop, "news"));
-    Poll.done(shop.topic("news", Codec.utf8()).durable().createSubscription("all", Start.now()));
+    Wait.value(declare(shop, "news"));
+    Wait.value(shop.topic("news", Codec.utf8()).durable().createSubscription("all", Start.now()));
     traffic.stopAndCheckFrom(1);
   }
 
@@ -126,10 +126,10 @@ class KeeperGroupPeersTest {
     ids.forEach(id -> start(id, listing(ids) + "durable.keep = [orders]", shop));
     var traffic = new Traffic(shop);
     if (size > 1) {
-      Poll.done(catalogueOf(shop).found(ids.getFirst(), planOf(ids), text -> {}));
+      Wait.value(catalogueOf(shop).found(ids.getFirst(), planOf(ids), text -> {}));
     }
 
-    TopicEntry entry = Poll.done(catalogueOf(shop).convert("orders", false, text -> {}));
+    TopicEntry entry = Wait.value(catalogueOf(shop).convert("orders", false, text -> {}));
 
     assertThat(entry.origin()).isEqualTo(TopicEntry.Origin.CONVERTED);
     traffic.stopAndCheckFrom(traffic.stored.get() + 2);
@@ -147,7 +147,7 @@ class KeeperGroupPeersTest {
 
     var founding = catalogueOf(shop).found(ids.getFirst(), planOf(ids), progress::add);
 
-    Poll.until(
+    Wait.until(
         "the remedy is reported", () -> progress.toString().contains("catalogue.enabled = on"));
     assertThat(founding.cancel(false)).isTrue();
     assertThat(volumes.get(ids.getLast()).resolve("group-log")).doesNotExist();
@@ -176,20 +176,20 @@ class KeeperGroupPeersTest {
       ids.subList(1, 3).forEach(id -> start(id, listing(ids), shop));
       var places = new TreeMap<>(planOf(ids).keepers());
       places.put(hung, "preferred");
-      Poll.done(catalogueOf(shop).found(hung, new GroupPlan(places, "preferred"), text -> {}));
-      Poll.done(declare(shop, "orders"));
+      Wait.value(catalogueOf(shop).found(hung, new GroupPlan(places, "preferred"), text -> {}));
+      Wait.value(declare(shop, "orders"));
       Traffic before = isIdle ? null : new Traffic(shop);
       var module = PeerAccess.durableOf(keepers.get(hung).peer());
 
       database.signal("STOP");
 
-      Poll.until("its probes fail", () -> module.storeFailure().isPresent());
+      Wait.until("its probes fail", () -> module.storeFailure().isPresent());
       Traffic traffic = isIdle ? new Traffic(shop) : before;
       traffic.awaitMore();
       database.signal("CONT");
-      Poll.until("its probes succeed", () -> module.storeFailure().isEmpty());
+      Wait.until("its probes succeed", () -> module.storeFailure().isEmpty());
       assertThat(
-              Poll.done(catalogueOf(shop).changePlan(hung, plan -> plan, text -> {}))
+              Wait.value(catalogueOf(shop).changePlan(hung, plan -> plan, text -> {}))
                   .leader()
                   .peer())
           .isEqualTo(hung);
@@ -241,7 +241,7 @@ class KeeperGroupPeersTest {
 
     Traffic(EventBus shop) {
       replicas = List.of(shop, BUSES.start("eu", "", shop));
-      Poll.done(Orders.of(shop).createSubscription("billing", Start.beginning()));
+      Wait.value(Orders.of(shop).createSubscription("billing", Start.beginning()));
       Orders.of(shop).consumer("billing").start(event -> handled.add(event.value()));
       publishing = CompletableFuture.runAsync(this::publish, Thread::startVirtualThread);
       awaitMore();
@@ -249,14 +249,14 @@ class KeeperGroupPeersTest {
 
     private void publish() {
       for (int number = 1; !stopped; number++) {
-        Poll.done(Orders.of(replicas.get(number % 2)).publish(number, Meta.key("k")));
+        Wait.value(Orders.of(replicas.get(number % 2)).publish(number, Meta.key("k")));
         stored.set(number);
       }
     }
 
     void awaitMore() {
       int target = stored.get() + 20;
-      Poll.until("more events are stored", () -> stored.get() >= target || publishing.isDone());
+      Wait.until("more events are stored", () -> stored.get() >= target || publishing.isDone());
       assertThat(publishing).isNotDone();
     }
 
@@ -264,9 +264,9 @@ class KeeperGroupPeersTest {
     void stopAndCheckFrom(int first) {
       awaitMore();
       stopped = true;
-      Poll.done(publishing);
+      Wait.value(publishing);
       int last = stored.get();
-      Poll.until("all events are handled", () -> handled.contains(last));
+      Wait.until("all events are handled", () -> handled.contains(last));
       for (List<Integer> events :
           List.of(
               Orders.replay(replicas.getFirst()),

@@ -3,18 +3,19 @@ package io.kaiku.streams.bus;
 import static io.kaiku.streams.bus.Catalogues.catalogueOf;
 import static io.kaiku.streams.bus.Catalogues.declare;
 import static io.kaiku.streams.bus.Catalogues.keeperIn;
-import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static io.kaiku.streams.testing.TestServices.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.GroupReport;
 import io.kaiku.streams.internal.spi.KeeperGroups;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -48,15 +49,15 @@ class KeeperRightsTest {
   private static final String REDUCED = POLICY.replace("keeper-0 may keep orders", "");
   private static final String MISSING = "the policy lacks 'keeper-0 may keep orders'";
 
-  private final MemoryBuses buses = new MemoryBuses();
-  private ServiceNetwork network;
+  private final TestBuses buses = new TestBuses();
+  private TestServices network;
   private Path directory;
   private EventBus admin;
 
   @BeforeEach
   void start(@TempDir Path temporary) throws Exception {
     directory = temporary;
-    network = new ServiceNetwork(buses, directory);
+    network = new TestServices(buses, directory);
     admin = network.start("admin", "");
     apply(admin, POLICY);
   }
@@ -85,7 +86,7 @@ class KeeperRightsTest {
 
     apply(admin, REDUCED, keepers);
     PeerId via = keepers[1].peer().id();
-    Poll.done(
+    Wait.value(
         catalogueOf(admin).changePlan(via, plan -> planOf(keepers[1], keepers[2]), text -> {}));
 
     assertThat(
@@ -116,25 +117,25 @@ class KeeperRightsTest {
 
     String id = groups.found(addresses, "").id();
 
-    Poll.until("the group is healthy", () -> statusAt(last).isHealthy());
+    Wait.until("the group is healthy", () -> statusAt(last).isHealthy());
     assertThat(groups.found(addresses, "").id()).isEqualTo(id);
     assertThatThrownBy(() -> groups.add("", List.of("mars")))
         .hasMessageContaining("names no keeper");
-    Poll.done(declare(admin, "orders"));
+    Wait.value(declare(admin, "orders"));
 
-    Poll.until("the waiting keeper is known", () -> groups.status("").size() == 2);
+    Wait.until("the waiting keeper is known", () -> groups.status("").size() == 2);
     assertThat(groups.add("", List.of("eu")).members())
         .anyMatch(member -> member.id().equals(stranger.peer().id()));
     EventBus successor = startWaiting("keeper-1", 4);
     apply(admin, POLICY, successor);
     publish("orders", "the first order");
-    Poll.until(
+    Wait.until(
         "the status names the stranger and the remedy",
         () ->
             Stream.of(stranger.id(), "their service certificate")
                 .allMatch(statusAt(last).progress()::contains));
     groups.replace("", stranger.id(), successor.peer().addresses().getFirst().toString());
-    Poll.until("the new member has the event", () -> holds(4, "the first order"));
+    Wait.until("the new member has the event", () -> holds(4, "the first order"));
     assertThat(statusAt(stranger).role()).isEqualTo(GroupReport.Role.WAITING);
   }
 
@@ -150,7 +151,7 @@ class KeeperRightsTest {
 
   private EventBus[] startGroup(int founder) throws IOException {
     EventBus[] keepers = startKeepers("");
-    Poll.done(catalogueOf(admin).found(keepers[founder].peer().id(), planOf(keepers), text -> {}));
+    Wait.value(catalogueOf(admin).found(keepers[founder].peer().id(), planOf(keepers), text -> {}));
     return keepers;
   }
 
@@ -161,15 +162,15 @@ class KeeperRightsTest {
   }
 
   private void excludeAndReadmit(EventBus[] keepers) throws Exception {
-    Poll.done(declare(admin, "orders"));
-    Poll.done(declare(admin, "logs"));
+    Wait.value(declare(admin, "orders"));
+    Wait.value(declare(admin, "logs"));
     publish("orders", "the first order");
-    Poll.until("the member has the event", () -> holds(0, "the first order"));
+    Wait.until("the member has the event", () -> holds(0, "the first order"));
 
     apply(admin, REDUCED, keepers);
     publish("orders", "the second order");
 
-    Poll.until(
+    Wait.until(
         "the others have it", () -> holds(1, "the second order") && holds(2, "the second order"));
     assertThat(holds(0, "the second order")).isFalse();
     for (EventBus keeper : keepers) {
@@ -183,8 +184,8 @@ class KeeperRightsTest {
         .hasMessageContaining("the policy lacks 'keeper-0 may keep news'");
 
     apply(admin, POLICY, keepers);
-    Poll.until("the member has caught up", () -> holds(0, "the second order"));
-    Poll.until("the group is healthy", () -> statusAt(keepers[1]).isHealthy());
+    Wait.until("the member has caught up", () -> holds(0, "the second order"));
+    Wait.until("the group is healthy", () -> statusAt(keepers[1]).isHealthy());
 
     apply(admin, "admin may publish *\nkeeper-* may keep logs", keepers);
     publish("logs", "a topic that no member may keep does not stop the others");
@@ -195,7 +196,7 @@ class KeeperRightsTest {
   void aKeeperOfATopicWithoutOrderGetsNoFurtherEvent() throws Exception {
     EventBus[] keepers = startKeepers("durable.keep = [orders]");
     publish("orders", "the first order");
-    Poll.until("the keeper has the event", () -> holds(0, "the first order"));
+    Wait.until("the keeper has the event", () -> holds(0, "the first order"));
 
     apply(admin, REDUCED, keepers);
     publish("orders", "the second order");
@@ -203,7 +204,7 @@ class KeeperRightsTest {
 
     assertThat(holds(0, "the second order")).isFalse();
     apply(admin, POLICY, keepers);
-    Poll.until("the keeper has caught up", () -> holds(0, "the second order"));
+    Wait.until("the keeper has caught up", () -> holds(0, "the second order"));
   }
 
   private EventBus[] startKeepers(String settings) throws IOException {
@@ -229,7 +230,7 @@ class KeeperRightsTest {
   }
 
   private void publish(String topic, String text) {
-    Poll.done(admin.topic(topic, Codec.utf8()).durable().publish(text));
+    Wait.value(admin.topic(topic, Codec.utf8()).durable().publish(text));
   }
 
   /** Returns whether a text is in the store of a keeper, or in its copy of the group's log. */

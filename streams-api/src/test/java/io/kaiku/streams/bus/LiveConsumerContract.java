@@ -7,7 +7,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.ConsumerContract;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ConsumerHandle;
 import io.kaiku.streams.topic.Overflow;
@@ -88,7 +87,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
       // Once the filter has passed over these events, all earlier ones have reached the queue.
       // A single one could make up in the counts for an event that is still on its way there.
       for (int i = 0; i < 2; i++) {
-        Poll.done(topic.publish(0, Meta.none().subject("unwanted")));
+        Wait.value(topic.publish(0, Meta.none().subject("unwanted")));
         filtered += countsFilteredEvents() ? 1 : 0;
       }
     }
@@ -105,7 +104,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
   /** All events have arrived, so the held bytes can only fall. */
   @Override
   protected void assertHoldsAtMost(long maxBytes) {
-    Poll.until("the excess is dropped", () -> heldBytes() <= maxBytes);
+    Wait.until("the excess is dropped", () -> heldBytes() <= maxBytes);
   }
 
   @Override
@@ -120,12 +119,12 @@ abstract class LiveConsumerContract extends ConsumerContract {
   }
 
   private void awaitArrival() {
-    Poll.until("all events have arrived", () -> counts().offered() == sent + filtered);
+    Wait.until("all events have arrived", () -> counts().offered() == sent + filtered);
   }
 
   final void awaitBuffer(int delivered, int missed, int waiting) {
     awaitArrival();
-    Poll.until(
+    Wait.until(
         delivered + " are delivered, " + missed + " missed and " + waiting + " waiting",
         () -> {
           Subscription.Counts now = counts();
@@ -137,7 +136,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
   private void overflow(Buffer policy, boolean byBytes) {
     buffer = byBytes ? policy.withBytes(THREE_MEDIUM_BYTES) : policy.withEvents(3);
     startBlocked();
-    numbers(2, 7).forEach(number -> Poll.done(send("a", payload(number, MEDIUM_BYTES))));
+    numbers(2, 7).forEach(number -> Wait.value(send("a", payload(number, MEDIUM_BYTES))));
   }
 
   @ParameterizedTest
@@ -155,14 +154,14 @@ abstract class LiveConsumerContract extends ConsumerContract {
     released.complete(null);
 
     assertHandled(1, firstKept, firstKept + 1, firstKept + 2);
-    Poll.until("the loss is reported", () -> gaps.stream().mapToLong(gap -> gap).sum() == 3);
+    Wait.until("the loss is reported", () -> gaps.stream().mapToLong(gap -> gap).sum() == 3);
     assertThat(counts()).isEqualTo(new Subscription.Counts(7, 4, 3, 0, 0));
   }
 
   @Test
   void aFullBufferFailsAfterItsEventsIfAskedTo() {
     overflow(Buffer.of(Overflow.FAIL), true);
-    Poll.until("the subscription has left the topic", () -> !topic.raw().peers().joined());
+    Wait.until("the subscription has left the topic", () -> !topic.raw().peers().joined());
 
     released.complete(null);
 
@@ -175,7 +174,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
     options.attempts = Integer.MAX_VALUE;
     options.backoff = Duration.ofHours(1);
     overflow(Buffer.of(Overflow.FAIL), false);
-    Poll.until("the subscription has left the topic", () -> !topic.raw().peers().joined());
+    Wait.until("the subscription has left the topic", () -> !topic.raw().peers().joined());
 
     released.completeExceptionally(new IOException("down"));
 
@@ -187,10 +186,10 @@ abstract class LiveConsumerContract extends ConsumerContract {
   void droppingTheOldestKeepsTheNewestEventWhileARunningOneFillsTheBuffer() {
     buffer = Buffer.of(Overflow.DROP_OLDEST).withBytes(MEDIUM_BYTES * 3 / 2);
     start(this::blockFirst);
-    Poll.done(send("a", payload(1, MEDIUM_BYTES)));
-    Poll.done(blocked);
+    Wait.value(send("a", payload(1, MEDIUM_BYTES)));
+    Wait.value(blocked);
 
-    numbers(2, 3).forEach(number -> Poll.done(send("a", payload(number, MEDIUM_BYTES))));
+    numbers(2, 3).forEach(number -> Wait.value(send("a", payload(number, MEDIUM_BYTES))));
 
     awaitBuffer(1, 1, 1);
     released.complete(null);
@@ -218,7 +217,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
           assertThat(message.value() != 4 || message.attempt() == 2).isTrue();
         });
     publish("a", 1);
-    Poll.done(blocked);
+    Wait.value(blocked);
     publish("a", 2, -3, 4);
     awaitCounts(0, 1, 3);
 
@@ -238,7 +237,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
     CompletionStage<?> stopped = consumer.stop();
     released.completeExceptionally(new IOException("down"));
 
-    Poll.done(stopped);
+    Wait.value(stopped);
     assertThat(handled).isEmpty();
     assertThat(counts()).isEqualTo(new Subscription.Counts(1, 1, 0, 0, 0));
   }

@@ -12,11 +12,11 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +36,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @Tag("long")
 @ResourceLock(CapturedLog.LOCK)
 class LoneCatalogueTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
 
@@ -54,13 +54,13 @@ class LoneCatalogueTest {
   void aTopicOutlastsARestartAndAFailureOfTheStore() throws IOException {
     EventBus before = BUSES.start("eu", keeperIn(directory));
     EventBus shop = BUSES.start("eu", "", before);
-    TopicEntry entry = Poll.done(declare(shop, "orders")).orElseThrow();
+    TopicEntry entry = Wait.value(declare(shop, "orders")).orElseThrow();
     Orders.publish(shop, 1, 10);
     Orders.publish(before, 11, 20);
-    Poll.done(before.stop());
+    Wait.value(before.stop());
 
     EventBus keeper = BUSES.start("eu", keeperIn(directory), shop);
-    assertThat(Poll.done(declare(shop, "orders"))).contains(entry);
+    assertThat(Wait.value(declare(shop, "orders"))).contains(entry);
     Orders.publish(shop, 21, 30);
     Path events = directory.resolve("events");
     Path unmounted = Files.move(events, directory.resolve("unmounted"));
@@ -78,15 +78,15 @@ class LoneCatalogueTest {
   void aDeletedTopicIsReportedAndCanBeCreatedAgain() {
     EventBus shop = BUSES.start("eu", "", BUSES.start("eu", keeperIn(directory)));
     assertThat(Orders.failureOf(Orders.of(shop).publish(1))).hasMessageContaining("does not exist");
-    Poll.done(declare(shop, "orders"));
+    Wait.value(declare(shop, "orders"));
     Orders.publish(shop, 1, 5);
     assertThat(shop.isDurable("orders")).isTrue();
 
-    assertThat(Poll.done(catalogueOf(shop).delete("orders"))).isTrue();
+    assertThat(Wait.value(catalogueOf(shop).delete("orders"))).isTrue();
     assertThat(Orders.failureOf(Orders.of(shop).status())).hasMessageContaining("does not exist");
     assertThat(Orders.failureOf(Orders.of(shop).publish(6))).hasMessageContaining("does not exist");
     assertThat(shop.isDurable("orders")).isFalse();
-    Poll.done(declare(shop, "orders"));
+    Wait.value(declare(shop, "orders"));
     Orders.publish(shop, 7, 9);
 
     assertThat(Orders.replay(shop)).containsExactly(7, 8, 9);
@@ -97,7 +97,7 @@ class LoneCatalogueTest {
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "durable.topic.keepers = " + idsOf(keeper), keeper);
 
-    assertThat(Poll.done(declare(shop, "orders"))).isEmpty();
+    assertThat(Wait.value(declare(shop, "orders"))).isEmpty();
     assertDenied(declare(shop, "news"));
     assertDenied(catalogueOf(shop).convert("orders", true, progress -> {}));
     assertDenied(
@@ -112,16 +112,17 @@ class LoneCatalogueTest {
     String closed = settings + "swarm.gater.allow-peers = " + idsOf(shop);
     try (EventBus open = BUSES.start("eu", settings, shop)) {
       assertDenied(declare(shop, "a"));
-      assertThat(Poll.done(declare(open, "a"))).isPresent();
+      assertThat(Wait.value(declare(open, "a"))).isPresent();
     }
     EventBus unrestricted = BUSES.start("eu", closed, shop);
-    assertThat(Poll.done(declare(shop, "b"))).isPresent();
+    assertThat(Wait.value(declare(shop, "b"))).isPresent();
     var closedToAll = new Manifest.Access(null, List.of(), null);
-    Poll.done(catalogueOf(shop).declare("secret", spec -> spec.withAccess(closedToAll), List.of()));
+    Wait.value(
+        catalogueOf(shop).declare("secret", spec -> spec.withAccess(closedToAll), List.of()));
     assertDenied(catalogueOf(shop).delete("secret"));
     assertDenied(change(shop, "secret", spec -> spec.withAccess(Manifest.Access.OPEN)));
-    assertThat(Poll.done(catalogueOf(shop).delete("b"))).isTrue();
-    Poll.done(unrestricted.stop());
+    assertThat(Wait.value(catalogueOf(shop).delete("b"))).isTrue();
+    Wait.value(unrestricted.stop());
 
     BUSES.start("eu", closed + "durable.topics.a.readers = []", shop);
     assertDenied(catalogueOf(shop).delete("a"));
@@ -132,7 +133,7 @@ class LoneCatalogueTest {
     EventBus keeper = BUSES.start("eu", keeperIn(directory) + "durable.topic.max-age = 365d");
     EventBus shop = BUSES.start("eu", "", keeper);
 
-    assertThat(Poll.done(declare(shop, "orders")).orElseThrow().spec().retention().maxAgeMs())
+    assertThat(Wait.value(declare(shop, "orders")).orElseThrow().spec().retention().maxAgeMs())
         .isEqualTo(Duration.ofDays(365).toMillis());
   }
 
@@ -141,7 +142,7 @@ class LoneCatalogueTest {
     EventBus catalogue = BUSES.start("eu", keeperIn(directory.resolve("a")));
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory.resolve("b")), catalogue);
     Orders.publish(catalogue, 1, 1);
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
     EventBus shop = BUSES.start("eu", "durable.topic.keepers = " + idsOf(catalogue), catalogue);
 
     assertThat(declare(shop, "orders"))
@@ -162,7 +163,7 @@ class LoneCatalogueTest {
                 .listen()
                 .seeds(keeper.peer().addresses().getFirst().toString())
                 .startBlocking()) {
-      TopicEntry postbox = Poll.done(declare(shop, "chat.postbox")).orElseThrow();
+      TopicEntry postbox = Wait.value(declare(shop, "chat.postbox")).orElseThrow();
 
       assertThat(postbox.spec().retention().maxEventsPerPublisher()).isEqualTo(10_000);
     }
@@ -176,7 +177,7 @@ class LoneCatalogueTest {
             "eu",
             keeperIn(directory) + "durable { topic.readers = [], topics.orders.publishers = [] }",
             shop);
-    Poll.done(declare(shop, "orders"));
+    Wait.value(declare(shop, "orders"));
     DurableTopic<Integer> orders = Orders.of(shop);
 
     assertThat(
@@ -186,7 +187,7 @@ class LoneCatalogueTest {
                 orders.deadLetters().replay(Start.beginning()).forEach(event -> {})))
         .allSatisfy(
             stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
 
     BUSES.start("eu", keeperIn(directory), shop);
     Orders.publish(shop, 2, 2);
@@ -199,44 +200,44 @@ class LoneCatalogueTest {
     EventBus screen = BUSES.start("eu", "", keeper);
     List<Integer> seen = new CopyOnWriteArrayList<>();
     Orders.of(screen).live().subscribe(event -> seen.add(event.value()));
-    Poll.done(declare(keeper, "orders"));
-    Poll.until("the keeper forwards", () -> keeper.peer().topic("orders").peers().joined());
+    Wait.value(declare(keeper, "orders"));
+    Wait.until("the keeper forwards", () -> keeper.peer().topic("orders").peers().joined());
     Orders.publish(keeper, 1, 1);
-    Poll.until("the event has arrived", () -> seen.contains(1));
+    Wait.until("the event has arrived", () -> seen.contains(1));
 
     var access = new Manifest.Access(null, List.of(keeper.peer().id()), null);
-    Poll.done(
+    Wait.value(
         change(keeper, "orders", spec -> new TopicSpec(spec.retention(), access, 0, 0, 0, 0)));
 
-    Poll.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
+    Wait.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
     EventBus shop = BUSES.start("eu", "", keeper, screen);
-    Poll.done(shop.peer().topic("orders").ready(1, Duration.ofMinutes(1)));
+    Wait.value(shop.peer().topic("orders").ready(1, Duration.ofMinutes(1)));
     try (var log = new CapturedLog()) {
       Orders.publish(shop, 2, 2);
       log.awaitLine("orders", "receive none of this peer's events");
     }
-    Poll.done(Orders.of(shop).live().publish(3));
-    Poll.until("a later event has arrived", () -> seen.contains(3));
+    Wait.value(Orders.of(shop).live().publish(3));
+    Wait.until("a later event has arrived", () -> seen.contains(3));
     assertThat(seen).containsExactly(1, 3);
   }
 
   @Test
   void aRelayStoresTheEventsOfDevicesOnATopicInACatalogue() {
     EventBus keeper = BUSES.start("eu", keeperIn(directory));
-    Poll.done(declare(keeper, "orders"));
+    Wait.value(declare(keeper, "orders"));
     EventBus relay = BUSES.start("eu", "uplink.serve.enabled = on", keeper);
     // A relay waits only a second for an offer, and then confirms the event.
-    Poll.until(
+    Wait.until(
         "the relay has the keeper's offer",
         PeerAccess.durableOf(relay.peer()).catalogue()::knowsCatalogue);
     relay.topic("orders", Codec.utf8()).subscribe(event -> {});
     EventBus device =
         BUSES.start("eu", "uplink.relays = [\"" + relay.peer().addresses().getFirst() + "\"]");
 
-    Poll.done(device.topic("orders", Codec.utf8()).publish("1"));
+    Wait.value(device.topic("orders", Codec.utf8()).publish("1"));
 
     List<String> authors = new CopyOnWriteArrayList<>();
-    Poll.done(
+    Wait.value(
         Orders.of(keeper).replay(Start.beginning()).forEach(event -> authors.add(event.from())));
     assertThat(authors).containsExactly(device.peer().id().toString());
   }

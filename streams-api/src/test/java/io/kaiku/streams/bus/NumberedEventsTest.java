@@ -3,13 +3,14 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.Received;
@@ -28,8 +29,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -45,7 +44,7 @@ class NumberedEventsTest {
 
   private static final String SMALL_CACHE = "kaiku.gossipsub.ordering.cache-bytes = 256KiB\n";
 
-  private static ActorSystem<Void> system;
+  private static TestBuses network;
   private static EventBus writer;
   private static EventBus reader;
 
@@ -54,11 +53,10 @@ class NumberedEventsTest {
 
   @BeforeAll
   static void start() {
-    system = ActorSystem.create(Behaviors.empty(), "ordered");
-    writer = TestBuses.start(system, "eu", Poll.ACKNOWLEDGEMENTS);
+    network = new TestBuses();
+    writer = network.onLoopback("eu", TestBuses.ACKNOWLEDGEMENTS);
     reader =
-        TestBuses.start(
-            system,
+        network.onLoopback(
             "eu",
             SMALL_CACHE + "kaiku.streams.subscription.max-spill-bytes = 0",
             TestBuses.hostAndPort(writer));
@@ -68,7 +66,7 @@ class NumberedEventsTest {
   static void stop() {
     writer.close();
     reader.close();
-    system.terminate();
+    network.close();
   }
 
   @BeforeEach
@@ -81,7 +79,7 @@ class NumberedEventsTest {
   }
 
   private EventTopic<String> readyWriter() {
-    Poll.done(topic(writer).ready());
+    Wait.value(topic(writer).ready());
     return topic(writer);
   }
 
@@ -96,7 +94,7 @@ class NumberedEventsTest {
     IntStream.range(from, to)
         .mapToObj(i -> topic.publish(i + " ".repeat(padding)))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
   }
 
   private static List<String> numbers(int from, int to) {
@@ -104,7 +102,7 @@ class NumberedEventsTest {
   }
 
   private void awaitLast(int number) {
-    Poll.until("event " + number + " is handled", () -> log.contains(String.valueOf(number)));
+    Wait.until("event " + number + " is handled", () -> log.contains(String.valueOf(number)));
   }
 
   /** Asserts that the log has a prefix of the events, an exact report, and all later events. */
@@ -130,7 +128,7 @@ class NumberedEventsTest {
       thread.join();
     }
 
-    Poll.until("all events are handled", () -> received.size() == 8_000);
+    Wait.until("all events are handled", () -> received.size() == 8_000);
     assertThat(received)
         .extracting(Message::sequence)
         .isEqualTo(LongStream.rangeClosed(1, 8_000).boxed().toList());
@@ -152,13 +150,13 @@ class NumberedEventsTest {
     String traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
     Published result =
-        Poll.done(
+        Wait.value(
             readyWriter()
                 .publish(
                     "placed",
                     Meta.key("ö42").subject("eu.placed").header("TraceParent", traceparent)));
 
-    Message<String> message = Poll.done(consumed);
+    Message<String> message = Wait.value(consumed);
     assertThat(result.received()).containsExactly(reader.id());
     assertThat(
             List.of(
@@ -177,7 +175,7 @@ class NumberedEventsTest {
     assertThat(message.sequence()).isOne();
     assertThat(message.epoch()).hasSize(32);
     assertThat(message.publishedAt()).isPresent();
-    Poll.until("the raw subscriber has the event", () -> !raw.isEmpty());
+    Wait.until("the raw subscriber has the event", () -> !raw.isEmpty());
     assertThat(raw.getFirst())
         .isInstanceOfSatisfying(
             TopicMessage.class,
@@ -198,17 +196,17 @@ class NumberedEventsTest {
             .source()
             .map(Message::value)
             .take(2)
-            .runWith(Sink.seq(), system);
+            .runWith(Sink.seq(), network.system());
     EventTopic<String> orders = readyWriter();
 
-    Poll.done(orders.raw().publish(Bytes.utf8("plain")));
+    Wait.value(orders.raw().publish(Bytes.utf8("plain")));
     for (String subject :
         List.of(
             "a", "b", "c", "d", "eu.paid", "eu.placed", "eu.placed.late", "audit", "audit.a.b")) {
-      Poll.done(orders.publish(subject, Meta.none().subject(subject)));
+      Wait.value(orders.publish(subject, Meta.none().subject(subject)));
     }
 
-    assertThat(Poll.done(matching)).containsExactly("eu.placed", "audit.a.b");
+    assertThat(Wait.value(matching)).containsExactly("eu.placed", "audit.a.b");
   }
 
   @Test
@@ -216,9 +214,9 @@ class NumberedEventsTest {
     var consumed = new CompletableFuture<Message<String>>();
     topic(reader).consumer().start(consumed::complete);
 
-    Handed result = Poll.done(readyWriter().raw().publish(Bytes.utf8("plain")));
+    Handed result = Wait.value(readyWriter().raw().publish(Bytes.utf8("plain")));
 
-    Message<String> message = Poll.done(consumed);
+    Message<String> message = Wait.value(consumed);
     assertThat(message.ordered()).isFalse();
     assertThat(message.sequence()).isZero();
     assertThat(message.id()).isEqualTo(result.id());
@@ -228,7 +226,7 @@ class NumberedEventsTest {
   void metadataIsRefusedWhereItWouldBeLost() {
     EventTopic<String> unsigned = writer.topic(name, Codec.utf8(), TopicRules.unsigned());
 
-    assertThatThrownBy(() -> Poll.done(unsigned.publish("x", Meta.key("k"))))
+    assertThatThrownBy(() -> Wait.value(unsigned.publish("x", Meta.key("k"))))
         .hasCauseInstanceOf(KaikuException.PublishRefused.class)
         .hasMessageContaining("the topic is unsigned");
   }
@@ -241,7 +239,7 @@ class NumberedEventsTest {
     EventTopic<String> orders = readyWriter();
 
     publish(orders, 0, 100, 90);
-    assertThatThrownBy(() -> Poll.done(orders.publish("x".repeat(90), Meta.key("k".repeat(20)))))
+    assertThatThrownBy(() -> Wait.value(orders.publish("x".repeat(90), Meta.key("k".repeat(20)))))
         .hasCauseInstanceOf(KaikuException.PublishRefused.class);
     publish(orders, 100, 101, 90);
 
@@ -253,19 +251,19 @@ class NumberedEventsTest {
   @EnumSource(names = {"ED25519", "ECDSA"})
   void whatWasPublishedDuringAnOutageIsFetchedFromAnotherSubscriber(KeyType type) {
     EventBusBuilder builder =
-        EventBus.builder().network("test").listen("127.0.0.1:0").config(Poll.ACKNOWLEDGEMENTS);
-    builder.peer().system(system).identity(Identity.generate(type, new SecureRandom()));
-    try (EventBus witness = TestBuses.start(system, "", "");
-        EventBus isolated = TestBuses.start(system, "", "")) {
+        EventBus.builder().network("test").listen("127.0.0.1:0").config(TestBuses.ACKNOWLEDGEMENTS);
+    builder.peer().system(network.system()).identity(Identity.generate(type, new SecureRandom()));
+    try (EventBus witness = network.onLoopback("", "");
+        EventBus isolated = network.onLoopback("", "")) {
       record(topic(isolated));
-      Poll.until("the topic is joined", () -> isolated.peer().topic(name).peers().joined());
+      Wait.until("the topic is joined", () -> isolated.peer().topic(name).peers().joined());
       topic(witness).subscribe(event -> {});
       try (EventBus publisher = builder.seeds(TestBuses.hostAndPort(witness)).startBlocking()) {
-        Poll.done(topic(publisher).ready());
+        Wait.value(topic(publisher).ready());
         publish(topic(publisher), 0, 2_000, 1_000);
       }
 
-      Poll.done(isolated.peer().connect(TestBuses.hostAndPort(witness)));
+      Wait.value(isolated.peer().connect(TestBuses.hostAndPort(witness)));
 
       awaitLast(1_999);
       assertThat(log).isEqualTo(numbers(0, 2_000));
@@ -274,17 +272,16 @@ class NumberedEventsTest {
 
   @Test
   void whatHasLeftTheCachesIsReportedExactly() {
-    try (EventBus publisher = TestBuses.start(system, "", SMALL_CACHE);
-        EventBus witness =
-            TestBuses.start(system, "", SMALL_CACHE, TestBuses.hostAndPort(publisher));
-        EventBus isolated = TestBuses.start(system, "", "")) {
+    try (EventBus publisher = network.onLoopback("", SMALL_CACHE);
+        EventBus witness = network.onLoopback("", SMALL_CACHE, TestBuses.hostAndPort(publisher));
+        EventBus isolated = network.onLoopback("", "")) {
       record(topic(isolated));
-      Poll.until("the topic is joined", () -> isolated.peer().topic(name).peers().joined());
+      Wait.until("the topic is joined", () -> isolated.peer().topic(name).peers().joined());
       topic(witness).subscribe(event -> {});
-      Poll.done(topic(publisher).ready());
+      Wait.value(topic(publisher).ready());
       publish(topic(publisher), 0, 1_000, 1_000);
 
-      Poll.done(isolated.peer().connect(TestBuses.hostAndPort(publisher)));
+      Wait.value(isolated.peer().connect(TestBuses.hostAndPort(publisher)));
 
       awaitLast(999);
       assertOneExactGap(0, 1_000);
@@ -313,7 +310,7 @@ class NumberedEventsTest {
     for (int from = 2; from < events; from += 20) {
       publish(orders, from, Math.min(from + 20, events), 1_000);
     }
-    Poll.until("all events have arrived", () -> slow.counts().offered() == events);
+    Wait.until("all events have arrived", () -> slow.counts().offered() == events);
 
     blocked.complete(null);
 
@@ -345,7 +342,7 @@ class NumberedEventsTest {
                 });
     record(reader.topic(name, Codec.utf8(), rules));
     publish(readyWriter(), 0, 300, 0);
-    Poll.until("later events are validated meanwhile", () -> calls.get() > 10);
+    Wait.until("later events are validated meanwhile", () -> calls.get() > 10);
     assertThat(log).isEmpty();
 
     first.complete(Verdict.ACCEPT);
@@ -353,12 +350,12 @@ class NumberedEventsTest {
     awaitLast(298);
     assertThat(log)
         .isEqualTo(IntStream.range(0, 150).mapToObj(i -> String.valueOf(2 * i)).toList());
-    Poll.until("each event is validated once", () -> calls.get() == 300);
+    Wait.until("each event is validated once", () -> calls.get() == 300);
   }
 
   @Test
   void closeDeliversTheEventsThatWaitInAnOpenBatch() {
-    try (EventBus bus = TestBuses.start(system, "", "")) {
+    try (EventBus bus = network.onLoopback("", "")) {
       record(topic(bus));
       EventTopic<String> orders = topic(bus);
       IntStream.range(0, 1_000)
@@ -392,7 +389,7 @@ class NumberedEventsTest {
                   });
     }
 
-    Poll.until("all callbacks have started", () -> started.get() == 500);
+    Wait.until("all callbacks have started", () -> started.get() == 500);
     release.complete(null);
   }
 }

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.rpc.TopicSpec;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.testing.TestDatabase;
 import java.sql.Connection;
 import java.util.Map;
@@ -31,7 +31,7 @@ class OrderedJdbcOutboxTest extends JdbcOutboxTest {
       connection.commit();
       TestDatabase.execute(connection, "SELECT FROM kaiku_outbox FOR UPDATE");
       first.startRelay();
-      Poll.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+      Wait.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
       outboxOf(buses.start("eu", "", keeper)).startRelay();
       crashing.close();
       killActiveRelay();
@@ -39,6 +39,6 @@ class OrderedJdbcOutboxTest extends JdbcOutboxTest {
     awaitRows(0);
 
     assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(0, 29));
-    assertThat(Poll.done(Orders.of(keeper).status()).lastOffset()).isEqualTo(40);
+    assertThat(Wait.value(Orders.of(keeper).status()).lastOffset()).isEqualTo(40);
   }
 }

@@ -2,8 +2,8 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.Poll;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
@@ -19,12 +19,12 @@ class OrderedJdbcPositionsTest extends JdbcPositionsTest {
   @Test
   @Tag("long")
   void rowsHaveTheTimestampsByWhichTheKeeperExpiresTheirEvents() {
-    Stored stored = Poll.done(Orders.of(keeper).publish(1));
+    Stored stored = Wait.value(Orders.of(keeper).publish(1));
     consume(keeper, BOOK);
     awaitCaughtUp(keeper);
 
     Instant atKeeper =
-        Poll.done(Orders.of(keeper).status()).keepers().getFirst().oldest().orElseThrow();
+        Wait.value(Orders.of(keeper).status()).keepers().getFirst().oldest().orElseThrow();
     assertThat(stored.publishedAt()).isEqualTo(atKeeper);
     assertThat(database.column("SELECT published_ms FROM kaiku_positions"))
         .containsExactly(Long.toString(atKeeper.toEpochMilli()));
@@ -45,18 +45,18 @@ class OrderedJdbcPositionsTest extends JdbcPositionsTest {
           assertThat(message.value() != 2 || isFixed.get()).isTrue();
         });
     publishWithOneKey(1, 2);
-    Poll.done(orders.publish(3, Meta.key("one").eventId("third")));
+    Wait.value(orders.publish(3, Meta.key("one").eventId("third")));
     awaitCaughtUp(keeper);
 
-    Poll.done(
+    Wait.value(
         PeerAccess.durableOf(keeper.peer()).catalogue().convert("orders", false, progress -> {}));
-    Poll.done(orders.publish(3, Meta.key("one").eventId("third")));
+    Wait.value(orders.publish(3, Meta.key("one").eventId("third")));
     publishWithOneKey(4);
     awaitCaughtUp(keeper);
     isFixed.set(true);
-    Poll.done(orders.retryDeadLetters(Orders.messagesOf(orders.deadLetters())));
-    Poll.until("the dead letter is applied", () -> database.ledger().contains(2));
-    Poll.done(orders.resetSubscription("ledger", Start.beginning()));
+    Wait.value(orders.retryDeadLetters(Orders.messagesOf(orders.deadLetters())));
+    Wait.until("the dead letter is applied", () -> database.ledger().contains(2));
+    Wait.value(orders.resetSubscription("ledger", Start.beginning()));
     publishWithOneKey(5);
     awaitCaughtUp(keeper);
 

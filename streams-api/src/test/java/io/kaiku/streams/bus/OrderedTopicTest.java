@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Uses ordered topics of one keeper. The tests share buses, and each declares a topic. */
 @ResourceLock(CapturedLog.LOCK)
 class OrderedTopicTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static EventBus keeper;
   private static EventBus shop;
 
@@ -44,7 +44,7 @@ class OrderedTopicTest {
   }
 
   private static DurableTopic<String> declare(String name) {
-    Poll.done(keeper.catalogue().declare(TopicDefinition.of(name)));
+    Wait.value(keeper.catalogue().declare(TopicDefinition.of(name)));
     return open(shop, name);
   }
 
@@ -56,9 +56,9 @@ class OrderedTopicTest {
   void aRepeatedIdUsesAnOffsetButReachesNoReader() {
     DurableTopic<String> topic = declare("ids");
     Meta meta = Meta.key("42").eventId("created");
-    Stored first = Poll.done(topic.publish("created", meta));
-    Stored copy = Poll.done(open(keeper, "ids").publish("copy", meta));
-    Stored next = Poll.done(topic.publish("paid", meta.eventId("")));
+    Stored first = Wait.value(topic.publish("created", meta));
+    Stored copy = Wait.value(open(keeper, "ids").publish("copy", meta));
+    Stored next = Wait.value(topic.publish("paid", meta.eventId("")));
 
     assertThat(List.of(first, copy, next))
         .extracting(Stored::offset, Stored::duplicate)
@@ -71,7 +71,7 @@ class OrderedTopicTest {
               handled.add(message);
               message.acknowledge();
             });
-    Poll.until("both are handled", () -> handled.size() >= 2);
+    Wait.until("both are handled", () -> handled.size() >= 2);
     for (var read : List.of(handled, Orders.messagesOf(topic))) {
       assertThat(read)
           .extracting(
@@ -86,7 +86,7 @@ class OrderedTopicTest {
               tuple("paid", 3L, "", shop.id(), 2L, 0L));
       assertThat(read.getLast().publishedAt()).contains(next.publishedAt());
     }
-    assertThat(Poll.done(topic.status()))
+    assertThat(Wait.value(topic.status()))
         .returns(true, LogStatus::ordered)
         .returns(Optional.of(keeper.id()), LogStatus::leader)
         .returns(3L, LogStatus::lastOffset);
@@ -98,11 +98,11 @@ class OrderedTopicTest {
     Meta copied =
         Meta.none().headers(Meta.none().eventId("cause").headers()).header("tenant", "acme");
     try (var log = new CapturedLog()) {
-      Poll.done(topic.publish("first", copied));
-      Poll.done(topic.publish("first", copied.eventId("cause")));
+      Wait.value(topic.publish("first", copied));
+      Wait.value(topic.publish("first", copied.eventId("cause")));
       assertThat(log.lines()).noneMatch(line -> line.contains("topic copied skips"));
 
-      Poll.done(topic.publish("second", copied));
+      Wait.value(topic.publish("second", copied));
       log.awaitLine("topic copied skips", "Meta.eventId");
     }
   }
@@ -110,7 +110,7 @@ class OrderedTopicTest {
   @Test
   void readersStartAndAreResetByOffset() {
     DurableTopic<String> topic = declare("offsets");
-    Stream.of("a", "b", "c").map(topic::publish).toList().forEach(Poll::done);
+    Stream.of("a", "b", "c").map(topic::publish).toList().forEach(Wait::value);
 
     assertThat(Orders.valuesOf(topic.replay(Start.atOffset(2)))).containsExactly("b", "c");
     assertThat(Orders.valuesOf(topic.replay(Start.atOffset(4)))).isEmpty();
@@ -120,9 +120,9 @@ class OrderedTopicTest {
 
     List<String> handled = new CopyOnWriteArrayList<>();
     topic.consumer("audit").from(Start.atOffset(3)).start(message -> handled.add(message.value()));
-    Poll.until("the last is handled", () -> !handled.isEmpty());
-    Poll.done(topic.resetSubscription("audit", Start.atOffset(2)));
-    Poll.until("two are repeated", () -> handled.size() >= 3);
+    Wait.until("the last is handled", () -> !handled.isEmpty());
+    Wait.value(topic.resetSubscription("audit", Start.atOffset(2)));
+    Wait.until("two are repeated", () -> handled.size() >= 3);
     assertThat(handled).containsExactly("c", "b", "c");
   }
 
@@ -130,13 +130,13 @@ class OrderedTopicTest {
   void aTopicThatIsOrderedByPublisherHasNoOffsetsAndKeepsCopies() {
     DurableTopic<Integer> orders = Orders.of(shop);
     for (int copy = 0; copy < 2; copy++) {
-      assertThat(Poll.done(orders.publish(1, Meta.none().eventId("same"))))
+      assertThat(Wait.value(orders.publish(1, Meta.none().eventId("same"))))
           .returns(0L, Stored::offset)
           .returns(false, Stored::duplicate);
     }
 
     assertThat(Orders.messagesOf(orders)).map(Message::offset).containsExactly(0L, 0L);
-    assertThat(Poll.done(orders.status()))
+    assertThat(Wait.value(orders.status()))
         .returns(false, LogStatus::ordered)
         .returns(Optional.empty(), LogStatus::leader);
     assertThat(
@@ -154,8 +154,8 @@ class OrderedTopicTest {
   @Test
   void aBlockedEventIsSkippedByOffsetAndRetriedWithinTheWindow() {
     DurableTopic<String> topic = declare("blocked");
-    Poll.done(open(keeper, "blocked").publish("good"));
-    Poll.done(topic.publish("bad", Meta.none().eventId("bad")));
+    Wait.value(open(keeper, "blocked").publish("good"));
+    Wait.value(topic.publish("bad", Meta.none().eventId("bad")));
     var isFixed = new AtomicBoolean();
     List<Long> handled = new CopyOnWriteArrayList<>();
     topic
@@ -168,31 +168,31 @@ class OrderedTopicTest {
             });
     Supplier<List<BlockedEvent>> blocked =
         () ->
-            Poll.done(topic.status()).subscriptions().stream()
+            Wait.value(topic.status()).subscriptions().stream()
                 .flatMap(each -> each.blocked().stream())
                 .toList();
-    Poll.until("it is blocked", () -> !blocked.get().isEmpty());
+    Wait.until("it is blocked", () -> !blocked.get().isEmpty());
 
     assertThat(blocked.get())
         .extracting(BlockedEvent::id, BlockedEvent::offset)
         .containsExactly(tuple("2", 2L));
     assertThat(Orders.failureOf(topic.skip("typo", "2")))
         .isInstanceOf(DurableException.NoSubscription.class);
-    assertThat(Poll.done(topic.skip("billing", "1"))).isFalse();
-    assertThat(Poll.done(topic.skip("billing", "2"))).isTrue();
+    assertThat(Wait.value(topic.skip("billing", "1"))).isFalse();
+    assertThat(Wait.value(topic.skip("billing", "2"))).isTrue();
     List<Message<DeadLetter>> letters = awaitDeadLetters(topic, 1);
     assertThat(letters.getFirst().from()).isEqualTo(shop.id());
     assertThat(letters.getFirst().value())
         .returns(shop.id(), DeadLetter::from)
         .returns(1L, DeadLetter::sequence)
         .returns(2L, DeadLetter::offset);
-    assertThat(Poll.done(topic.deadLetterStates(letters))).containsExactly(DeadLetter.State.OPEN);
+    assertThat(Wait.value(topic.deadLetterStates(letters))).containsExactly(DeadLetter.State.OPEN);
 
     isFixed.set(true);
-    Poll.done(topic.retryDeadLetters(letters));
-    Poll.until(
+    Wait.value(topic.retryDeadLetters(letters));
+    Wait.until(
         "it is resolved",
-        () -> Poll.done(topic.deadLetterStates(letters)).contains(DeadLetter.State.RESOLVED));
+        () -> Wait.value(topic.deadLetterStates(letters)).contains(DeadLetter.State.RESOLVED));
     assertThat(handled).containsExactly(1L, 2L);
   }
 
@@ -204,13 +204,13 @@ class OrderedTopicTest {
       full = full.header("h" + full.headers().size(), "");
     }
     for (Meta meta : List.of(Meta.key("k").eventId("own"), Meta.key("k"), full)) {
-      Poll.done(topic.publish("bad", meta));
+      Wait.value(topic.publish("bad", meta));
     }
     topic.consumer("billing").startAcknowledging(message -> message.giveUp("it is bad"));
 
     for (int count : List.of(3, 6)) {
       for (Message<DeadLetter> letter : awaitDeadLetters(topic, count)) {
-        assertThat(Poll.done(topic.publish("bad", letter.value().meta())).duplicate()).isFalse();
+        assertThat(Wait.value(topic.publish("bad", letter.value().meta())).duplicate()).isFalse();
       }
     }
 
@@ -220,7 +220,7 @@ class OrderedTopicTest {
   }
 
   private static List<Message<DeadLetter>> awaitDeadLetters(DurableTopic<?> topic, int count) {
-    return Poll.done(
+    return Wait.value(
         topic
             .deadLetters()
             .replay(Start.beginning())
@@ -236,16 +236,16 @@ class OrderedTopicTest {
     Postbox<String> own = shop.postbox("notes", Codec.utf8());
     Postbox<String> other = keeper.postbox("notes", Codec.utf8());
     List<Message<String>> received = new CopyOnWriteArrayList<>();
-    Poll.done(own.receive(received::add).ready());
+    Wait.value(own.receive(received::add).ready());
     Meta meta = Meta.none().eventId("secret");
     String largest = "x".repeat(Mailbox.MAX_MESSAGE_BYTES - meta.encoded().size());
 
     assertThat(
             Stream.of(other, other, own)
-                .map(sender -> Poll.done(sender.send(shop.id(), largest, meta)).duplicate()))
+                .map(sender -> Wait.value(sender.send(shop.id(), largest, meta)).duplicate()))
         .containsExactly(false, true, false);
 
-    Poll.until("both have arrived", () -> received.size() >= 2);
+    Wait.until("both have arrived", () -> received.size() >= 2);
     assertThat(received)
         .extracting(Message::from, Message::offset, Message::eventId)
         .containsExactly(tuple(keeper.id(), 1L, "secret"), tuple(shop.id(), 3L, "secret"));

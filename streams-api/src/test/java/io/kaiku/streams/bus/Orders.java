@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,7 +36,7 @@ final class Orders {
     numbers(first, last).stream()
         .map(number -> orders.publish(number, Meta.key("k" + number % 10)))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
   }
 
   static List<Integer> numbers(int first, int last) {
@@ -45,13 +45,13 @@ final class Orders {
 
   static <T> List<T> valuesOf(EventReplay<T> replay) {
     List<T> values = new ArrayList<>();
-    Poll.done(replay.forEach(message -> values.add(message.value())));
+    Wait.value(replay.forEach(message -> values.add(message.value())));
     return values;
   }
 
   static <T> List<Message<T>> messagesOf(EventLog<T> log) {
     List<Message<T>> messages = new ArrayList<>();
-    Poll.done(log.replay(Start.beginning()).forEach(messages::add));
+    Wait.value(log.replay(Start.beginning()).forEach(messages::add));
     return messages;
   }
 
@@ -60,7 +60,7 @@ final class Orders {
   }
 
   static Throwable failureOf(CompletionStage<?> stage) {
-    Throwable failure = Poll.done(stage.handle((value, cause) -> cause));
+    Throwable failure = Wait.value(stage.handle((value, cause) -> cause));
     assertThat(failure).as("the failure").isNotNull();
     return ApiFutures.cause(failure);
   }

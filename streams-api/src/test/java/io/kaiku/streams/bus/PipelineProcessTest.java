@@ -4,8 +4,8 @@ import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -44,7 +44,7 @@ class PipelineProcessTest {
             .keepOrdered("orders", OUTPUT)
             .startBlocking()) {
       DurableTopic<String> orders = keeper.topic("orders", Codec.utf8()).durable();
-      Poll.done(
+      Wait.value(
           Source.from(events)
               .runWith(orders.sink(event -> Meta.key(keyOf(event))), keeper.peer().system()));
       String settings =
@@ -54,14 +54,14 @@ class PipelineProcessTest {
 
       try (var killed = new ConsumerProcess(128, settings)) {
         killed.consume(orders, OUTPUT, ConsumerProgram.Handler.PIPELINE);
-        Poll.until("half is published", () -> killed.called(OUTPUT).contains("bad/1000"));
+        Wait.until("half is published", () -> killed.called(OUTPUT).contains("bad/1000"));
       }
       try (var successor = new ConsumerProcess(128, settings)) {
         successor.repair();
         successor.consume(orders, OUTPUT, ConsumerProgram.Handler.PIPELINE);
-        Poll.until(
+        Wait.until(
             "all is acknowledged",
-            () -> Poll.done(orders.status()).subscriptions().getFirst().lag() == 0);
+            () -> Wait.value(orders.status()).subscriptions().getFirst().lag() == 0);
         successor.stop();
         assertThat(successor.printed("skipped", OUTPUT)).contains("bad/1000");
       }

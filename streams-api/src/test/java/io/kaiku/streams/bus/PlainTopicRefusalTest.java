@@ -2,10 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Each feature that needs numbered events names the rule that prevents them. */
 class PlainTopicRefusalTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS = BUSES.start("eu", "");
 
   @AfterAll
@@ -39,7 +39,7 @@ class PlainTopicRefusalTest {
                   List.of(
                       topic::durable,
                       () -> topic.consumer().group("g").start(message -> {}),
-                      () -> Poll.done(topic.publish("x", Meta.key("k"))));
+                      () -> Wait.value(topic.publish("x", Meta.key("k"))));
               uses.forEach(
                   use ->
                       assertThatThrownBy(use)
@@ -52,7 +52,7 @@ class PlainTopicRefusalTest {
   void aDurableEventIsLimitedToTheStatedSize() {
     assertThatThrownBy(
             () ->
-                Poll.done(
+                Wait.value(
                     BUS.topic("large", Codec.bytes())
                         .durable()
                         .publish(Bytes.wrap(new byte[(1_020 << 10) + 1]))))

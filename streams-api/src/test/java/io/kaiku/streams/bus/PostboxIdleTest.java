@@ -3,9 +3,9 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -26,7 +26,7 @@ class PostboxIdleTest {
 
   @Test
   void theActorOfARecipientEndsAndItsSuccessorContinuesTheStream() {
-    try (var buses = new MemoryBuses()) {
+    try (var buses = new TestBuses()) {
       EventBus bus =
           buses.start(
               "eu",
@@ -34,10 +34,10 @@ class PostboxIdleTest {
                   + ConfigUtil.quoteString(directory.toString()));
       Postbox<String> notes = bus.postbox("notes", Codec.utf8());
       List<String> received = new CopyOnWriteArrayList<>();
-      Poll.done(notes.receive(message -> received.add(message.value())).ready());
-      Poll.done(notes.send(bus.id(), "first"));
+      Wait.value(notes.receive(message -> received.add(message.value())).ready());
+      Wait.value(notes.send(bus.id(), "first"));
       ActorRef publisher =
-          Poll.done(
+          Wait.value(
               Adapter.toClassic(buses.system())
                   .actorSelection("/system/kaiku-" + bus.id() + "-*/durable_topics/publisher-*")
                   .resolveOne(Duration.ofMinutes(1)));
@@ -47,8 +47,8 @@ class PostboxIdleTest {
           .withThrowableThat()
           .withCauseInstanceOf(WatchedActorTerminatedException.class);
 
-      assertThat(Poll.done(notes.send(bus.id(), "second")).sequence()).isEqualTo(2);
-      Poll.until("both have arrived", () -> received.equals(List.of("first", "second")));
+      assertThat(Wait.value(notes.send(bus.id(), "second")).sequence()).isEqualTo(2);
+      Wait.until("both have arrived", () -> received.equals(List.of("first", "second")));
     }
   }
 }

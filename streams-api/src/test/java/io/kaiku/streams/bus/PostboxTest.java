@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class PostboxTest {
-  private final MemoryBuses buses = new MemoryBuses();
+  private final TestBuses buses = new TestBuses();
 
   @TempDir private Path directory;
   private EventBus keeper;
@@ -76,7 +76,7 @@ class PostboxTest {
   /** Lets a peer leave its key, stops it, and returns its ID. */
   private String register(String name) {
     try (EventBus bus = start(name)) {
-      Poll.done(notes(bus).receive(message -> {}).ready());
+      Wait.value(notes(bus).receive(message -> {}).ready());
       return bus.id();
     }
   }
@@ -91,8 +91,8 @@ class PostboxTest {
     sent.stream()
         .map(text -> box.send(first, text, Meta.key(text).header("confidential", "yes")))
         .toList()
-        .forEach(Poll::done);
-    Poll.done(box.send(second, "confidential, too"));
+        .forEach(Wait::value);
+    Wait.value(box.send(second, "confidential, too"));
     sender.close();
     keeper.close();
     try (Stream<Path> files = Files.walk(directory.resolve("keeper"))) {
@@ -104,7 +104,7 @@ class PostboxTest {
     }
     startKeeper();
     assertThat(
-            Poll.done(keeper.topic("notes.postbox", Codec.bytes()).durable().status())
+            Wait.value(keeper.topic("notes.postbox", Codec.bytes()).durable().status())
                 .subscriptions()
                 .stream()
                 .map(LogStatus.Subscription::lag))
@@ -113,7 +113,7 @@ class PostboxTest {
     List<Message<String>> received = new CopyOnWriteArrayList<>();
     notes(start("first")).receive(received::add);
 
-    Poll.until("all messages have arrived", () -> received.size() >= sent.size());
+    Wait.until("all messages have arrived", () -> received.size() >= sent.size());
     assertThat(received).map(Message::value).isEqualTo(sent);
     assertThat(received)
         .allMatch(
@@ -127,7 +127,7 @@ class PostboxTest {
   void otherPeersCanNeitherReadNorChangeAMailbox() {
     String recipient = register("recipient");
     EventBus stranger = start("stranger");
-    Poll.done(notes(stranger).send(recipient, "hello"));
+    Wait.value(notes(stranger).send(recipient, "hello"));
     DurableTopic<Bytes> raw = stranger.topic("notes.postbox", Codec.bytes()).durable();
 
     assertThat(Orders.valuesOf(raw.replay(Start.beginning()))).isEmpty();
@@ -147,13 +147,13 @@ class PostboxTest {
     EventBus recipient = start("recipient");
     Postbox<Integer> numbers = recipient.postbox("notes", Codec.json(Integer.class));
     List<Integer> received = new CopyOnWriteArrayList<>();
-    Poll.done(numbers.receive(message -> received.add(message.value())).ready());
+    Wait.value(numbers.receive(message -> received.add(message.value())).ready());
     Postbox<String> box = notes(start("sender"));
-    Poll.done(box.send(recipient.id(), "1"));
+    Wait.value(box.send(recipient.id(), "1"));
     DurableTopic<Bytes> raw = recipient.topic("notes.postbox", Codec.bytes()).durable();
 
-    Poll.done(raw.publish(Orders.valuesOf(raw.replay(Start.beginning())).getFirst()));
-    Poll.done(box.send(recipient.id(), "two"));
+    Wait.value(raw.publish(Orders.valuesOf(raw.replay(Start.beginning())).getFirst()));
+    Wait.value(box.send(recipient.id(), "two"));
 
     var letters =
         numbers
@@ -163,7 +163,7 @@ class PostboxTest {
             .map(Message::value)
             .take(2)
             .runWith(Sink.seq(), buses.system());
-    assertThat(Poll.done(letters))
+    assertThat(Wait.value(letters))
         .satisfiesExactlyInAnyOrder(
             copy -> assertThat(copy.reason()).startsWith("it cannot be decrypted"),
             undecodable ->
@@ -183,19 +183,19 @@ class PostboxTest {
     IntStream.range(0, 200)
         .mapToObj(i -> flood.send(recipient, i == 0 ? largest : ""))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
 
     assertThat(Orders.failureOf(flood.send(recipient, "one more"))).hasMessageContaining("quota");
     assertThat(Orders.failureOf(flood.send(recipient, largest + "x")))
         .isInstanceOf(KaikuException.PublishRefused.class);
-    Poll.done(notes(start("friend")).send(recipient, "hello"));
+    Wait.value(notes(start("friend")).send(recipient, "hello"));
   }
 
   @Test
   void aRecipientMustHaveLeftItsKey() {
     EventBus recipient = start("recipient");
-    Poll.done(notes(recipient).receive(message -> {}).ready());
-    Poll.done(notes(recipient).unregister());
+    Wait.value(notes(recipient).receive(message -> {}).ready());
+    Wait.value(notes(recipient).unregister());
 
     assertThat(Orders.failureOf(notes(keeper).send(recipient.id(), "hello")))
         .isInstanceOf(DurableException.NotStored.class)

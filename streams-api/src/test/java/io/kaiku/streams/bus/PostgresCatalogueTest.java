@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -28,7 +28,7 @@ class PostgresCatalogueTest extends JdbcFixture {
 
   @Test
   void aTopicOutlastsRestartsOfTheServerAndOfTheKeeper() throws Exception {
-    Poll.done(declare(keeper, "orders"));
+    Wait.value(declare(keeper, "orders"));
     Orders.publish(keeper, 1, 10);
     server.kill();
     try {
@@ -39,7 +39,7 @@ class PostgresCatalogueTest extends JdbcFixture {
     }
     StoreRecoveryTest.awaitRecovery(keeper, keeper);
     Orders.publish(keeper, 11, 20);
-    Poll.done(keeper.stop());
+    Wait.value(keeper.stop());
 
     EventBus shop = buses.start("eu", "", keeperIn("successor"));
     Orders.publish(shop, 21, 30);
@@ -50,7 +50,7 @@ class PostgresCatalogueTest extends JdbcFixture {
 
   @Test
   void anOutdatedDatabaseIsReported() {
-    Poll.done(declare(keeper, "orders"));
+    Wait.value(declare(keeper, "orders"));
     Orders.publish(keeper, 1, 10);
     database.execute("ALTER TABLE kaiku_store RENAME TO hidden");
     database.execute("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory'");
@@ -62,7 +62,7 @@ class PostgresCatalogueTest extends JdbcFixture {
 
       log.awaitLine("lacks acknowledged events", "orders");
     }
-    Poll.until("the store is open", () -> keeper.storeFailure().isEmpty());
+    Wait.until("the store is open", () -> keeper.storeFailure().isEmpty());
   }
 
   @Test

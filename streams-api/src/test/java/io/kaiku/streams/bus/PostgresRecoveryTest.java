@@ -5,8 +5,8 @@ import static io.kaiku.streams.bus.StoreRecoveryTest.withoutProbes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
@@ -44,7 +44,7 @@ class PostgresRecoveryTest extends JdbcFixture {
 
     StoreRecoveryTest.awaitRecovery(keeper, shop);
     Orders.publish(shop, 11, 20);
-    Poll.until("all events are handled", () -> withoutProbes(handled).size() >= 20);
+    Wait.until("all events are handled", () -> withoutProbes(handled).size() >= 20);
     assertThat(withoutProbes(handled)).containsExactlyInAnyOrderElementsOf(Orders.numbers(1, 20));
     assertThat(withoutProbes(Orders.replay(shop))).isEqualTo(Orders.numbers(1, 20));
   }
@@ -63,6 +63,6 @@ class PostgresRecoveryTest extends JdbcFixture {
 
       log.awaitLine("lacks acknowledged events", "orders");
     }
-    Poll.until("the store is open", () -> keeper.storeFailure().isEmpty());
+    Wait.until("the store is open", () -> keeper.storeFailure().isEmpty());
   }
 }

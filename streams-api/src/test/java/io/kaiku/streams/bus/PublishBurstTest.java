@@ -2,8 +2,9 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -11,8 +12,6 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.IntStream;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -21,22 +20,22 @@ import org.junit.jupiter.api.Test;
 class PublishBurstTest {
   private static final int EVENTS = 8_000;
 
-  private ActorSystem<Void> system;
+  private TestBuses network;
   private EventBus publisher;
   private EventBus subscriber;
 
   @BeforeEach
   void start() {
-    system = ActorSystem.create(Behaviors.empty(), "burst");
-    publisher = TestBuses.start(system, "eu", "");
-    subscriber = TestBuses.start(system, "us", "", TestBuses.hostAndPort(publisher));
+    network = new TestBuses();
+    publisher = network.onLoopback("eu", "");
+    subscriber = network.onLoopback("us", "", TestBuses.hostAndPort(publisher));
   }
 
   @AfterEach
   void stop() {
     subscriber.close();
     publisher.close();
-    system.terminate();
+    network.close();
   }
 
   @Test
@@ -51,8 +50,8 @@ class PublishBurstTest {
       published.add(topic.publish("event " + i));
     }
 
-    published.forEach(Poll::done);
-    Poll.until("all events", () -> received.size() >= EVENTS);
+    published.forEach(Wait::value);
+    Wait.until("all events", () -> received.size() >= EVENTS);
     assertThat(received)
         .containsExactlyElementsOf(IntStream.range(0, EVENTS).mapToObj(i -> "event " + i).toList());
   }

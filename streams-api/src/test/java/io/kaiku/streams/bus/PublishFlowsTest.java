@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
-import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class PublishFlowsTest {
-  @AutoClose private final MemoryBuses buses = new MemoryBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
 
   @Test
   void aFlowLimitsItsPublishesKeepsTheirOrderAndFailsWithOne() {

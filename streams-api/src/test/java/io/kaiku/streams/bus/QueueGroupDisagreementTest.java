@@ -3,12 +3,12 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.HandlerRole;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.util.Queue;
 import java.util.Set;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Members of one queue group that were started with different options. */
 @ResourceLock(CapturedLog.LOCK)
 class QueueGroupDisagreementTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final EventBus OLD = BUSES.start("eu", "");
   private static final EventBus NEW = BUSES.start("eu", "", OLD);
   private static final Codec<Integer> NUMBERS = Codec.json(Integer.class);
@@ -47,7 +47,7 @@ class QueueGroupDisagreementTest {
     for (int i = 0; i < count; i++) {
       var unused = topic.publish(i, Meta.key("k" + i).subject(subject));
     }
-    Poll.until("all events are handled", () -> handled.size() >= count);
+    Wait.until("all events are handled", () -> handled.size() >= count);
     assertThat(handled)
         .containsExactlyInAnyOrderElementsOf(IntStream.range(0, count).boxed().toList());
   }

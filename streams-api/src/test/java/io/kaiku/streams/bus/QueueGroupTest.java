@@ -3,12 +3,12 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.simkit.QueueGroupHistoryChecker;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Subscription;
@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 class QueueGroupTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @AfterAll
   static void close() {
@@ -76,7 +76,7 @@ class QueueGroupTest {
   }
 
   private void publishUntil(String description, BooleanSupplier condition) {
-    Poll.until(
+    Wait.until(
         description,
         () -> {
           IntStream.range(0, 10).forEach(i -> publish());
@@ -85,7 +85,7 @@ class QueueGroupTest {
   }
 
   private void assertEachHandledOnce() {
-    Poll.until("all events are handled", () -> checker.verdict().unhandled() == 0);
+    Wait.until("all events are handled", () -> checker.verdict().unhandled() == 0);
     BUSES.stopAll();
     assertThat(checker.verdict()).matches(QueueGroupHistoryChecker.Verdict::isExactlyOnce);
   }
@@ -112,13 +112,13 @@ class QueueGroupTest {
     var mailed = new AtomicInteger();
     Subscription mailer =
         orders(leaving).consumer().group("mailer").start(message -> mailed.incrementAndGet());
-    Poll.done(mailer.ready());
+    Wait.value(mailer.ready());
     publishUntil("both have a share", () -> handledBy.size() == 2);
 
     member.close();
     publishUntil("it has left", member.ended().toCompletableFuture()::isDone);
 
-    Poll.until("the other group has every event", () -> mailed.get() == published);
+    Wait.until("the other group has every event", () -> mailed.get() == published);
     assertEachHandledOnce();
   }
 
@@ -128,7 +128,7 @@ class QueueGroupTest {
     EventBus stranger = BUSES.start("eu", "", shop, listed);
     var taken = new AtomicInteger();
     orders(stranger).consumer().group("billing").start(message -> taken.incrementAndGet());
-    Poll.done(bill(listed, orders(listed).consumer().members(listed.id())).ready());
+    Wait.value(bill(listed, orders(listed).consumer().members(listed.id())).ready());
 
     publishUntil("the stranger has run as a group of its own", () -> taken.get() > 0);
 
@@ -154,7 +154,7 @@ class QueueGroupTest {
                   handled.add(message.value());
                 });
     IntStream.range(0, 5).forEach(i -> publish());
-    Poll.until(
+    Wait.until(
         "the handler is blocked",
         () ->
             member.counts().delivered() == 1
@@ -163,13 +163,13 @@ class QueueGroupTest {
 
     for (String path : List.of("/queue_groups/member-*", "/queue_groups")) {
       ActorRef actor =
-          Poll.done(
+          Wait.value(
               Adapter.toClassic(BUSES.system())
                   .actorSelection("/system/kaiku-" + shop.id() + "-*" + path)
                   .resolveOne(Duration.ofMinutes(1)));
-      Poll.done(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
+      Wait.value(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
       publish();
-      Poll.until("the next event is handled", () -> handled.contains(published));
+      Wait.until("the next event is handled", () -> handled.contains(published));
     }
 
     assertThat(handled).containsExactly(6, 7);
@@ -186,7 +186,7 @@ class QueueGroupTest {
             .group("billing")
             .buffer(Buffer.of(Overflow.FAIL).withEvents(3))
             .start(message -> unblock.get());
-    Poll.done(member.ready());
+    Wait.value(member.ready());
     try (var log = new CapturedLog()) {
       IntStream.range(0, 10).forEach(i -> publish());
       log.awaitLine("topic orders has failed");
@@ -197,7 +197,7 @@ class QueueGroupTest {
 
     unblock.complete(null);
 
-    Throwable cause = Poll.done(member.ended().handle((done, failure) -> failure));
+    Throwable cause = Wait.value(member.ended().handle((done, failure) -> failure));
     assertThat(cause).hasCauseInstanceOf(KaikuException.Overflowed.class);
     assertThat(member.counts()).isEqualTo(new Subscription.Counts(4, 4, 0, 0, 0));
   }
@@ -217,11 +217,12 @@ class QueueGroupTest {
               }
               handled.incrementAndGet();
             });
-    IntStream.rangeClosed(1, 200).forEach(i -> Poll.done(orders(shop).publish(i, Meta.key("one"))));
+    IntStream.rangeClosed(1, 200)
+        .forEach(i -> Wait.value(orders(shop).publish(i, Meta.key("one"))));
 
     allQueued.complete(null);
 
-    Poll.done(shop.peer().stopped());
+    Wait.value(shop.peer().stopped());
     assertThat(handled).hasValue(200);
   }
 

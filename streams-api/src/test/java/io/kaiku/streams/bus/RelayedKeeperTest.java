@@ -2,10 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -34,7 +34,7 @@ class RelayedKeeperTest {
               .mapToObj(number -> Bytes.utf8(number + " ".repeat(1_000)))
               .toList();
 
-      events.stream().map(orders::publish).toList().forEach(Poll::done);
+      events.stream().map(orders::publish).toList().forEach(Wait::value);
 
       assertThat(Orders.valuesOf(orders.replay(Start.beginning()))).isEqualTo(events);
     }
@@ -47,7 +47,7 @@ class RelayedKeeperTest {
   }
 
   private static String circuitAddressOf(EventBus keeper) {
-    Poll.until("the keeper has a reservation", () -> !keeper.peer().addresses().isEmpty());
+    Wait.until("the keeper has a reservation", () -> !keeper.peer().addresses().isEmpty());
     return keeper.peer().addresses().getFirst().toString();
   }
 }

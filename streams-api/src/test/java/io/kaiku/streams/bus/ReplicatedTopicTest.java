@@ -3,10 +3,10 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Keys;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs three keepers in three data centres. */
 @Tag("system")
 class ReplicatedTopicTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
 
@@ -69,29 +69,30 @@ class ReplicatedTopicTest {
 
     for (String place : DATA_CENTRES) {
       Orders.publish(shop, published + 1, published += 500);
-      Poll.done(keepers.get(place).stop());
+      Wait.value(keepers.get(place).stop());
       Orders.publish(shop, published + 1, published += 500);
       keepers.put(place, keeper(place, place + "-2", shop));
       long all = published;
-      Poll.until(
+      Wait.until(
           "the new store has caught up",
           () ->
-              Poll.done(Orders.of(shop).status()).keepers().stream()
+              Wait.value(Orders.of(shop).status()).keepers().stream()
                   .allMatch(keeper -> keeper.events() == all));
     }
 
     List<Integer> handled = new CopyOnWriteArrayList<>();
     DurableConsumer billing =
         Orders.of(shop).consumer("billing").start(message -> handled.add(message.value()));
-    Poll.until("all events are handled", () -> handled.size() >= 3_000);
+    Wait.until("all events are handled", () -> handled.size() >= 3_000);
     billing.close();
     assertThat(handled).isEqualTo(Orders.numbers(1, 3_000));
-    Poll.done(keepers.get("eu").stop());
-    Poll.done(keepers.get("us").stop());
+    Wait.value(keepers.get("eu").stop());
+    Wait.value(keepers.get("us").stop());
     // One keeper of three serves all events, but cannot confirm that there are no more.
     var replayed =
         Orders.of(shop).replay(Start.beginning()).source().map(Message::value).take(handled.size());
-    assertThat(Poll.done(replayed.runWith(Sink.<Integer>seq(), BUSES.system()))).isEqualTo(handled);
+    assertThat(Wait.value(replayed.runWith(Sink.<Integer>seq(), BUSES.system())))
+        .isEqualTo(handled);
   }
 
   @Test
@@ -101,13 +102,13 @@ class ReplicatedTopicTest {
     EventBus shop =
         BUSES.start("eu", keepers + "swarm.dial { min-backoff = 1h, max-backoff = 1h }");
     CompletionStage<Stored> waiting = Orders.of(shop).publish(1);
-    Poll.until(
+    Wait.until(
         "a dial of the address has failed",
         () ->
             Orders.failureOf(shop.peer().connect(idOf("eu"))).toString().contains("/memory/7355"));
 
     try (EventBus returned = loneKeeper("/memory/7355", keepers)) {
-      Poll.done(waiting);
+      Wait.value(waiting);
       assertThat(Orders.replay(returned)).containsExactly(1);
     }
   }
@@ -119,13 +120,13 @@ class ReplicatedTopicTest {
     EventBus shop =
         BUSES.start("eu", keepers + "swarm.dial { min-backoff = 1h, max-backoff = 1h }");
     try (EventBus before = loneKeeper("/memory/7356", keepers)) {
-      Poll.done(shop.peer().connect(before.peer().addresses().getFirst()));
+      Wait.value(shop.peer().connect(before.peer().addresses().getFirst()));
       Orders.publish(shop, 1, 1);
     }
-    Poll.until(
+    Wait.until(
         "a dial has failed",
         () ->
-            Poll.done(shop.peer().connect(idOf("eu")).handle((done, failure) -> failure != null)));
+            Wait.value(shop.peer().connect(idOf("eu")).handle((done, failure) -> failure != null)));
 
     try (EventBus returned = loneKeeper("/memory/7356", keepers)) {
       Orders.publish(shop, 2, 2);

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
@@ -67,13 +67,13 @@ class RollingRestartTest {
               .mapAsyncUnordered(
                   16, it -> prices.request(it, TIMEOUT).exceptionally(Object::toString))
               .runForeach(results::add, caller.peer().system());
-      Poll.until("both replicas respond", () -> results.size() >= 2);
+      Wait.until("both replicas respond", () -> results.size() >= 2);
 
       leaving.process().destroy();
 
       assertThat(leaving.awaitExit(TIMEOUT)).as("has exited").isTrue();
       end.shutdown();
-      Poll.done(calls);
+      Wait.value(calls);
       staying.kill();
       assertThat(results).containsOnly("old", "new");
     }

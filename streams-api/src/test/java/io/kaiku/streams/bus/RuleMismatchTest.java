@@ -1,10 +1,10 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.time.Duration;
 import java.util.List;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Checks that a peer reports the events and subscriptions that its rules make it ignore. */
 @ResourceLock(CapturedLog.LOCK)
 class RuleMismatchTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final EventBus STRICT = BUSES.start("eu", "");
   private static final EventBus LAX = BUSES.start("eu", "", STRICT);
 
@@ -36,13 +36,13 @@ class RuleMismatchTest {
   private static EventTopic<String> subscribedWith(String topic, TopicRules rules) {
     EventTopic<String> strict = STRICT.topic(topic, Codec.utf8(), rules);
     var unused = strict.subscribe(event -> {});
-    Poll.done(strict.ready(0, Duration.ofMinutes(1)));
+    Wait.value(strict.ready(0, Duration.ofMinutes(1)));
     return LAX.topic(topic, Codec.utf8());
   }
 
   @Test
   void anUnlistedPublisher() {
-    Poll.done(
+    Wait.value(
         subscribedWith("rates", TopicRules.signed().withPublishers(Set.of(STRICT.peer().id())))
             .publish("1"));
     log.awaitLine("topic rates", "not among its publishers");
@@ -66,8 +66,8 @@ class RuleMismatchTest {
   @Test
   void oversizedEvents() {
     TopicRules small = TopicRules.signed().withMaxBytes(4);
-    Poll.done(subscribedWith("ordered", small).publish("too large"));
-    Poll.done(subscribedWith("plain", small).raw().publish(Bytes.utf8("too large")));
+    Wait.value(subscribedWith("ordered", small).publish("too large"));
+    Wait.value(subscribedWith("plain", small).raw().publish(Bytes.utf8("too large")));
     log.awaitLine("topic ordered", "max-data-bytes");
     log.awaitLine("topic plain", "max-data-bytes");
   }

@@ -1,16 +1,17 @@
 package io.kaiku.streams.bus;
 
-import static io.kaiku.streams.bus.ServiceNetwork.apply;
-import static io.kaiku.streams.bus.ServiceNetwork.trustOf;
+import static io.kaiku.streams.testing.TestServices.apply;
+import static io.kaiku.streams.testing.TestServices.trustOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import io.kaiku.trust.CertificateAuthority;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,15 +33,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ServiceAdmissionTest {
   private static final String OPEN = "*, @members may publish, subscribe *\n";
 
-  private final MemoryBuses buses = new MemoryBuses();
+  private final TestBuses buses = new TestBuses();
   private final List<Peer> peers = new ArrayList<>();
-  private ServiceNetwork network;
+  private TestServices network;
   private Path directory;
 
   @BeforeEach
   void createAuthority(@TempDir Path temporary) {
     directory = temporary;
-    network = new ServiceNetwork(buses, directory);
+    network = new TestServices(buses, directory);
   }
 
   @AfterEach
@@ -66,18 +67,18 @@ class ServiceAdmissionTest {
   }
 
   private static boolean isConnected(Peer peer, Peer other) {
-    return Poll.done(peer.peers()).stream()
+    return Wait.value(peer.peers()).stream()
         .anyMatch(known -> known.id().equals(other.id()) && known.connected());
   }
 
   private void assertOnlyServicesAreAdmitted(Peer server, String settings) throws Exception {
     String address = server.addresses().getFirst().toString();
     Peer billing = peer(network.settingsOf("billing") + settings);
-    Poll.done(billing.identify(Poll.done(billing.connect(address))));
+    Wait.value(billing.identify(Wait.value(billing.connect(address))));
     assertThat(billing.service(server.id())).isEqualTo("orders");
     assertThat(server.service(billing.id())).isEqualTo("billing");
 
-    CertificateAuthority foreign = ServiceNetwork.newAuthority();
+    CertificateAuthority foreign = TestServices.newAuthority();
     network.issue("stranger", foreign, 600_000);
     network.trust("stranger", foreign, network.ca);
     Peer stranger = peer(network.settingsOf("stranger") + settings);
@@ -115,7 +116,7 @@ class ServiceAdmissionTest {
             .relays(relay.addresses().getFirst().toString())
             .startBlocking());
     Peer server = peers.getLast();
-    Poll.until("the relay has a reservation", () -> !server.addresses().isEmpty());
+    Wait.until("the relay has a reservation", () -> !server.addresses().isEmpty());
 
     assertOnlyServicesAreAdmitted(server, membersFile(relay));
   }
@@ -127,15 +128,15 @@ class ServiceAdmissionTest {
 
   @Test
   void aListedPeerNeedsNoCertificate() throws Exception {
-    EventBus old = buses.start("eu", Poll.ACKNOWLEDGEMENTS);
+    EventBus old = buses.start("eu", TestBuses.ACKNOWLEDGEMENTS);
     EventBus admin = network.start("admin", membersFile(old.peer()));
     apply(admin, OPEN);
     List<String> seen = listen(admin);
 
-    Poll.done(old.peer().connect(admin.peer().addresses().getFirst()));
+    Wait.value(old.peer().connect(admin.peer().addresses().getFirst()));
     publish(old, "migrating");
 
-    Poll.until("the event has arrived", () -> seen.contains("migrating by "));
+    Wait.until("the event has arrived", () -> seen.contains("migrating by "));
   }
 
   private static List<String> listen(EventBus bus) {
@@ -148,8 +149,8 @@ class ServiceAdmissionTest {
   }
 
   private static void publish(EventBus bus, String text) {
-    Poll.done(bus.topic("news", Codec.utf8()).ready());
-    Poll.done(bus.topic("news", Codec.utf8()).publish(text));
+    Wait.value(bus.topic("news", Codec.utf8()).ready());
+    Wait.value(bus.topic("news", Codec.utf8()).publish(text));
   }
 
   @Test
@@ -161,9 +162,9 @@ class ServiceAdmissionTest {
 
     apply(admin, OPEN + "revoke service billing", orders);
 
-    Poll.until("billing is disconnected", () -> !isConnected(orders.peer(), billing.peer()));
-    Poll.done(admin.stop());
-    Poll.done(orders.stop());
+    Wait.until("billing is disconnected", () -> !isConnected(orders.peer(), billing.peer()));
+    Wait.value(admin.stop());
+    Wait.value(orders.stop());
     Multiaddr restarted = network.start("orders", data).peer().addresses().getFirst();
     assertThat(Orders.failureOf(billing.peer().connect(restarted)))
         .hasMessageContaining("has revoked the service billing");
@@ -177,7 +178,7 @@ class ServiceAdmissionTest {
     var services = List.of("admin", "orders");
     var both = List.of(admin, orders);
     List<String> seen = listen(admin);
-    CertificateAuthority next = ServiceNetwork.newAuthority();
+    CertificateAuthority next = TestServices.newAuthority();
     var connection =
         PeerAccess.handleOf(orders.peer())
             .swarm()
@@ -200,7 +201,7 @@ class ServiceAdmissionTest {
       apply(admin, OPEN, orders);
     }
 
-    Poll.until("all events have arrived", () -> seen.size() == 6);
+    Wait.until("all events have arrived", () -> seen.size() == 6);
     assertThat(trustOf(orders).certificate().authority()).isEqualTo(next.root().chain().getFirst());
     assertThat(
             PeerAccess.handleOf(orders.peer())
@@ -213,7 +214,7 @@ class ServiceAdmissionTest {
 
   private static void awaitCredential(EventBus owner, EventBus other) {
     var serial = trustOf(owner).certificate().leaf().getSerialNumber();
-    Poll.until(
+    Wait.until(
         "the credential has spread",
         () -> trustOf(other).credentialOf(owner.peer().id()).orElseThrow().serial().equals(serial));
   }
@@ -229,9 +230,9 @@ class ServiceAdmissionTest {
     network.issue("orders", network.ca, 15_000);
     orders.peer().reloadMembers();
 
-    Poll.until("orders has expired", () -> keeper.peer().service(orders.peer().id()).isEmpty());
+    Wait.until("orders has expired", () -> keeper.peer().service(orders.peer().id()).isEmpty());
 
-    Poll.until("orders is disconnected", () -> !isConnected(keeper.peer(), orders.peer()));
+    Wait.until("orders is disconnected", () -> !isConnected(keeper.peer(), orders.peer()));
     assertThat(Orders.messagesOf(Orders.of(keeper)))
         .extracting(Message::service)
         .containsExactly("orders");

@@ -1,12 +1,13 @@
 package io.kaiku.streams.bus;
 
-import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static io.kaiku.streams.testing.TestServices.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.RequestTopic;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -36,15 +37,15 @@ class ServiceRightsTest {
       gateway may act-for orders
       """;
 
-  private final MemoryBuses buses = new MemoryBuses();
-  private ServiceNetwork network;
+  private final TestBuses buses = new TestBuses();
+  private TestServices network;
   private Path data;
   private EventBus admin;
 
   @BeforeEach
   void start(@TempDir Path directory) throws Exception {
     data = directory.resolve("data");
-    network = new ServiceNetwork(buses, directory);
+    network = new TestServices(buses, directory);
     admin = network.start("admin", "");
     apply(admin, SHOP);
   }
@@ -81,15 +82,15 @@ class ServiceRightsTest {
     List<String> seen = new CopyOnWriteArrayList<>();
     var unused = live(near).consumer().start(message -> {});
     unused = live(far).consumer().start(event -> seen.add(event.value() + ":" + event.service()));
-    Poll.until("the mesh exists", () -> live(near).raw().peers().mesh().contains(far.peer().id()));
-    Poll.done(live(orders).ready());
-    Poll.done(live(gateway).ready());
+    Wait.until("the mesh exists", () -> live(near).raw().peers().mesh().contains(far.peer().id()));
+    Wait.value(live(orders).ready());
+    Wait.value(live(gateway).ready());
 
-    Poll.done(live(orders).publish("own", Meta.none().header("kaiku-acting-for", "admin")));
-    Poll.done(live(gateway).publish("acted", Meta.none().header("kaiku-acting-for", "orders")));
-    Poll.done(live(gateway).publish("plain"));
+    Wait.value(live(orders).publish("own", Meta.none().header("kaiku-acting-for", "admin")));
+    Wait.value(live(gateway).publish("acted", Meta.none().header("kaiku-acting-for", "orders")));
+    Wait.value(live(gateway).publish("plain"));
 
-    Poll.until("the events have arrived", () -> seen.size() == 3);
+    Wait.until("the events have arrived", () -> seen.size() == 3);
     assertThat(seen).containsExactlyInAnyOrder("own:orders", "acted:orders", "plain:gateway");
     assertLacks(live(near).publish("forged"), "billing may publish orders");
   }
@@ -103,12 +104,12 @@ class ServiceRightsTest {
       var unused =
           live(replica).consumer().group("billing").start(one -> working.add(replica.id()));
     }
-    Poll.done(live(orders).ready());
+    Wait.value(live(orders).ready());
 
-    Poll.until(
+    Wait.until(
         "each replica has had an event",
         () -> {
-          Poll.done(live(orders).publish("x", Meta.key("k" + System.nanoTime())));
+          Wait.value(live(orders).publish("x", Meta.key("k" + System.nanoTime())));
           return working.size() == 3;
         });
   }
@@ -118,18 +119,18 @@ class ServiceRightsTest {
     EventBus billing = network.start("billing", "", admin);
     EventBus orders = network.start("orders", "", billing);
     var unused = prices(billing).respond(request -> request.service());
-    Poll.done(prices(orders).ready());
-    Poll.done(prices(admin).ready());
+    Wait.value(prices(orders).ready());
+    Wait.value(prices(admin).ready());
 
-    assertThat(Poll.done(prices(orders).request(""))).isEqualTo("orders");
+    assertThat(Wait.value(prices(orders).request(""))).isEqualTo("orders");
     assertLacks(prices(admin).request(""), "admin may call prices");
 
     apply(admin, "billing may serve prices\nadmin may call *", billing, orders);
     assertLacks(prices(orders).request(""), "orders may call prices");
-    assertThat(Poll.done(prices(admin).request(""))).isEqualTo("admin");
+    assertThat(Wait.value(prices(admin).request(""))).isEqualTo("admin");
 
     apply(admin, "billing may serve prices\nmode audit", billing, orders);
-    assertThat(Poll.done(prices(orders).request(""))).isEqualTo("orders");
+    assertThat(Wait.value(prices(orders).request(""))).isEqualTo("orders");
   }
 
   @Test
@@ -139,23 +140,23 @@ class ServiceRightsTest {
     List<String> seen = new CopyOnWriteArrayList<>();
     var unused = live(orders).raw();
     var unusedConsumer = live(billing).consumer().start(message -> seen.add(message.value()));
-    Poll.done(live(orders).ready());
-    Poll.done(live(orders).publish("before"));
+    Wait.value(live(orders).ready());
+    Wait.value(live(orders).publish("before"));
 
     apply(admin, "orders may publish orders\nadmin may subscribe *", orders, billing);
     unusedConsumer = live(admin).consumer().start(message -> {});
-    Poll.until(
+    Wait.until(
         "only admin subscribes",
         () -> live(orders).raw().peers().peers().equals(List.of(admin.peer().id())));
-    assertThat(Poll.done(live(orders).publish("secret")).received()).hasSize(1);
+    assertThat(Wait.value(live(orders).publish("secret")).received()).hasSize(1);
     assertThat(seen).containsExactly("before");
 
     apply(admin, SHOP, orders, billing);
-    Poll.until(
+    Wait.until(
         "billing subscribes again",
         () -> live(orders).raw().peers().peers().contains(billing.peer().id()));
-    Poll.done(live(orders).publish("after"));
-    Poll.until("the event has arrived", () -> seen.contains("after"));
+    Wait.value(live(orders).publish("after"));
+    Wait.until("the event has arrived", () -> seen.contains("after"));
   }
 
   @ParameterizedTest
@@ -173,10 +174,10 @@ class ServiceRightsTest {
             .giveUpOn(failure -> true)
             .start(message -> seen.add(2 / (2 - message.value()) + ":" + message.service()));
 
-    Poll.until(
+    Wait.until(
         "the second event is a dead letter",
         () -> !Orders.messagesOf(Orders.of(billing).deadLetters()).isEmpty());
-    Poll.until("the first is handled", () -> seen.equals(List.of("2:orders")));
+    Wait.until("the first is handled", () -> seen.equals(List.of("2:orders")));
     assertLacks(Orders.of(billing).publish(3), "billing may publish orders");
     assertThat(Orders.failureOf(Orders.of(billing).createSubscription("audit", Start.beginning())))
         .hasMessageContainingAll("audit", "the right 'consume'", "grant it to billing");
@@ -200,6 +201,6 @@ class ServiceRightsTest {
     var waiting = Orders.of(orders).publish(2);
     apply(admin, SHOP);
 
-    assertThat(Poll.done(waiting).sequence()).isEqualTo(2);
+    assertThat(Wait.value(waiting).sequence()).isEqualTo(2);
   }
 }

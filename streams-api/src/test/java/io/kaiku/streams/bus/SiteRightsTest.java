@@ -1,15 +1,16 @@
 package io.kaiku.streams.bus;
 
 import static io.kaiku.streams.bus.Catalogues.keeperIn;
-import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static io.kaiku.streams.testing.TestServices.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.KeeperGroups;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import java.nio.file.Path;
 import java.util.function.DoublePredicate;
 import kamon.Kamon;
@@ -34,23 +35,23 @@ class SiteRightsTest {
   @Test
   void aKeeperImportsOnlyWithTheRightAndTheGaugesShowWhatItLacks(@TempDir Path directory)
       throws Exception {
-    try (var buses = new MemoryBuses()) {
-      var network = new ServiceNetwork(buses, directory);
+    try (var buses = new TestBuses()) {
+      var network = new TestServices(buses, directory);
       EventBus admin = network.start("admin", "");
       apply(admin, POLICY);
       EventBus eu = network.start("keeper-eu", keeperIn(directory.resolve("eu")), admin);
       String settings = network.settingsOf("keeper-us") + keeperIn(directory.resolve("us"));
       EventBus us = buses.start("us", "kaiku {" + settings + "}", admin, eu);
       apply(admin, POLICY, eu, us);
-      Poll.until(
+      Wait.until(
           "both keepers are known", () -> new KeeperGroups(admin.peer()).status("").size() == 2);
-      Poll.done(admin.catalogue().declare(TopicDefinition.of("orders").withSites("eu", "us")));
+      Wait.value(admin.catalogue().declare(TopicDefinition.of("orders").withSites("eu", "us")));
       DurableTopic<String> orders = admin.topic("orders", Codec.utf8()).durable();
-      Poll.done(orders.publish("first"));
-      Poll.until("us has the first", () -> otherSiteOf(orders).lag() == 0);
+      Wait.value(orders.publish("first"));
+      Wait.until("us has the first", () -> otherSiteOf(orders).lag() == 0);
 
       apply(admin, REDUCED, eu, us);
-      Poll.done(orders.publish("second"));
+      Wait.value(orders.publish("second"));
 
       TagSet tags =
           TagSet.of("peer", Metrics.peerTag(eu.peer().id()))
@@ -65,16 +66,16 @@ class SiteRightsTest {
       assertThat(otherSiteOf(orders).problem().orElseThrow()).contains("'keep'");
 
       apply(admin, POLICY, eu, us);
-      Poll.until("us has caught up", () -> otherSiteOf(orders).lag() == 0);
+      Wait.until("us has caught up", () -> otherSiteOf(orders).lag() == 0);
     }
   }
 
   private static LogStatus.Site otherSiteOf(DurableTopic<String> topic) {
-    return Poll.done(topic.status()).otherSites().getFirst();
+    return Wait.value(topic.status()).otherSites().getFirst();
   }
 
   private static void await(Gauge gauge, DoublePredicate condition) {
-    Poll.until(
+    Wait.until(
         gauge.metric().name(), () -> condition.test(((Gauge.Volatile) gauge).snapshot(false)));
   }
 }

@@ -2,9 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Subscription;
@@ -16,8 +17,6 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -32,18 +31,17 @@ class SlowSubscriberTest {
   private static final int BUFFER = 50;
   private static final int BYTES = 1000;
 
-  private static ActorSystem<Void> system;
+  private static TestBuses network;
   private static EventBus writer;
   private static EventBus reader;
 
   @BeforeAll
   static void start() {
-    system = ActorSystem.create(Behaviors.empty(), "slow");
+    network = new TestBuses();
     // A spilling subscriber would read numbered events on from the cache; see NumberedEventsTest.
-    writer = TestBuses.start(system, "eu", "kaiku.streams.topics.slow-BACKPRESSURE.ordered = off");
+    writer = network.onLoopback("eu", "kaiku.streams.topics.slow-BACKPRESSURE.ordered = off");
     reader =
-        TestBuses.start(
-            system,
+        network.onLoopback(
             "us",
             "kaiku.streams.subscription.max-spill-bytes = 400000",
             TestBuses.hostAndPort(writer));
@@ -53,7 +51,7 @@ class SlowSubscriberTest {
   static void stop() {
     writer.close();
     reader.close();
-    system.terminate();
+    network.close();
   }
 
   @ParameterizedTest
@@ -69,11 +67,11 @@ class SlowSubscriberTest {
     read.subscribe(event -> sameTopic.incrementAndGet());
     other.subscribe(event -> otherTopic.incrementAndGet());
     for (int i = 0; i < EVENTS; i++) {
-      Poll.done(write.publish(text(i)));
-      Poll.done(writer.topic("other-" + overflow, Codec.utf8()).publish(text(i)));
+      Wait.value(write.publish(text(i)));
+      Wait.value(writer.topic("other-" + overflow, Codec.utf8()).publish(text(i)));
     }
-    Poll.until("the other subscriber has all events", () -> sameTopic.get() == EVENTS);
-    Poll.until("the other topic has all events", () -> otherTopic.get() == EVENTS);
+    Wait.until("the other subscriber has all events", () -> sameTopic.get() == EVENTS);
+    Wait.until("the other topic has all events", () -> otherTopic.get() == EVENTS);
     assertThat(stalled.counts().delivered()).isZero();
     assertThat(stalled.counts().waitingBytes()).isLessThanOrEqualTo(bound(overflow));
 
@@ -84,7 +82,7 @@ class SlowSubscriberTest {
       assertThat(slow.values()).isEqualTo(texts(0, BUFFER));
       return;
     }
-    Poll.until("everything is accounted for", () -> slow.accounted() == EVENTS);
+    Wait.until("everything is accounted for", () -> slow.accounted() == EVENTS);
     assertThat(slow.missed()).isEqualTo(stalled.counts().missed()).isPositive();
     assertThat(slow.sequence()).isEqualTo(sequence(overflow, (int) slow.missed()));
   }
@@ -126,11 +124,11 @@ class SlowSubscriberTest {
     private final List<Delivery<String>> deliveries = new ArrayList<>();
 
     void request(long n) {
-      Poll.done(subscription).request(n);
+      Wait.value(subscription).request(n);
     }
 
     KaikuException.Overflowed failure() {
-      return Poll.done(failure);
+      return Wait.value(failure);
     }
 
     synchronized List<String> values() {

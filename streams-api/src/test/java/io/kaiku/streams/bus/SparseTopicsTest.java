@@ -2,13 +2,13 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests topics with few subscribers, in a network where most peers are not neighbours. */
 class SparseTopicsTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final String FEW_CONNECTIONS = "kaiku.peers.target-degree = 4\n";
   private static final List<String> SITES = List.of("eu", "us");
   private static final List<EventBus> SERVICES = new ArrayList<>();
@@ -45,7 +45,7 @@ class SparseTopicsTest {
 
     List<String> published = publishFromAll("invoices");
 
-    Poll.until("all events have arrived", () -> received.size() >= published.size());
+    Wait.until("all events have arrived", () -> received.size() >= published.size());
     assertThat(received).containsExactlyInAnyOrderElementsOf(published);
   }
 
@@ -57,7 +57,7 @@ class SparseTopicsTest {
     List<String> published = publishFromAll("prices");
 
     for (Queue<String> events : received) {
-      Poll.until("all events have arrived", () -> events.size() >= published.size());
+      Wait.until("all events have arrived", () -> events.size() >= published.size());
       assertThat(events).containsExactlyInAnyOrderElementsOf(published);
     }
   }
@@ -68,17 +68,17 @@ class SparseTopicsTest {
     Queue<String> received = subscribe(subscriber, "audit");
     EventBus job = BUSES.start("us", FEW_CONNECTIONS, SERVICES.get(1));
     var offers = PeerAccess.runtimeOf(job.peer()).protocols().directory().index();
-    Poll.until(
+    Wait.until(
         "the job knows the subscription",
         () ->
             offers.subscribers().stream()
                 .anyMatch(offer -> offer.peer().equals(subscriber.peer().id())));
 
-    var result = Poll.done(job.topic("audit", Codec.utf8()).publish("done"));
-    Poll.done(job.stop());
+    var result = Wait.value(job.topic("audit", Codec.utf8()).publish("done"));
+    Wait.value(job.stop());
 
     assertThat(result.received()).containsExactly(subscriber.peer().id().toString());
-    Poll.until("the event has arrived", () -> received.contains("done"));
+    Wait.until("the event has arrived", () -> received.contains("done"));
   }
 
   @Test
@@ -88,15 +88,15 @@ class SparseTopicsTest {
     EventBus hidden = builder.startBlocking();
     try {
       assertThat(hidden.peer().addresses()).isEmpty();
-      Poll.done(hidden.peer().connect(SERVICES.getFirst().peer().addresses().getFirst()));
+      Wait.value(hidden.peer().connect(SERVICES.getFirst().peer().addresses().getFirst()));
       Queue<String> received = subscribe(hidden, "alerts");
 
       List<String> published = publishFromAll("alerts");
 
-      Poll.until("all events have arrived", () -> received.size() >= published.size());
+      Wait.until("all events have arrived", () -> received.size() >= published.size());
       assertThat(received).containsExactlyInAnyOrderElementsOf(published);
     } finally {
-      Poll.done(hidden.stop());
+      Wait.value(hidden.stop());
     }
   }
 
@@ -114,11 +114,11 @@ class SparseTopicsTest {
         EventBus writer = join(writerKey, lists, SERVICES.getLast())) {
       Queue<String> received = subscribe(reader, "salaries");
 
-      Poll.done(writer.topic("salaries", Codec.utf8()).publish("raised"));
+      Wait.value(writer.topic("salaries", Codec.utf8()).publish("raised"));
 
-      Poll.until("the event has arrived", () -> received.contains("raised"));
+      Wait.until("the event has arrived", () -> received.contains("raised"));
       var directory = PeerAccess.runtimeOf(reader.peer()).protocols().directory();
-      Poll.until("the reader has an offer", () -> !directory.topics().isEmpty());
+      Wait.until("the reader has an offer", () -> !directory.topics().isEmpty());
       assertThat(directory.topics().bits().hex())
           .as("only the key of all restricted topics")
           .isEqualTo("00000000000002040800500200002004");
@@ -130,13 +130,13 @@ class SparseTopicsTest {
         EventBus.builder().listen("/memory/0").config(FEW_CONNECTIONS + settings);
     builder.peer().system(BUSES.system()).identity(identity);
     EventBus bus = builder.startBlocking();
-    Poll.done(bus.peer().connect(neighbour.peer().addresses().getFirst()));
+    Wait.value(bus.peer().connect(neighbour.peer().addresses().getFirst()));
     return bus;
   }
 
   private static Queue<String> subscribe(EventBus bus, String topic) {
     Queue<String> received = new ConcurrentLinkedQueue<>();
-    Poll.done(
+    Wait.value(
         bus.topic(topic, Codec.utf8())
             .consumer()
             .start(event -> received.add(event.value()))
@@ -149,7 +149,7 @@ class SparseTopicsTest {
     IntStream.range(0, SERVICES.size())
         .mapToObj(i -> SERVICES.get(i).topic(topic, Codec.utf8()).publish(events.get(i)))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
     return events;
   }
 }

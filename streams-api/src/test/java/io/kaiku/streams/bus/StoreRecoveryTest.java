@@ -2,10 +2,10 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.internal.spi.EventStores;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +22,7 @@ class StoreRecoveryTest {
   /** An event that is published around an outage, and so may or may not be stored. */
   static final int PROBE = 0;
 
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
 
@@ -38,7 +38,7 @@ class StoreRecoveryTest {
 
   @Test
   void aKeeperWaitsForItsOwnVolume() throws IOException {
-    Poll.done(BUSES.start("eu", Orders.keptIn(directory.resolve("other"))).stop());
+    Wait.value(BUSES.start("eu", Orders.keptIn(directory.resolve("other"))).stop());
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     Path events = directory.resolve("events");
     Orders.publish(keeper, 1, 10);
@@ -62,8 +62,8 @@ class StoreRecoveryTest {
   void damagedStateIsReportedAndRewritten() throws IOException {
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     Orders.publish(keeper, 1, 10);
-    Poll.done(keeper.stop());
-    Poll.done(BUSES.start("eu", Orders.keptIn(directory) + "durable.topic.max-age = 9d").stop());
+    Wait.value(keeper.stop());
+    Wait.value(BUSES.start("eu", Orders.keptIn(directory) + "durable.topic.max-age = 9d").stop());
     Path state;
     try (var files = Files.walk(directory)) {
       state = files.filter(file -> file.toString().endsWith(".state")).findFirst().orElseThrow();
@@ -74,7 +74,7 @@ class StoreRecoveryTest {
     assertThat(EventStores.verify(directory.toString(), done -> {}).damagedFiles()).hasSize(1);
 
     try (var log = new CapturedLog()) {
-      Poll.done(BUSES.start("eu", Orders.keptIn(directory)).stop());
+      Wait.value(BUSES.start("eu", Orders.keptIn(directory)).stop());
 
       assertThat(EventStores.verify(directory.toString(), done -> {}).damagedFiles()).isEmpty();
       log.awaitLine(state.getFileName().toString(), "damaged");
@@ -82,11 +82,11 @@ class StoreRecoveryTest {
   }
 
   static void awaitRecovery(EventBus keeper, EventBus publisher) {
-    Poll.until("the store is open", () -> keeper.storeFailure().isEmpty());
-    Poll.until(
+    Wait.until("the store is open", () -> keeper.storeFailure().isEmpty());
+    Wait.until(
         "the publisher knows that the keeper is back",
         () ->
-            Poll.done(
+            Wait.value(
                 Orders.of(publisher).publish(PROBE).handle((stored, failure) -> failure == null)));
   }
 
@@ -95,6 +95,6 @@ class StoreRecoveryTest {
   }
 
   static void awaitFailure(EventBus keeper, String text) {
-    Poll.until("the store " + text, () -> keeper.storeFailure().orElse("").contains(text));
+    Wait.until("the store " + text, () -> keeper.storeFailure().orElse("").contains(text));
   }
 }

@@ -3,13 +3,13 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Manages topics at run time. The tests share buses, and each has its own topics. */
 @ResourceLock(CapturedLog.LOCK)
 class TopicCatalogueTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final Duration MONTH = Duration.ofDays(30);
   private static EventBus keeper;
   private static EventBus manager;
@@ -49,7 +49,7 @@ class TopicCatalogueTest {
             .config("kaiku.durable.catalogue.managers = [\"" + manager.id() + "\"]");
     builder.peer().system(BUSES.system());
     keeper = builder.startBlocking();
-    Poll.done(manager.peer().connect(keeper.peer().addresses().getFirst()));
+    Wait.value(manager.peer().connect(keeper.peer().addresses().getFirst()));
     outsider = BUSES.start("eu", "", keeper);
     catalogue = manager.catalogue();
   }
@@ -61,7 +61,7 @@ class TopicCatalogueTest {
   }
 
   private static TopicDefinition find(String name) {
-    return Poll.done(catalogue.find(name)).orElseThrow();
+    return Wait.value(catalogue.find(name)).orElseThrow();
   }
 
   private static DurableTopic<String> open(EventBus bus, String name) {
@@ -94,26 +94,26 @@ class TopicCatalogueTest {
       Stream.of(manager, keeper, manager)
           .map(bus -> bus.catalogue().declare(all))
           .toList()
-          .forEach(Poll::done);
-      Poll.done(outsider.catalogue().declare(all));
+          .forEach(Wait::value);
+      Wait.value(outsider.catalogue().declare(all));
       assertThat(log.lines()).noneMatch(line -> line.contains("topic all differs"));
     }
 
-    assertThat(Poll.done(catalogue.list()))
+    assertThat(Wait.value(catalogue.list()))
         .containsOnlyOnce(all)
         .map(TopicDefinition::name)
         .contains("fixed")
         .doesNotContain("unordered")
         .isSorted();
-    assertThat(Poll.done(outsider.catalogue().find("all")).orElseThrow().readers())
+    assertThat(Wait.value(outsider.catalogue().find("all")).orElseThrow().readers())
         .contains(Set.of(outsider.peer().id()));
   }
 
   @Test
   void unstatedPropertiesComeFromTheSettingsOfTheKeeper() {
     TopicDefinition plain = TopicDefinition.of("plain");
-    Poll.done(catalogue.declare(plain));
-    Poll.done(catalogue.declare(TopicDefinition.of("configured")));
+    Wait.value(catalogue.declare(plain));
+    Wait.value(catalogue.declare(TopicDefinition.of("configured")));
 
     assertThat(find("plain").differencesFrom(plain, manager.peer().id())).isEmpty();
     assertThat(find("configured").maxAge()).isEqualTo(MONTH);
@@ -125,15 +125,15 @@ class TopicCatalogueTest {
         TopicDefinition.of("rolled")
             .withMaxAge(Duration.ofHours(1))
             .withReaders(Set.of(outsider.peer().id()));
-    Poll.done(catalogue.declare(earlier));
+    Wait.value(catalogue.declare(earlier));
     TopicDefinition later =
-        Poll.done(
+        Wait.value(
             catalogue.change(
                 "rolled",
                 topic -> topic.withMaxAge(MONTH).withReaders(Set.of(keeper.peer().id()))));
 
     try (var log = new CapturedLog()) {
-      Poll.done(catalogue.declare(earlier));
+      Wait.value(catalogue.declare(earlier));
       log.awaitLine(
           "topic rolled differs",
           "max-age is PT720H instead of PT1H",
@@ -148,7 +148,7 @@ class TopicCatalogueTest {
 
   @Test
   void concurrentChangesAreAllApplied() {
-    Poll.done(catalogue.declare(TopicDefinition.of("raced").withMaxAge(MONTH)));
+    Wait.value(catalogue.declare(TopicDefinition.of("raced").withMaxAge(MONTH)));
 
     Stream.of(manager, keeper, manager)
         .map(
@@ -158,8 +158,8 @@ class TopicCatalogueTest {
                         "raced",
                         topic -> topic.withReaders(with(topic.readers().orElse(Set.of()), bus))))
         .toList()
-        .forEach(Poll::done);
-    Poll.done(catalogue.change("raced", topic -> TopicDefinition.of("raced").withCopies(1)));
+        .forEach(Wait::value);
+    Wait.value(catalogue.change("raced", topic -> TopicDefinition.of("raced").withCopies(1)));
 
     assertThat(find("raced"))
         .returns(
@@ -175,9 +175,9 @@ class TopicCatalogueTest {
   @Test
   void declaredListsAreEnforcedUntilAChangeRemovesThem() {
     Set<PeerId> listed = Set.of(manager.peer().id());
-    Poll.done(
+    Wait.value(
         catalogue.declare(TopicDefinition.of("secret").withPublishers(listed).withReaders(listed)));
-    Poll.done(open(manager, "secret").publish("plan"));
+    Wait.value(open(manager, "secret").publish("plan"));
     DurableTopic<String> spied = open(outsider, "secret");
 
     assertThat(
@@ -189,7 +189,7 @@ class TopicCatalogueTest {
         .allSatisfy(
             stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
 
-    Poll.done(catalogue.change("secret", topic -> topic.withReaders(null)));
+    Wait.value(catalogue.change("secret", topic -> topic.withReaders(null)));
     assertThat(Orders.messagesOf(spied)).map(Message::value).containsExactly("plan");
   }
 
@@ -197,23 +197,23 @@ class TopicCatalogueTest {
   void aRecreatedTopicInheritsNothing() {
     DurableTopic<String> topic = open(manager, "reborn");
     for (String event : List.of("old", "new")) {
-      Poll.done(catalogue.declare(TopicDefinition.of("reborn")));
-      assertThat(Poll.done(topic.publish(event, Meta.none().eventId("same"))).offset()).isOne();
+      Wait.value(catalogue.declare(TopicDefinition.of("reborn")));
+      assertThat(Wait.value(topic.publish(event, Meta.none().eventId("same"))).offset()).isOne();
       assertThat(Orders.messagesOf(topic)).map(Message::value).containsExactly(event);
-      assertThat(Poll.done(topic.status()).subscriptions()).isEmpty();
-      Poll.done(topic.createSubscription("audit", Start.now()));
-      assertThat(Poll.done(catalogue.delete("reborn"))).isTrue();
+      assertThat(Wait.value(topic.status()).subscriptions()).isEmpty();
+      Wait.value(topic.createSubscription("audit", Start.now()));
+      assertThat(Wait.value(catalogue.delete("reborn"))).isTrue();
     }
 
-    assertThat(Poll.done(catalogue.delete("reborn"))).isFalse();
-    assertThat(Poll.done(catalogue.find("reborn"))).isEmpty();
+    assertThat(Wait.value(catalogue.delete("reborn"))).isFalse();
+    assertThat(Wait.value(catalogue.find("reborn"))).isEmpty();
     assertThat(Orders.failureOf(catalogue.change("reborn", same -> same)))
         .isInstanceOf(DurableException.NoTopic.class);
   }
 
   @Test
   void onlyManagersCreateChangeAndDelete() {
-    Poll.done(catalogue.declare(TopicDefinition.of("guarded")));
+    Wait.value(catalogue.declare(TopicDefinition.of("guarded")));
     TopicCatalogue denied = outsider.catalogue();
 
     Stream.of(
@@ -225,12 +225,12 @@ class TopicCatalogueTest {
 
   @Test
   void theTopicsOfTheSettingsCanOnlyBeDeclared() {
-    Poll.done(catalogue.declare(TopicDefinition.of("fixed")));
+    Wait.value(catalogue.declare(TopicDefinition.of("fixed")));
     assertRefused(catalogue.delete("fixed"), false, "in the settings of its keepers");
 
     TopicDefinition unordered = TopicDefinition.of("unordered");
     try (var log = new CapturedLog()) {
-      Poll.done(catalogue.declare(unordered));
+      Wait.value(catalogue.declare(unordered));
       log.awaitLine("declared topic unordered", "kaiku topics convert");
     }
     Stream.of(
@@ -262,10 +262,10 @@ class TopicCatalogueTest {
   void aServiceDeclaresHundredsOfTopicsAtOnce() {
     List<String> names = Orders.numbers(1, 300).stream().map(number -> "many" + number).toList();
     for (int start = 0; start < 2; start++) {
-      names.stream().map(TopicDefinition::of).map(catalogue::declare).toList().forEach(Poll::done);
+      names.stream().map(TopicDefinition::of).map(catalogue::declare).toList().forEach(Wait::value);
     }
 
-    assertThat(Poll.done(catalogue.list())).map(TopicDefinition::name).containsAll(names);
-    assertThat(Poll.done(open(outsider, names.getLast()).publish("tea")).offset()).isOne();
+    assertThat(Wait.value(catalogue.list())).map(TopicDefinition::name).containsAll(names);
+    assertThat(Wait.value(open(outsider, names.getLast()).publish("tea")).offset()).isOne();
   }
 }

@@ -2,8 +2,8 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.internal.spi.KeeperGroups;
-import io.kaiku.streams.testing.Poll;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
@@ -21,11 +21,11 @@ class TopicSitesJdbcTest extends JdbcFixture {
   @Test
   void twoSitesThatShareADatabaseApplyEachEventOnce() throws SQLException {
     EventBus us = buses.start("us", keptIn("us"), keeper);
-    Poll.until("both keepers are known", () -> new KeeperGroups(us.peer()).status("").size() == 2);
-    Poll.done(us.catalogue().declare(TopicDefinition.of("orders").withSites("eu", "us")));
+    Wait.until("both keepers are known", () -> new KeeperGroups(us.peer()).status("").size() == 2);
+    Wait.value(us.catalogue().declare(TopicDefinition.of("orders").withSites("eu", "us")));
     List<EventBus> sites = List.of(keeper, us);
     for (EventBus site : sites) {
-      Poll.done(
+      Wait.value(
           Orders.of(site)
               .consumer("ledger")
               .origins(Origins.allSites())
@@ -44,7 +44,7 @@ class TopicSitesJdbcTest extends JdbcFixture {
     Orders.publish(us, 11, 20);
 
     for (EventBus site : sites) {
-      Poll.until("the site has all", () -> Poll.done(Orders.of(site).status()).lastOffset() == 21);
+      Wait.until("the site has all", () -> Wait.value(Orders.of(site).status()).lastOffset() == 21);
       awaitCaughtUp(site);
     }
     assertThat(database.ledger()).containsExactlyInAnyOrderElementsOf(Orders.numbers(1, 21));

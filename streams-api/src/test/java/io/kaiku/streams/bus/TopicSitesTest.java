@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A replicated topic through the API, with a lone keeper and a service in each of two sites. */
 class TopicSitesTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final TopicDefinition ORDERS = TopicDefinition.of("orders").withSites("us", "eu");
 
   private EventBus euKeeper;
@@ -37,7 +37,7 @@ class TopicSitesTest {
     EventBus usKeeper = BUSES.start("us", keeperIn(directory.resolve("us")), euKeeper);
     eu = BUSES.start("eu", "", euKeeper, usKeeper);
     us = BUSES.start("us", "", usKeeper, euKeeper);
-    Poll.until(
+    Wait.until(
         "both keepers are known",
         () ->
             Stream.of(eu, us)
@@ -74,21 +74,21 @@ class TopicSitesTest {
 
   private static List<Message<String>> consume(EventBus bus, String name, Origins origins) {
     List<Message<String>> handled = new CopyOnWriteArrayList<>();
-    Poll.done(orders(bus).consumer(name).origins(origins).start(handled::add).ready());
+    Wait.value(orders(bus).consumer(name).origins(origins).start(handled::add).ready());
     return handled;
   }
 
   @Test
   void eachSiteHandlesTheOriginsThatItsSubscriptionsState() {
-    Stream.of(eu, us).map(bus -> bus.catalogue().declare(ORDERS)).toList().forEach(Poll::done);
+    Stream.of(eu, us).map(bus -> bus.catalogue().declare(ORDERS)).toList().forEach(Wait::value);
     List<Message<String>> billing = consume(us, "billing", Origins.ownSite());
     List<Message<String>> index = consume(us, "index", Origins.allSites());
 
-    Stored created = Poll.done(orders(eu).publish("created", Meta.key("1")));
-    Poll.until("us has seen it", () -> index.size() == 1);
-    Poll.done(orders(us).publish("cancelled", Meta.key("1")));
+    Stored created = Wait.value(orders(eu).publish("created", Meta.key("1")));
+    Wait.until("us has seen it", () -> index.size() == 1);
+    Wait.value(orders(us).publish("cancelled", Meta.key("1")));
     List<Message<String>> fromUs = consume(eu, "billing-us", Origins.site("us"));
-    Poll.until(
+    Wait.until(
         "both sites have the second",
         () -> index.size() == 2 && !billing.isEmpty() && !fromUs.isEmpty());
 
@@ -96,39 +96,41 @@ class TopicSitesTest {
     assertThat(index.getFirst().publishedAt()).contains(created.publishedAt());
     assertThat(billing).extracting(Message::value).containsExactly("cancelled");
     assertThat(fromUs).extracting(Message::value).containsExactly("cancelled");
-    assertThat(Poll.done(us.catalogue().list()))
+    assertThat(Wait.value(us.catalogue().list()))
         .singleElement()
         .extracting(TopicDefinition::sites)
         .isEqualTo(List.of("eu", "us"));
-    assertThatThrownBy(() -> Poll.done(orders(eu).createSubscription("audit", Start.now())))
+    assertThatThrownBy(() -> Wait.value(orders(eu).createSubscription("audit", Start.now())))
         .hasMessageContaining("must state its origins")
         .hasMessageContaining("correct the request");
     assertThatThrownBy(
             () ->
-                Poll.done(orders(eu).createSubscription("audit", Start.now(), Origins.site("ALL"))))
+                Wait.value(
+                    orders(eu).createSubscription("audit", Start.now(), Origins.site("ALL"))))
         .hasMessageContaining("ALL is not among its sites [eu, us]");
     assertThatThrownBy(
-            () -> Poll.done(orders(us).createSubscription("index", Start.now(), Origins.ownSite())))
+            () ->
+                Wait.value(orders(us).createSubscription("index", Start.now(), Origins.ownSite())))
         .hasMessageContaining("handles the events of all sites");
   }
 
   @Test
   void aSiteGoesOnWithoutTheOtherAndReportsWhatThatLacks() {
-    Poll.done(eu.catalogue().declare(ORDERS));
-    Poll.done(orders(us).publish("first"));
-    Poll.until(
+    Wait.value(eu.catalogue().declare(ORDERS));
+    Wait.value(orders(us).publish("first"));
+    Wait.until(
         "eu has confirmed it",
-        () -> Poll.done(orders(us).status()).otherSites().getFirst().lag() == 0);
-    Poll.done(euKeeper.stop());
+        () -> Wait.value(orders(us).status()).otherSites().getFirst().lag() == 0);
+    Wait.value(euKeeper.stop());
 
-    Stored second = Poll.done(orders(us).publish("second"));
-    Poll.done(us.catalogue().declare(ORDERS));
-    Poll.done(orders(us).createSubscription("billing", Start.beginning(), Origins.ownSite()));
+    Stored second = Wait.value(orders(us).publish("second"));
+    Wait.value(us.catalogue().declare(ORDERS));
+    Wait.value(orders(us).createSubscription("billing", Start.beginning(), Origins.ownSite()));
 
-    Poll.until(
+    Wait.until(
         "the outage is reported",
-        () -> Poll.done(orders(us).status()).otherSites().getFirst().problem().isPresent());
-    LogStatus status = Poll.done(orders(us).status());
+        () -> Wait.value(orders(us).status()).otherSites().getFirst().problem().isPresent());
+    LogStatus status = Wait.value(orders(us).status());
     assertThat(status.site()).contains("us");
     assertThat(status.otherSites())
         .singleElement()
@@ -140,7 +142,7 @@ class TopicSitesTest {
 
   @Test
   void deadLettersStayInTheSiteOfTheirSubscription() {
-    Poll.done(eu.catalogue().declare(ORDERS));
+    Wait.value(eu.catalogue().declare(ORDERS));
     var attempts = new AtomicInteger();
     var unused =
         orders(us)
@@ -156,28 +158,28 @@ class TopicSitesTest {
     List<Message<DeadLetter>> letters = new CopyOnWriteArrayList<>();
     var unusedLetters = orders(us).deadLetters().consumer("operator").start(letters::add);
 
-    Poll.done(orders(eu).publish("created"));
-    Poll.until("there is a dead letter", () -> !letters.isEmpty());
-    Poll.done(orders(us).retryDeadLetters(List.of(letters.getFirst())));
+    Wait.value(orders(eu).publish("created"));
+    Wait.until("there is a dead letter", () -> !letters.isEmpty());
+    Wait.value(orders(us).retryDeadLetters(List.of(letters.getFirst())));
 
-    Poll.until("it is retried", () -> attempts.get() == 2);
-    assertThat(Poll.done(orders(eu).deadLetters().status()).lastOffset()).isZero();
+    Wait.until("it is retried", () -> attempts.get() == 2);
+    assertThat(Wait.value(orders(eu).deadLetters().status()).lastOffset()).isZero();
   }
 
   @Test
   void aRunningPeerKeepsItsSiteWhenTheTopicGetsSitesAndAnotherNamesOne() {
-    Poll.done(eu.catalogue().declare(TopicDefinition.of("orders")));
-    Poll.done(orders(us).publish("before"));
+    Wait.value(eu.catalogue().declare(TopicDefinition.of("orders")));
+    Wait.value(orders(us).publish("before"));
 
-    assertThat(Poll.done(eu.catalogue().change("orders", topic -> ORDERS)).sites())
+    assertThat(Wait.value(eu.catalogue().change("orders", topic -> ORDERS)).sites())
         .containsExactly("eu", "us");
 
-    assertThat(Poll.done(orders(us).status()).site()).contains("eu");
+    assertThat(Wait.value(orders(us).status()).site()).contains("eu");
     EventBus guest = BUSES.start("ap", "kaiku.durable.site = us", us);
     List<Message<String>> index = consume(guest, "index", Origins.allSites());
-    Poll.until("the new site has the earlier event", () -> !index.isEmpty());
+    Wait.until("the new site has the earlier event", () -> !index.isEmpty());
     assertThat(index.getFirst().site()).isEqualTo("eu");
-    assertThat(Poll.done(orders(guest).status()).site()).contains("us");
+    assertThat(Wait.value(orders(guest).status()).site()).contains("us");
   }
 
   @Test
@@ -185,16 +187,16 @@ class TopicSitesTest {
     assertThatThrownBy(() -> ORDERS.withSites()).hasMessageContaining("1 to 16 sites");
     assertThatThrownBy(() -> ORDERS.withSites("eu", "")).hasMessageContaining("1 to 64 bytes");
     assertThatThrownBy(() -> Origins.parse(" ")).hasMessageContaining("use all, own or the name");
-    assertThatThrownBy(() -> Poll.done(eu.catalogue().declare(ORDERS.withSites("eu", "sa"))))
+    assertThatThrownBy(() -> Wait.value(eu.catalogue().declare(ORDERS.withSites("eu", "sa"))))
         .hasMessageContaining("the data centre sa")
         .hasMessageContaining("[eu, us]");
     assertThatThrownBy(
             () ->
-                Poll.done(
+                Wait.value(
                     eu.catalogue()
                         .declare(TopicDefinition.of("mail.postbox").withSites("eu", "us"))))
         .hasMessageContaining("it is a postbox");
-    assertThat(Poll.done(eu.catalogue().list())).isEmpty();
+    assertThat(Wait.value(eu.catalogue().list())).isEmpty();
     assertThat(Stream.of(Origins.allSites(), Origins.ownSite(), Origins.site("all")))
         .allMatch(origins -> Origins.parse(origins.toString()).equals(origins))
         .doesNotHaveDuplicates();

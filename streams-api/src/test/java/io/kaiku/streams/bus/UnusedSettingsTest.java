@@ -1,8 +1,9 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -28,7 +29,7 @@ class UnusedSettingsTest {
   @Test
   void aPeerWarnsOfEachSettingThatMissesItsTarget(@TempDir Path directory) {
     try (var log = new CapturedLog();
-        var buses = new MemoryBuses()) {
+        var buses = new TestBuses()) {
       EventBus bus = buses.start("eu", Orders.keptIn(directory) + SETTINGS);
       var unused =
           List.of(
@@ -53,8 +54,8 @@ class UnusedSettingsTest {
   void aPeerWithoutACatalogueWarnsThatItCannotAwaitAGroup(@TempDir Path directory)
       throws Exception {
     try (var log = new CapturedLog();
-        var buses = new MemoryBuses()) {
-      new ServiceNetwork(buses, directory).start("keeper", "durable.catalogue.await-group = on");
+        var buses = new TestBuses()) {
+      new TestServices(buses, directory).start("keeper", "durable.catalogue.await-group = on");
 
       log.awaitLine("await-group has no effect", "catalogue.enabled is off");
     }

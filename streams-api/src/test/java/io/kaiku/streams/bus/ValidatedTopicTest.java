@@ -2,10 +2,11 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.hostile.harness.KamonCounters;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.util.List;
@@ -65,9 +66,9 @@ class ValidatedTopicTest {
                 handled.add("missed " + count);
               }
             });
-    Poll.done(topic.ready());
-    FITTING.forEach(event -> Poll.done(topic.publish(event)));
-    Poll.until("all validations have begun", () -> validations.size() == FITTING.size());
+    Wait.value(topic.ready());
+    FITTING.forEach(event -> Wait.value(topic.publish(event)));
+    Wait.until("all validations have begun", () -> validations.size() == FITTING.size());
   }
 
   @AfterEach
@@ -89,19 +90,19 @@ class ValidatedTopicTest {
   void deliversInArrivalOrderWhateverTheOrderOfResults() {
     acceptInReverseOrder();
 
-    Poll.until("all events are handled", () -> handled.size() == FITTING.size());
+    Wait.until("all events are handled", () -> handled.size() == FITTING.size());
     assertThat(handled).isEqualTo(FITTING);
   }
 
   @Test
   void reportsEventsThatOverflowTheValidationQueue() {
     KamonCounters counters = new KamonCounters(subscriber.peer().id());
-    List.of("d", "e").forEach(event -> Poll.done(topic.publish(event)));
+    List.of("d", "e").forEach(event -> Wait.value(topic.publish(event)));
     counters.awaitIncrements("refused.queue_full", 2);
 
     acceptInReverseOrder();
 
-    Poll.until("the gap is reported", () -> handled.size() == FITTING.size() + 1);
+    Wait.until("the gap is reported", () -> handled.size() == FITTING.size() + 1);
     assertThat(handled).containsExactly("a", "b", "c", "missed 2");
   }
 

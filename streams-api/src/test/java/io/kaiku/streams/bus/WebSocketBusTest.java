@@ -3,11 +3,12 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.FixedPorts;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -44,16 +45,16 @@ class WebSocketBusTest {
       assertThat(server.peer().addresses())
           .extracting(Multiaddr::withoutPeerId)
           .containsExactly(Multiaddr.of(tcp), Multiaddr.of(tcp + "/ws"));
-      assertThat(Poll.done(byTcp.peer().seeded())).isEqualTo(server.peer().id());
+      assertThat(Wait.value(byTcp.peer().seeded())).isEqualTo(server.peer().id());
       EventTopic<String> topic = byWebSocket.topic("orders", Codec.utf8());
-      Poll.done(topic.ready());
-      assertThat(Poll.done(topic.publish("42")).received()).contains(server.id());
+      Wait.value(topic.ready());
+      assertThat(Wait.value(topic.publish("42")).received()).contains(server.id());
       assertThat(received.poll(30, TimeUnit.SECONDS).value()).isEqualTo("42");
       assertThat(subscription.counts().delivered()).isEqualTo(1);
 
-      assertThat(Poll.done(byWebSocket.peer().peers()).getFirst().connections())
+      assertThat(Wait.value(byWebSocket.peer().peers()).getFirst().connections())
           .allMatch(link -> link.address().equals(Multiaddr.of(tcp + "/ws")));
-      assertThat(Poll.done(byTcp.peer().identify(server.peer().id())).addresses())
+      assertThat(Wait.value(byTcp.peer().identify(server.peer().id())).addresses())
           .contains(Multiaddr.of(tcp), Multiaddr.of(tcp + "/ws"));
     }
   }
@@ -69,7 +70,7 @@ class WebSocketBusTest {
 
   private static EventBusBuilder bus(String... listen) {
     EventBusBuilder builder = EventBus.builder().network("test").dataCentre("eu").listen(listen);
-    builder.config(Poll.ACKNOWLEDGEMENTS).peer().system(system);
+    builder.config(TestBuses.ACKNOWLEDGEMENTS).peer().system(system);
     return builder;
   }
 }

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.StringValue;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.rpc.RequestTopic;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 /** Each failure of a codec names its own cause, and the side that can remove it. */
 class CodecFailureTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS = BUSES.start("eu", "");
   private static final Box LARGE = new Box("x".repeat(2_000));
   private static final Codec<Box> KRYO =
@@ -35,7 +35,7 @@ class CodecFailureTest {
   }
 
   private static Throwable failureOf(CompletionStage<?> stage) {
-    return ApiFutures.cause(Poll.done(stage.handle((value, failure) -> failure)));
+    return ApiFutures.cause(Wait.value(stage.handle((value, failure) -> failure)));
   }
 
   @Test

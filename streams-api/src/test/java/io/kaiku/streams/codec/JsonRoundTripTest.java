@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.core.type.TypeReference;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.CapturedLog;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;

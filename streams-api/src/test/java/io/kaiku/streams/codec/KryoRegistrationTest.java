@@ -2,10 +2,10 @@ package io.kaiku.streams.codec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.internal.spi.KryoLayout;
-import io.kaiku.streams.testing.CapturedLog;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -2,7 +2,7 @@ package io.kaiku.streams.codec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.harness.CapturedLog;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 

@@ -1,12 +1,12 @@
 package io.kaiku.streams.datagram;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckEnvironment;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -22,7 +22,7 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 /** The Reactive Streams TCK, on datagrams between two peers whose transport loses none. */
 class DatagramsTckTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final String SETTINGS = "kaiku.node.shutdown.flush-timeout = 100ms";
   private static final EventBus SERVER = BUSES.start("", SETTINGS);
   private static final Peer CLIENT = BUSES.start("", SETTINGS, SERVER).peer();
@@ -49,7 +49,7 @@ class DatagramsTckTest {
     var accepted = new CompletableFuture<PeerDatagrams>();
     var unused = SERVER.peer().acceptDatagrams(accepted::complete, protocol);
     return List.of(
-        Poll.done(CLIENT.openDatagrams(SERVER.peer().id(), protocol)), Poll.done(accepted));
+        Wait.value(CLIENT.openDatagrams(SERVER.peer().id(), protocol)), Wait.value(accepted));
   }
 
   public static final class PublisherVerification extends FlowPublisherVerification<Bytes> {

@@ -3,6 +3,7 @@ package io.kaiku.streams.datagram;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.belief.Odds;
@@ -14,7 +15,6 @@ import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.Provenance;
@@ -64,10 +64,10 @@ class PeerDatagramsTest {
           datagrams ->
               datagrams.source().map(PeerDatagramsTest::twice).runWith(datagrams.sink(), system),
           "/echo");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/echo"));
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams datagrams = Wait.value(alice.openDatagrams(bob.id(), "/echo"));
       List<String> responses =
-          Poll.done(
+          Wait.value(
               Source.range(1, 5)
                   .map(i -> ByteString.fromString("ping" + i))
                   .via(datagrams.flow())
@@ -87,9 +87,9 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
       bob.acceptDatagrams(accepted::complete, "/live");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams sender = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      PeerDatagrams reader = Poll.done(accepted);
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams sender = Wait.value(alice.openDatagrams(bob.id(), "/live"));
+      PeerDatagrams reader = Wait.value(accepted);
       int last = 0;
       while (reader.counts().unread() < 10) {
         sender.send(numbered(last++));
@@ -97,10 +97,10 @@ class PeerDatagramsTest {
       sender.send(numbered(last));
       sender.close();
       List<Integer> read =
-          Poll.done(reader.source().map(PeerDatagramsTest::numberOf).runWith(Sink.seq(), system));
+          Wait.value(reader.source().map(PeerDatagramsTest::numberOf).runWith(Sink.seq(), system));
       assertThat(read).isSorted().hasSizeLessThan(last);
       assertThat(read.getFirst()).isPositive();
-      Poll.until("all are accounted for", () -> addsUp(reader.counts(), read.size()));
+      Wait.until("all are accounted for", () -> addsUp(reader.counts(), read.size()));
     }
   }
 
@@ -110,8 +110,8 @@ class PeerDatagramsTest {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       Registration other = bob.acceptDatagrams(datagrams -> {}, "/other");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams datagrams = Wait.value(alice.openDatagrams(bob.id(), "/live"));
       Throwable end = failure(datagrams.source().runWith(Sink.ignore(), system));
       assertThat(((SubstreamResetException) end).code())
           .isEqualTo(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
@@ -135,11 +135,11 @@ class PeerDatagramsTest {
                   .runWith(datagrams.sink(), system)
                   .thenAccept(sinkDone::complete),
           "/live");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      Poll.done(datagrams.source().take(3).runWith(Sink.ignore(), system));
-      Poll.done(datagrams.closed());
-      Poll.done(sinkDone);
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams datagrams = Wait.value(alice.openDatagrams(bob.id(), "/live"));
+      Wait.value(datagrams.source().take(3).runWith(Sink.ignore(), system));
+      Wait.value(datagrams.closed());
+      Wait.value(sinkDone);
     }
   }
 
@@ -149,10 +149,10 @@ class PeerDatagramsTest {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       bob.acceptDatagrams(PeerDatagrams::close, "/live");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
-      assertThat(Poll.done(datagrams.source().runWith(Sink.seq(), system))).isEmpty();
-      Poll.done(datagrams.closed());
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams datagrams = Wait.value(alice.openDatagrams(bob.id(), "/live"));
+      assertThat(Wait.value(datagrams.source().runWith(Sink.seq(), system))).isEmpty();
+      Wait.value(datagrams.closed());
       datagrams.send(numbered(1));
       assertThat(datagrams.counts()).isEqualTo(new PeerDatagrams.Counts(0, 1, 0, 0));
     }
@@ -165,11 +165,11 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
       bob.acceptDatagrams(accepted::complete, "/live");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      try (PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"))) {
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      try (PeerDatagrams datagrams = Wait.value(alice.openDatagrams(bob.id(), "/live"))) {
         datagrams.send(numbered(7));
       }
-      assertThat(Poll.done(Poll.done(accepted).source().runWith(Sink.seq(), system)))
+      assertThat(Wait.value(Wait.value(accepted).source().runWith(Sink.seq(), system)))
           .containsExactly(numbered(7));
     }
   }
@@ -181,14 +181,14 @@ class PeerDatagramsTest {
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
       bob.acceptDatagrams(accepted::complete, "/live");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
-      PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
+      Wait.value(alice.connect(bob.addresses().getFirst()));
+      PeerDatagrams datagrams = Wait.value(alice.openDatagrams(bob.id(), "/live"));
       assertThat(datagrams.largest()).isEqualTo(listen.equals(QUIC) ? 1_148 : 64 * 1_024);
       datagrams.send(ByteString.fromArray(new byte[datagrams.largest()]));
       datagrams.send(ByteString.fromArray(new byte[64 << 10]));
       assertThat(
-              Poll.done(
-                  Poll.done(accepted)
+              Wait.value(
+                  Wait.value(accepted)
                       .source()
                       .take(2)
                       .map(ByteString::size)
@@ -212,10 +212,10 @@ class PeerDatagramsTest {
               .flatMapToInt(address -> address.port(Protocol.TCP).stream())
               .findFirst()
               .orElseThrow();
-      Poll.done(alice.connect("127.0.0.1:" + port));
-      PeerDatagrams flow = Poll.done(alice.openDatagrams(bob.id(), "/echo"));
+      Wait.value(alice.connect("127.0.0.1:" + port));
+      PeerDatagrams flow = Wait.value(alice.openDatagrams(bob.id(), "/echo"));
       assertThat(
-              Poll.done(Source.single(numbered(1)).via(flow.flow()).runWith(Sink.head(), system)))
+              Wait.value(Source.single(numbered(1)).via(flow.flow()).runWith(Sink.head(), system)))
           .isEqualTo(numbered(1));
       return flow.largest();
     }
@@ -248,7 +248,7 @@ class PeerDatagramsTest {
         Peer alice = peer(TCP);
         Peer bob = peer(TCP)) {
       bob.acceptDatagrams(flow -> {}, "/echo");
-      Poll.done(alice.connect(bob.addresses().getFirst()));
+      Wait.value(alice.connect(bob.addresses().getFirst()));
       var quic = Multiaddr.of("/ip4/127.0.0.1/udp/" + silent.getLocalPort() + "/quic-v1");
       PeerAccess.handleOf(alice)
           .peerstore()
@@ -256,7 +256,7 @@ class PeerDatagramsTest {
               (store, nowMs) ->
                   store.add(bob.id(), List.of(quic), Provenance.PEER_EXCHANGE, nowMs));
 
-      assertThat(Poll.done(alice.openDatagrams(bob.id(), "/echo")).largest()).isEqualTo(64 << 10);
+      assertThat(Wait.value(alice.openDatagrams(bob.id(), "/echo")).largest()).isEqualTo(64 << 10);
     }
   }
 
@@ -265,7 +265,7 @@ class PeerDatagramsTest {
   }
 
   private static Throwable failure(CompletionStage<?> stage) {
-    return Poll.done(stage.handle((value, failure) -> ApiFutures.cause(failure)));
+    return Wait.value(stage.handle((value, failure) -> ApiFutures.cause(failure)));
   }
 
   private static ByteString numbered(int number) {

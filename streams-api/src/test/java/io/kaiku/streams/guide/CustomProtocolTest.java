@@ -3,6 +3,7 @@ package io.kaiku.streams.guide;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -17,7 +18,6 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
-import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -35,12 +35,12 @@ class CustomProtocolTest {
     PeerBuilder clientBuilder = Peer.builder().listen("127.0.0.1:0").protocol(module);
     try (Peer server = builder().protocol(new UppercaseModule("uppercase", ID)).startBlocking();
         Peer client = clientBuilder.startBlocking()) {
-      Poll.done(client.connect(server.addresses().getFirst()));
-      assertThat(Poll.done(client.identify(server.id())).protocols()).contains(ID);
+      Wait.value(client.connect(server.addresses().getFirst()));
+      assertThat(Wait.value(client.identify(server.id())).protocols()).contains(ID);
 
       client.protocol(module).tell(new Convert(server.id(), "hello"));
 
-      assertThat(Poll.done(module.response)).isEqualTo("HELLO");
+      assertThat(Wait.value(module.response)).isEqualTo("HELLO");
       assertThatThrownBy(() -> server.protocol(module))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("uppercase");

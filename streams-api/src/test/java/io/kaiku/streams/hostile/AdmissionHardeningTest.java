@@ -2,13 +2,13 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.hostile.harness.HardeningFixture;
 import io.kaiku.streams.hostile.harness.HostilePeer;
 import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -94,10 +94,10 @@ class AdmissionHardeningTest {
         allowed.forEach(HostilePeer::awaitProcessed);
         assertThat(RawSocket.dialFrom(one, small.address(), 0).readToEnd()).isEmpty();
         allowed.forEach(HostilePeer::close);
-        Poll.until(
+        Wait.until(
             "the peers have disconnected",
             () ->
-                Poll.done(small.victim.peers()).stream().filter(RemotePeer::connected).count()
+                Wait.value(small.victim.peers()).stream().filter(RemotePeer::connected).count()
                     == 1);
       }
       logged.awaitLine(
@@ -121,7 +121,7 @@ class AdmissionHardeningTest {
         IntStream.range(0, count)
             .mapToObj(i -> CompletableFuture.supplyAsync(() -> join(from), THREADS))
             .toList();
-    return joining.stream().map(Poll::done).toList();
+    return joining.stream().map(Wait::value).toList();
   }
 
   private static HostilePeer join(InetAddress from) {

@@ -3,6 +3,7 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Connection;
@@ -15,7 +16,6 @@ import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.hostile.harness.SmallHeapPeer;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.Poll;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -57,7 +57,7 @@ class BorderCapacityTest {
 
   @AfterEach
   void stop() {
-    peers.stream().map(Peer::stop).toList().forEach(Poll::done);
+    peers.stream().map(Peer::stop).toList().forEach(Wait::value);
     system.terminate();
   }
 
@@ -95,27 +95,27 @@ class BorderCapacityTest {
     List<Peer> destinations =
         IntStream.range(0, DESTINATIONS).mapToObj(i -> start("eu", "", euBorder)).toList();
     for (Peer peer : peers) {
-      Poll.until("the sites are linked", () -> !statusOf(peer).paths().isEmpty());
+      Wait.until("the sites are linked", () -> !statusOf(peer).paths().isEmpty());
     }
     List<Connection> circuits = new ArrayList<>();
     for (Peer source : sources) {
       destinations.stream()
           .map(to -> swarmOf(source).dial(SiteAddress.of("eu").withPeerId(to.id())))
           .toList()
-          .forEach(dial -> circuits.add(Poll.done(dial)));
+          .forEach(dial -> circuits.add(Wait.value(dial)));
     }
 
     List<Substream> stalled = stall(sources, usBorder, euBorder);
 
-    circuits.stream().map(Connection::ping).toList().forEach(Poll::done);
+    circuits.stream().map(Connection::ping).toList().forEach(Wait::value);
     Peer echo = destinations.getFirst();
     var unused =
         echo.accept(stream -> stream.publisherInPlace().subscribe(stream.subscriber()), ECHO);
     long echoed =
-        Poll.done(
+        Wait.value(
             Source.repeat(ByteString.fromArray(new byte[CHUNK_BYTES]))
                 .take(2_000)
-                .via(Poll.done(sources.getFirst().open(echo.id(), ECHO)).flow())
+                .via(Wait.value(sources.getFirst().open(echo.id(), ECHO)).flow())
                 .runWith(
                     Sink.fold(0L, (Long sum, ByteString chunk) -> sum + chunk.size()), system));
     assertThat(echoed).isEqualTo(2_000L * CHUNK_BYTES);
@@ -137,10 +137,10 @@ class BorderCapacityTest {
     for (int destination = 0; destination < STALLED / 10; destination++) {
       Peer frozen = start("eu", "kaiku.border.use = off", euBorder);
       var unused = swarmOf(frozen).handle(List.of(CircuitPath.PROTOCOL), unread -> {});
-      Poll.done(frozen.connect(border.peer()));
+      Wait.value(frozen.connect(border.peer()));
       for (Peer source : sources.subList(0, 10)) {
         Substream substream =
-            Poll.done(swarmOf(source).open(usBorder.id(), List.of(CircuitPath.PROTOCOL)));
+            Wait.value(swarmOf(source).open(usBorder.id(), List.of(CircuitPath.PROTOCOL)));
         var stream = new FramedStream(substream, CircuitPath.MAX_BYTES);
         List<Hop> hops =
             List.of(
@@ -155,7 +155,7 @@ class BorderCapacityTest {
         isFull.add(() -> written.get() > 1 << 20 || stream.closed().toCompletableFuture().isDone());
       }
     }
-    Poll.until(
+    Wait.until(
         "the windows are full", () -> isFull.stream().allMatch(BooleanSupplier::getAsBoolean));
     return stalled;
   }
@@ -189,7 +189,7 @@ class BorderCapacityTest {
             .config(COMMON + settings)
             .startBlocking();
     peers.add(peer);
-    Poll.done(peer.seeded());
+    Wait.value(peer.seeded());
     return peer;
   }
 

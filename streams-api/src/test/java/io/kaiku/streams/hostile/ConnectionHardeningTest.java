@@ -3,6 +3,7 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -12,7 +13,6 @@ import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.hostile.harness.MemoryUsage;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.RawYamuxFrame;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
@@ -93,7 +93,7 @@ class ConnectionHardeningTest {
         wires.forEach(RawSocket::close);
       }
       counters.awaitIncrements("upgrade.timeout", 30);
-      Poll.until("the files are closed", () -> openFiles() <= files + 20);
+      Wait.until("the files are closed", () -> openFiles() <= files + 20);
       shortTimeout.assertAcceptsNewPeer();
     }
   }
@@ -121,7 +121,7 @@ class ConnectionHardeningTest {
     } finally {
       connections.forEach(HostilePeer::close);
     }
-    Poll.until("the peer has disconnected", () -> isDisconnected(fixture, identity.peerId()));
+    Wait.until("the peer has disconnected", () -> isDisconnected(fixture, identity.peerId()));
     try (HostilePeer again = HostilePeer.dial(RawSocket.dial(fixture.address()), identity)) {
       HardeningFixture.assertPingWorks(again);
     }
@@ -148,8 +148,8 @@ class ConnectionHardeningTest {
             wire.close();
           }
         });
-    Poll.until("the peer has disconnected", () -> isDisconnected(fixture, identity.peerId()));
-    Poll.until("the files are closed", () -> openFiles() <= files + 20);
+    Wait.until("the peer has disconnected", () -> isDisconnected(fixture, identity.peerId()));
+    Wait.until("the files are closed", () -> openFiles() <= files + 20);
     MemoryUsage.awaitWithin(before, SLACK);
     fixture.assertAcceptsNewPeer();
   }
@@ -168,7 +168,7 @@ class ConnectionHardeningTest {
             }
           }
         });
-    Poll.until("the files are closed", () -> openFiles() <= files + 20);
+    Wait.until("the files are closed", () -> openFiles() <= files + 20);
     fixture.assertAcceptsNewPeer();
   }
 
@@ -180,7 +180,7 @@ class ConnectionHardeningTest {
       for (int i = 0; i < 100; i++) {
         attacker.propose(HardeningFixture.ECHO);
       }
-      Poll.until("60 are reset", () -> attacker.resets() >= 60);
+      Wait.until("60 are reset", () -> attacker.resets() >= 60);
       attacker.awaitProcessed();
       assertThat(attacker.resets()).isEqualTo(60);
       HardeningFixture.assertPingWorks(attacker);
@@ -198,14 +198,14 @@ class ConnectionHardeningTest {
         HardeningFixture.assertPingWorks(attacker);
         attacker.stopResponding();
         counters.awaitIncrement("connection.dead");
-        Poll.until("the peer has disconnected", () -> isDisconnected(shortTimeout, attacker.id));
+        Wait.until("the peer has disconnected", () -> isDisconnected(shortTimeout, attacker.id));
       }
       shortTimeout.during(shortTimeout::assertAcceptsNewPeer);
     }
   }
 
   private static boolean isDisconnected(HardeningFixture fixture, PeerId peer) {
-    return Poll.done(fixture.victim.peers()).stream()
+    return Wait.value(fixture.victim.peers()).stream()
         .noneMatch(known -> known.id().equals(peer) && known.connected());
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.discovery.pex.core.PeerMetadata;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
@@ -17,7 +18,6 @@ import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.ScriptedDnsServer;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -84,7 +84,7 @@ class DiscoveryHardeningTest {
             }
           });
       counters.awaitIncrements("peers.ignored.rate", 600);
-      assertThat(Poll.done(fixture.victim.peers())).hasSizeLessThanOrEqualTo(MAX_PEERS);
+      assertThat(Wait.value(fixture.victim.peers())).hasSizeLessThanOrEqualTo(MAX_PEERS);
       assertThat(peers()).contains(fixture.bystander.id().toString());
       HardeningFixture.assertPingWorks(attacker);
     }
@@ -149,7 +149,7 @@ class DiscoveryHardeningTest {
       for (int i = 0; i < silent.length; i++) {
         silent[i] = attacker.propose(HardeningFixture.PEERS);
       }
-      Poll.until("all but two are reset", () -> attacker.resets() >= 49);
+      Wait.until("all but two are reset", () -> attacker.resets() >= 49);
     }
     counters.awaitIncrements("requests.refused", 48);
     fixture.during(fixture::assertAcceptsNewPeer);
@@ -170,7 +170,7 @@ class DiscoveryHardeningTest {
         attacker.awaitProcessed();
       }
     }
-    Poll.until("the peerstore is within its limit", () -> peers().size() <= MAX_PEERS);
+    Wait.until("the peerstore is within its limit", () -> peers().size() <= MAX_PEERS);
     assertThat(peers()).contains(fixture.bystander.id().toString());
     fixture.during(fixture::assertAcceptsNewPeer);
   }
@@ -218,14 +218,14 @@ class DiscoveryHardeningTest {
           HostilePeer.dial(
               RawSocket.dial(fixture.address()), remote, HostilePeer.identify(identifyMessage))) {
         attacker.awaitProcessed();
-        Poll.until("the advertised address is stored", () -> hasAddress(remote, named));
+        Wait.until("the advertised address is stored", () -> hasAddress(remote, named));
       }
-      Poll.until("the peer has disconnected", () -> !isConnected(remote));
-      assertThatThrownBy(() -> Poll.done(fixture.victim.connect(remote.peerId())))
+      Wait.until("the peer has disconnected", () -> !isConnected(remote));
+      assertThatThrownBy(() -> Wait.value(fixture.victim.connect(remote.peerId())))
           .hasMessageContaining("kaiku.swarm.dial.dns.allow-private");
       assertThat(listener.accepted()).isZero();
       assertConnectFails(named);
-      Poll.until("the application's own dial connects", () -> listener.accepted() > 0);
+      Wait.until("the application's own dial connects", () -> listener.accepted() > 0);
     }
     DNS.addMalformed("garbage.example");
     assertConnectFails("/dns4/garbage.example/tcp/1");
@@ -233,31 +233,31 @@ class DiscoveryHardeningTest {
   }
 
   private static void assertConnectFails(String address) {
-    assertThatThrownBy(() -> Poll.done(fixture.victim.connect(address)))
+    assertThatThrownBy(() -> Wait.value(fixture.victim.connect(address)))
         .cause()
         .isInstanceOf(KaikuException.class);
   }
 
   private static boolean hasAddress(Identity identityOfPeer, String address) {
-    return Poll.done(fixture.victim.peers()).stream()
+    return Wait.value(fixture.victim.peers()).stream()
         .filter(peer -> peer.id().equals(identityOfPeer.peerId()))
         .anyMatch(peer -> peer.addresses().contains(Multiaddr.of(address)));
   }
 
   private static boolean isConnected(Identity identityOfPeer) {
-    return Poll.done(fixture.victim.peers()).stream()
+    return Wait.value(fixture.victim.peers()).stream()
         .anyMatch(peer -> peer.id().equals(identityOfPeer.peerId()) && peer.connected());
   }
 
   private static void sendExchange(HostilePeer attacker, byte[] exchange) throws IOException {
     HostileStream stream =
         attacker.open(HardeningFixture.PEERS).write(RawProtobuf.delimited(exchange)).finish();
-    Poll.until("the exchange is processed", stream::isFinished);
+    Wait.until("the exchange is processed", stream::isFinished);
   }
 
   private static Set<String> peers() {
     Set<String> ids = new TreeSet<>();
-    Poll.done(fixture.victim.peers()).forEach(peer -> ids.add(peer.id().toString()));
+    Wait.value(fixture.victim.peers()).forEach(peer -> ids.add(peer.id().toString()));
     return ids;
   }
 

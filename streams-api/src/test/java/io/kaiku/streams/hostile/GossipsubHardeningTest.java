@@ -2,6 +2,7 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -18,7 +19,6 @@ import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawRpc;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.RawYamuxFrame;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -117,7 +117,7 @@ class GossipsubHardeningTest {
             for (int i = 0; i < 20 && !attacker.isEnded(); i++) {
               try {
                 HostileStream stream = attacker.open(HardeningFixture.MESHSUB).write(bomb);
-                Poll.until("the substream is reset", stream::isFinished);
+                Wait.until("the substream is reset", stream::isFinished);
               } catch (HostilePeer.ClosedException | IOException closed) {
                 // The substream, or finally the connection, was closed during the write.
               }
@@ -160,11 +160,11 @@ class GossipsubHardeningTest {
         Topic topic = fixture.victim.topic(name);
         fixture.bystander.topic(name).join();
         topic.join();
-        Poll.done(topic.ready(1, Duration.ofSeconds(60)));
+        Wait.value(topic.ready(1, Duration.ofSeconds(60)));
       }
       Topic attackersTopic = fixture.victim.topic("topic 9999");
       attackersTopic.join();
-      Poll.until(
+      Wait.until(
           "the earlier subscription is known",
           () -> attackersTopic.peers().peers().contains(attacker.id));
     }
@@ -187,7 +187,7 @@ class GossipsubHardeningTest {
       fixture.during(() -> stream.write(repeated(rpc, 1_000)));
 
       counters.awaitIncrement("refused.graylisted");
-      Poll.until(
+      Wait.until(
           "the score has a behaviour penalty",
           () ->
               fixture.victim.router().scores().entrySet().stream()
@@ -398,7 +398,7 @@ class GossipsubHardeningTest {
     subscription(hello, true, HardeningFixture.TOPIC);
     slow.open(HardeningFixture.MESHSUB).write(framed(hello.toArray()));
     assertThat(opened.await(60, TimeUnit.SECONDS)).isTrue();
-    Poll.until(
+    Wait.until(
         "the slow peer has subscribed",
         () -> fixture.victim.topic(HardeningFixture.TOPIC).peers().peers().contains(slow.id));
     slow.stopReading();
@@ -417,7 +417,7 @@ class GossipsubHardeningTest {
             published.add(fixture.victim.topic(HardeningFixture.TOPIC).publish(event));
             fixture.awaitAtBystander(event);
           }
-          published.forEach(Poll::done);
+          published.forEach(Wait::value);
         });
   }
 

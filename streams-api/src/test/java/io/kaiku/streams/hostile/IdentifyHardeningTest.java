@@ -2,6 +2,7 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -16,7 +17,6 @@ import io.kaiku.streams.hostile.harness.MemoryUsage;
 import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -76,7 +76,7 @@ class IdentifyHardeningTest {
         HostilePeer.dial(RawSocket.dial(fixture.address()), HostilePeer.identity(), endless)) {
       fixture.during(
           () -> {
-            Poll.until("the identify request arrives", () -> !requests.isEmpty());
+            Wait.until("the identify request arrives", () -> !requests.isEmpty());
             assertThat(requests.getFirst().awaitReset()).isEqualTo(VIOLATION);
           });
       HardeningFixture.assertPingWorks(attacker);
@@ -130,7 +130,7 @@ class IdentifyHardeningTest {
         RawProtobuf.message().text(PROTOCOL, "/" + "x".repeat(300)).text(AGENT, "\u202eevil\n"));
     try (HostilePeer attacker = identified(messages.toArray(RawProtobuf[]::new))) {
       counters.awaitIncrement("identify.ignored.entries");
-      Poll.until(
+      Wait.until(
           "the identify response is stored",
           () -> isKnown(attacker) && !known(attacker).protocols().isEmpty());
       RemotePeer known = known(attacker);
@@ -140,7 +140,7 @@ class IdentifyHardeningTest {
       assertThat(known.labels().agentVersion()).doesNotContain("\n", "\u202e");
     }
     try (HostilePeer attacker = identified(RawProtobuf.message().text(AGENT, "x".repeat(8_000)))) {
-      Poll.until(
+      Wait.until(
           "the identify response is stored",
           () -> isKnown(attacker) && !known(attacker).labels().agentVersion().isEmpty());
       assertThat(known(attacker).labels().agentVersion()).hasSizeLessThanOrEqualTo(256);
@@ -178,14 +178,14 @@ class IdentifyHardeningTest {
     for (int i = 0; i < messages.size(); i++) {
       String protocol = "/still/heard/" + i;
       try (HostilePeer attacker = dial(liar, messages.get(i))) {
-        Poll.until(
+        Wait.until(
             "the valid fields are stored",
             () -> isKnown(attacker) && known(attacker).protocols().contains(protocol));
         assertThat(known(attacker).addresses()).doesNotContain(trap);
       }
-      Poll.until("the peer has disconnected", () -> isDisconnected(liar));
+      Wait.until("the peer has disconnected", () -> isDisconnected(liar));
     }
-    assertThat(Poll.done(fixture.victim.peers()))
+    assertThat(Wait.value(fixture.victim.peers()))
         .filteredOn(peer -> peer.id().equals(impersonated.peerId()))
         .isEmpty();
     counters.awaitIncrement("identify.ignored.wrong_public_key");
@@ -198,14 +198,14 @@ class IdentifyHardeningTest {
     KamonCounters counters = fixture.newCounters();
     Identity identity = HostilePeer.identity();
     try (HostilePeer attacker = dial(identity, record(identity, 7, "/ip4/7.7.7.7/tcp/7"))) {
-      Poll.until(
+      Wait.until(
           "the identify response is stored",
           () -> addresses(attacker).contains("/ip4/7.7.7.7/tcp/7"));
       push(attacker, record(identity, 6, "/ip4/6.6.6.6/tcp/6"));
       counters.awaitIncrement("identify.ignored.old_record");
       assertThat(addresses(attacker)).doesNotContain("/ip4/6.6.6.6/tcp/6");
       push(attacker, record(identity, 8, "/ip4/8.8.8.8/tcp/8"));
-      Poll.until(
+      Wait.until(
           "the newer record is stored", () -> addresses(attacker).contains("/ip4/8.8.8.8/tcp/8"));
     }
   }
@@ -229,7 +229,7 @@ class IdentifyHardeningTest {
       for (int i = 0; i < 100; i++) {
         attacker.propose(HardeningFixture.PUSH);
       }
-      Poll.until("most are reset", () -> attacker.resets() >= 96);
+      Wait.until("most are reset", () -> attacker.resets() >= 96);
       HardeningFixture.assertPingWorks(attacker);
     }
     counters.awaitIncrements("requests.refused", 96);
@@ -244,7 +244,7 @@ class IdentifyHardeningTest {
         attacker.propose(HardeningFixture.ID);
       }
       attacker.resumeReading();
-      Poll.until("a request is processed", () -> counters.since("in.asked.Who") > 0);
+      Wait.until("a request is processed", () -> counters.since("in.asked.Who") > 0);
       attacker.awaitProcessed();
       counters.awaitIncrement("requests.refused");
     }
@@ -267,7 +267,7 @@ class IdentifyHardeningTest {
       assertThat(advertised()).doesNotContain(lie);
       // A fourth observer establishes it, which proves that the first three were counted.
       liars.add(observer(5, lie));
-      Poll.until("the address is advertised", () -> advertised().contains(lie));
+      Wait.until("the address is advertised", () -> advertised().contains(lie));
     } finally {
       liars.forEach(HostilePeer::close);
     }
@@ -296,7 +296,7 @@ class IdentifyHardeningTest {
       for (int host = 10; host < 16; host++) {
         liars.add(observer(host, lie));
       }
-      Poll.until(
+      Wait.until(
           "all observations are counted",
           () -> counters.since("observed.NOT_PUBLIC") + counters.since("observed.OTHER_KIND") >= 6);
       assertThat(advertised()).doesNotContain(lie);
@@ -354,7 +354,7 @@ class IdentifyHardeningTest {
             .open(HardeningFixture.PUSH)
             .write(RawProtobuf.delimited(message.toArray()))
             .finish();
-    Poll.until("the push is processed", stream::isFinished);
+    Wait.until("the push is processed", stream::isFinished);
   }
 
   private static RawProtobuf record(Identity identity, long seq, String address) {
@@ -363,7 +363,7 @@ class IdentifyHardeningTest {
   }
 
   private static Optional<RemotePeer> find(HostilePeer attacker) {
-    return Poll.done(fixture.victim.peers()).stream()
+    return Wait.value(fixture.victim.peers()).stream()
         .filter(peer -> peer.id().equals(attacker.id))
         .findFirst();
   }
@@ -384,7 +384,7 @@ class IdentifyHardeningTest {
   }
 
   private static boolean isDisconnected(Identity identity) {
-    return Poll.done(fixture.victim.peers()).stream()
+    return Wait.value(fixture.victim.peers()).stream()
         .noneMatch(peer -> peer.id().equals(identity.peerId()) && peer.connected());
   }
 

@@ -2,6 +2,7 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.hostile.harness.HardeningFixture;
@@ -11,7 +12,6 @@ import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.RawYamuxFrame;
-import io.kaiku.streams.testing.Poll;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -132,7 +132,7 @@ class MultistreamHardeningTest {
                             try {
                               for (byte one : RawSocket.line(RawSocket.MULTISTREAM)) {
                                 dripping.write(new byte[] {one});
-                                Poll.until("a short pause has passed", new Countdown(20));
+                                Wait.until("a short pause has passed", new Countdown(20));
                               }
                             } catch (IOException closed) {
                               // Expected: the victim has closed the connection.
@@ -246,7 +246,7 @@ class MultistreamHardeningTest {
         assertThat(rest.length).isLessThanOrEqualTo(2 + 32);
       }
       listening.accept().close(); // The second attempt proposes the other protocols.
-      Assertions.assertThatThrownBy(() -> Poll.done(dial))
+      Assertions.assertThatThrownBy(() -> Wait.value(dial))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class);
     }
@@ -259,7 +259,7 @@ class MultistreamHardeningTest {
     KamonCounters counters = fixture.newCounters();
     try (HostilePeer attacker = fixture.connectAttacker()) {
       var opened = fixture.victim.open(attacker.id, "/hostile/a", "/hostile/b");
-      Assertions.assertThatThrownBy(() -> Poll.done(opened))
+      Assertions.assertThatThrownBy(() -> Wait.value(opened))
           .cause()
           .isInstanceOf(KaikuException.SubstreamFailed.class);
       HardeningFixture.assertPingWorks(attacker);

@@ -3,6 +3,7 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
@@ -18,7 +19,6 @@ import io.kaiku.streams.hostile.harness.MemoryUsage;
 import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
@@ -77,7 +77,7 @@ class NoiseHardeningTest {
   }
 
   private static String anyHandshakeFault(KamonCounters counters) {
-    Poll.until(
+    Wait.until(
         "a fault is counted",
         () ->
             counters.since("upgrade.malformed_handshake")
@@ -149,7 +149,7 @@ class NoiseHardeningTest {
       KamonCounters counters = fixture.newCounters();
       assertSecondRejected(
           noise -> flipped(noise.second(noise.payload(HostilePeer.identity())), at));
-      Poll.until(
+      Wait.until(
           "the failure is counted",
           () ->
               counters.since("upgrade.forged_record") + counters.since("upgrade.low_order_point")
@@ -254,14 +254,14 @@ class NoiseHardeningTest {
         handshake(wire, noise -> noise.second(noise.payload(actual)));
         wire.readToEnd();
       }
-      assertThatThrownBy(() -> Poll.done(wrong))
+      assertThatThrownBy(() -> Wait.value(wrong))
           .cause()
           .isInstanceOf(KaikuException.class)
           .hasMessageContaining(actual.peerId().toString());
 
       var right = fixture.victim.connect(address + "/p2p/" + actual.peerId());
       try (HostilePeer peer = HostilePeer.accept(new RawSocket(listening.accept()), actual)) {
-        assertThat(Poll.done(right)).isEqualTo(actual.peerId());
+        assertThat(Wait.value(right)).isEqualTo(actual.peerId());
         HardeningFixture.assertPingWorks(peer);
       }
     }
@@ -322,7 +322,7 @@ class NoiseHardeningTest {
         third(wire, noise -> noise.third(payload.toArray()));
         wire.readToEnd();
       }
-      Poll.until(
+      Wait.until(
           "the failure is counted",
           () ->
               counters.since("upgrade.bad_identity") + counters.since("upgrade.malformed_handshake")
@@ -335,12 +335,12 @@ class NoiseHardeningTest {
   @Test
   void connectionToTheOwnPeerIdIsRejected() {
     for (Multiaddr own : List.of(fixture.address(), fixture.address().withoutPeerId())) {
-      assertThatThrownBy(() -> Poll.done(fixture.victim.connect(own)))
+      assertThatThrownBy(() -> Wait.value(fixture.victim.connect(own)))
           .cause()
           .isInstanceOf(KaikuException.class)
           .hasMessageContaining("this peer itself");
     }
-    assertThat(Poll.done(fixture.victim.peers()))
+    assertThat(Wait.value(fixture.victim.peers()))
         .extracting(RemotePeer::id)
         .doesNotContain(fixture.victim.id());
 
@@ -348,9 +348,9 @@ class NoiseHardeningTest {
     try (Peer owner = Peer.builder().identity(key).listen("127.0.0.1:0").startBlocking();
         Peer thief = Peer.builder().identity(key).startBlocking()) {
       Multiaddr address = owner.addresses().getFirst().withoutPeerId();
-      assertThatThrownBy(() -> Poll.done(thief.connect(address)))
+      assertThatThrownBy(() -> Wait.value(thief.connect(address)))
           .hasMessageContaining("another process with the same key");
-      assertThat(Poll.done(owner.peers())).isEmpty();
+      assertThat(Wait.value(owner.peers())).isEmpty();
     }
     fixture.during(fixture::assertAcceptsNewPeer);
   }
@@ -382,7 +382,7 @@ class NoiseHardeningTest {
         handshake(wire, second);
         wire.readToEnd();
       }
-      assertThatThrownBy(() -> Poll.done(dial))
+      assertThatThrownBy(() -> Wait.value(dial))
           .cause()
           .isInstanceOf(KaikuException.Unreachable.class);
     }

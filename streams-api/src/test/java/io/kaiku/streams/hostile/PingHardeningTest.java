@@ -2,6 +2,7 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.PingResult;
 import io.kaiku.streams.hostile.harness.HardeningFixture;
@@ -12,7 +13,6 @@ import io.kaiku.streams.hostile.harness.MemoryUsage;
 import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.RawYamuxFrame;
-import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -83,7 +83,7 @@ class PingHardeningTest {
               HostilePeer.identity(),
               Map.of(HardeningFixture.PING, handler))) {
         attacker.awaitProcessed();
-        Poll.done(fixture.victim.ping(attacker.id, 2, Duration.ZERO, results::add));
+        Wait.value(fixture.victim.ping(attacker.id, 2, Duration.ZERO, results::add));
         assertThat(results).hasSize(2).anyMatch(PingResult.Failed.class::isInstance);
         HardeningFixture.assertPingWorks(attacker);
       }
@@ -101,7 +101,7 @@ class PingHardeningTest {
       for (int i = 0; i < 64; i++) {
         streams.add(attacker.propose(HardeningFixture.PING));
       }
-      Poll.until("62 are reset", () -> attacker.resets() >= 62);
+      Wait.until("62 are reset", () -> attacker.resets() >= 62);
       List<HostileStream> served = streams.stream().filter(stream -> !stream.isReset()).toList();
       assertThat(served).hasSize(2);
       streams.removeAll(served);

@@ -3,6 +3,7 @@ package io.kaiku.streams.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
@@ -14,7 +15,6 @@ import io.kaiku.streams.hostile.harness.RawRpc;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.RawYamuxFrame;
 import io.kaiku.streams.hostile.harness.SmallHeapPeer;
-import io.kaiku.streams.testing.Poll;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -220,7 +220,7 @@ class SmallHeapTest {
 
   private static void closeAndAwaitHeap(List<HostilePeer> peers, long before) {
     peers.forEach(HostilePeer::close);
-    Poll.until("the memory is released", () -> heap() - before < 16 << 20);
+    Wait.until("the memory is released", () -> heap() - before < 16 << 20);
   }
 
   private static long heap() {

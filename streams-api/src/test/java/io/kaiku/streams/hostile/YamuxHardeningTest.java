@@ -2,6 +2,7 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.streams.PeerSubstream;
@@ -13,7 +14,6 @@ import io.kaiku.streams.hostile.harness.MemoryUsage;
 import io.kaiku.streams.hostile.harness.RawNoiseHandshake;
 import io.kaiku.streams.hostile.harness.RawSocket;
 import io.kaiku.streams.hostile.harness.RawYamuxFrame;
-import io.kaiku.streams.testing.Poll;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -142,7 +142,7 @@ class YamuxHardeningTest {
       attacker.stopReading();
       fixture.during(() -> attacker.flood(synFrames(1, 100_000)));
       attacker.resumeReading();
-      Poll.until("resets arrive", () -> attacker.resets() > 5_000 || attacker.isEnded());
+      Wait.until("resets arrive", () -> attacker.resets() > 5_000 || attacker.isEnded());
     }
     counters.awaitIncrements("muxer.refused_substream", 5_000);
     MemoryUsage.awaitWithin(before, SLACK);
@@ -158,7 +158,7 @@ class YamuxHardeningTest {
     KamonCounters counters = fixture.newCounters();
     try (HostilePeer attacker = fixture.connectAttacker()) {
       attacker.flood(synFrames(1, 1_000));
-      Poll.until("all but the backlog is reset", () -> attacker.resets() >= 1_000 - 256);
+      Wait.until("all but the backlog is reset", () -> attacker.resets() >= 1_000 - 256);
       attacker.awaitProcessed();
       assertThat(attacker.resets()).isEqualTo(1_000 - 256);
     }
@@ -256,7 +256,7 @@ class YamuxHardeningTest {
               HardeningFixture.PUSH,
               HardeningFixture.PEERS)) {
         HostileStream stream = attacker.open(protocol).finish();
-        Poll.until(protocol + " ends", stream::isFinished);
+        Wait.until(protocol + " ends", stream::isFinished);
       }
       HardeningFixture.assertPingWorks(attacker);
     }
@@ -271,7 +271,7 @@ class YamuxHardeningTest {
               attacker.flood(repeated(RawYamuxFrame.ping(RawYamuxFrame.SYN, 7), 1_000));
             }
           });
-      Poll.until(
+      Wait.until(
           "all pings are answered", () -> attacker.pongs.size() == 100_000 || attacker.isEnded());
     }
     fixture.assertAcceptsNewPeer();
@@ -353,11 +353,11 @@ class YamuxHardeningTest {
     try (HostilePeer attacker = fixture.connectAttacker()) {
       for (int code : new int[] {0, 1, LIMIT, VIOLATION, 0x7fff_ffff, -1}) {
         HostileStream stream = attacker.open("/hostile/reset");
-        Poll.until("the substream is accepted", () -> !accepted.isEmpty());
+        Wait.until("the substream is accepted", () -> !accepted.isEmpty());
 
         attacker.send(RawYamuxFrame.update(RawYamuxFrame.RST, stream.id, code));
 
-        var end = Poll.done(accepted.remove().closed());
+        var end = Wait.value(accepted.remove().closed());
         assertThat(end.by()).isEqualTo(End.By.PEER);
         assertThat(end.code().value()).isEqualTo(Integer.toUnsignedLong(code));
       }

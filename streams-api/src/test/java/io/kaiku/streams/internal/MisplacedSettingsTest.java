@@ -3,47 +3,31 @@ package io.kaiku.streams.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.CapturedLog;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.slf4j.LoggerFactory;
 
 @Isolated // other tests log to the same loggers
 class MisplacedSettingsTest {
   private static final String MAX_BLOCK = "kaiku.streams.publish.max-block";
 
-  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku.streams.internal");
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+  @AutoClose
+  private final CapturedLog log = new CapturedLog(Level.WARN, "io.kaiku.streams.internal");
+
   private final BuilderConfig builder = new BuilderConfig();
   @TempDir private Path directory;
-
-  @BeforeEach
-  void recordLog() {
-    log.start();
-    logger.setLevel(Level.WARN);
-    logger.addAppender(log);
-  }
-
-  @AfterEach
-  void stopRecording() {
-    logger.detachAppender(log);
-    logger.setLevel(null);
-  }
 
   @Test
   void textWithoutThePrefixAppliesWithAWarning() {
@@ -124,6 +108,6 @@ class MisplacedSettingsTest {
   }
 
   private List<String> warnings() {
-    return log.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
+    return log.lines();
   }
 }

@@ -2,9 +2,9 @@ package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.PeerConfig;
-import io.kaiku.streams.testing.CapturedLog;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;

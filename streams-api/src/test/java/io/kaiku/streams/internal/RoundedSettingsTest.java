@@ -3,46 +3,25 @@ package io.kaiku.streams.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 @Isolated // other tests log to the same logger
 class RoundedSettingsTest {
-  private final Logger logger = (Logger) LoggerFactory.getLogger(ReloadableSettings.class);
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
-
-  @BeforeEach
-  void recordLog() {
-    log.start();
-    logger.setLevel(Level.WARN);
-    logger.setAdditive(false);
-    logger.addAppender(log);
-  }
-
-  @AfterEach
-  void stopRecording() {
-    logger.detachAppender(log);
-    logger.setAdditive(true);
-    logger.setLevel(null);
-  }
+  @AutoClose private final CapturedLog log = CapturedLog.warningsOf(ReloadableSettings.class);
 
   @Test
   void everySettingWithANumberReportsAFractionThatItWouldDrop() {
@@ -113,10 +92,10 @@ class RoundedSettingsTest {
   }
 
   private String reportOf(String settings) {
-    log.list.clear();
+    log.clear();
     try {
       var unused = new ReloadableSettings(List.of(ConfigFactory.parseString(settings)));
-      return String.join("\n", log.list.stream().map(ILoggingEvent::getFormattedMessage).toList());
+      return String.join("\n", log.lines());
     } catch (ConfigException.BadValue e) {
       return String.valueOf(e.getMessage());
     }

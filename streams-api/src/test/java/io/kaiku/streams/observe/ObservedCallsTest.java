@@ -3,13 +3,13 @@ package io.kaiku.streams.observe;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.Traces;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanContext;
@@ -37,7 +37,7 @@ import org.reactivestreams.Publisher;
 class ObservedCallsTest {
   private static final String TRACE = "4bf92f3577b34da6a3ce929d0e0e4736";
 
-  @AutoClose private final MemoryBuses buses = new MemoryBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
 
   @AutoClose("shutdownNow")
   private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
@@ -107,11 +107,11 @@ class ObservedCallsTest {
             request ->
                 Kamon.currentSpan().parentId().string()
                     + " "
-                    + Poll.done(subject(kamon, "context").request("")));
-    Poll.done(subject(caller, "span").ready());
-    Poll.done(subject(kamon, "context").ready());
-    Poll.done(subject(plain, "middle").ready());
-    Poll.done(subject(caller, "middle").ready());
+                    + Wait.value(subject(kamon, "context").request("")));
+    Wait.value(subject(caller, "span").ready());
+    Wait.value(subject(kamon, "context").ready());
+    Wait.value(subject(plain, "middle").ready());
+    Wait.value(subject(caller, "middle").ready());
     stock = caller.rpc().client(Stock.class);
   }
 
@@ -123,20 +123,20 @@ class ObservedCallsTest {
   void everyKindOfCallContinuesTheTraceOfTheCaller() {
     RequestTopic<String, String> span = subject(caller, "span");
 
-    assertThat(traces.pathTo(Poll.done(traces.inRoot(() -> span.request("")))))
+    assertThat(traces.pathTo(Wait.value(traces.inRoot(() -> span.request("")))))
         .containsExactly("root", "request span", "respond span");
-    var replies = Poll.done(traces.inRoot(() -> span.requestAll("", Duration.ofMinutes(1))));
+    var replies = Wait.value(traces.inRoot(() -> span.requestAll("", Duration.ofMinutes(1))));
     assertThat(traces.pathTo(replies.values().firstEntry().getValue()))
         .containsExactly("root", "request span", "respond span");
     assertThat(traces.pathTo(traces.inRoot(stock::now)))
         .containsExactly("root", "Stock/now", "Stock/now");
-    assertThat(traces.pathTo(Poll.done(traces.inRoot(stock::later))))
+    assertThat(traces.pathTo(Wait.value(traces.inRoot(stock::later))))
         .containsExactly("root", "Stock/later", "Stock/later");
   }
 
   @Test
   void aStreamThatItsCallerCancelsHasNotFailed() {
-    Poll.done(Source.fromPublisher(stock.watch()).runWith(Sink.head(), buses.system()));
+    Wait.value(Source.fromPublisher(stock.watch()).runWith(Sink.head(), buses.system()));
 
     assertThat(traces.await("Stock/watch", 2))
         .allMatch(span -> span.getStatus().getStatusCode() == StatusCode.UNSET);
@@ -156,9 +156,9 @@ class ObservedCallsTest {
   @Test
   void aResponseThatIsTooLargeIsAFailureOfTheServer() {
     subject(server, "large").respond(request -> "x".repeat(20 << 20));
-    Poll.done(subject(caller, "large").ready());
+    Wait.value(subject(caller, "large").ready());
 
-    Poll.done(subject(caller, "large").request("").exceptionally(failure -> ""));
+    Wait.value(subject(caller, "large").request("").exceptionally(failure -> ""));
 
     assertThat(traces.await("respond large", 1).getFirst().getStatus().getStatusCode())
         .isEqualTo(StatusCode.ERROR);
@@ -171,17 +171,17 @@ class ObservedCallsTest {
       full = full.withHeader("h" + i, "");
     }
     subject(server, "/bare/1").respond(request -> Traces.currentSpanId());
-    Poll.done(subject(caller, "/bare/1").ready());
+    Wait.value(subject(caller, "/bare/1").ready());
 
-    assertThat(traces.pathTo(Poll.done(subject(caller, "span").request("", full))))
+    assertThat(traces.pathTo(Wait.value(subject(caller, "span").request("", full))))
         .containsExactly("respond span");
-    assertThat(traces.pathTo(Poll.done(subject(caller, "/bare/1").request(""))))
+    assertThat(traces.pathTo(Wait.value(subject(caller, "/bare/1").request(""))))
         .containsExactly("respond /bare/1");
   }
 
   @Test
   void aTraceOfOpenTelemetryPassesThroughKamon() {
-    String[] seen = Poll.done(subject(caller, "middle").request("")).split(" ", -1);
+    String[] seen = Wait.value(subject(caller, "middle").request("")).split(" ", -1);
 
     assertThat(traces.await(seen[0]).getName()).isEqualTo("request middle");
     assertThat(traces.await(seen[0]).getTraceId()).isEqualTo(seen[1]);
@@ -196,7 +196,7 @@ class ObservedCallsTest {
             .withHeader("traceparent", "00-" + TRACE + "-00f067aa0ba902b7-" + flags)
             .withHeader("tracestate", "shop=7");
 
-    assertThat(Poll.done(subject(plain, "middle").request("", options)))
+    assertThat(Wait.value(subject(plain, "middle").request("", options)))
         .isEqualTo("00f067aa0ba902b7 " + TRACE + " " + isSampled + " 7");
   }
 
@@ -204,7 +204,7 @@ class ObservedCallsTest {
   void aTraceThatKamonBeginsHasAValidId() {
     CallOptions malformed = CallOptions.defaults().withHeader("traceparent", "00-xyz");
 
-    assertThat(Poll.done(subject(plain, "middle").request("", malformed)))
+    assertThat(Wait.value(subject(plain, "middle").request("", malformed)))
         .matches(" (?!0{16})[0-9a-f]{32} .*");
   }
 }

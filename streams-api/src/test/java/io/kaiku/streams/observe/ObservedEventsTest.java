@@ -4,6 +4,7 @@ import static io.opentelemetry.api.common.AttributeKey.stringKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.DurableTopic;
@@ -13,8 +14,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.Traces;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.TopicRules;
@@ -41,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** The traces of events between two data centres. Each test has topics of its own. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ObservedEventsTest {
-  @AutoClose private final MemoryBuses buses = new MemoryBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
   private final Traces traces = new Traces();
   private EventBus eu;
   private EventBus us;
@@ -83,13 +83,13 @@ class ObservedEventsTest {
         .consumer("source")
         .source()
         .runForeach(message -> spans.put("source", spanOf(message)), buses.system());
-    Poll.done(durable(eu, "orders").live().ready());
+    Wait.value(durable(eu, "orders").live().ready());
 
-    Poll.done(traces.inRoot(() -> durable(eu, "orders").publish("tea")));
-    Poll.done(stored.replay(Start.beginning()).forEach(message -> see.accept("replay")));
+    Wait.value(traces.inRoot(() -> durable(eu, "orders").publish("tea")));
+    Wait.value(stored.replay(Start.beginning()).forEach(message -> see.accept("replay")));
     stored.replay(Start.beginning()).subscribe(each(message -> see.accept("replayed stream")));
 
-    Poll.until("all consumers have the event", () -> spans.size() == 13);
+    Wait.until("all consumers have the event", () -> spans.size() == 13);
     assertThat(new TreeMap<>(spans))
         .allSatisfy(
             (kind, span) ->
@@ -116,9 +116,9 @@ class ObservedEventsTest {
             });
     topic.deadLetters("billing").start(message -> letter.complete(Traces.currentSpanId()));
 
-    Poll.done(traces.inRoot(() -> durable(eu, "failing").publish("tea")));
+    Wait.value(traces.inRoot(() -> durable(eu, "failing").publish("tea")));
 
-    assertThat(traces.pathTo(Poll.done(letter)))
+    assertThat(traces.pathTo(Wait.value(letter)))
         .containsExactly("root", "publish failing", "process failing.dead");
     assertThat(traces.await("process failing", 2))
         .allSatisfy(
@@ -143,9 +143,9 @@ class ObservedEventsTest {
                 .<AcknowledgeableMessage<String>>flow(Message::value, message -> Meta.none()))
         .runForeach(stored -> stored.first().acknowledge(), buses.system());
 
-    Poll.done(traces.inRoot(() -> durable(eu, "placed").publish("tea")));
+    Wait.value(traces.inRoot(() -> durable(eu, "placed").publish("tea")));
 
-    assertThat(traces.pathTo(Poll.done(invoice)))
+    assertThat(traces.pathTo(Wait.value(invoice)))
         .containsExactly(
             "root", "publish placed", "process placed", "publish invoices", "process invoices");
     assertThat(traces.pathTo(traces.await("settle placed", 1).getFirst().getSpanId()))
@@ -159,9 +159,9 @@ class ObservedEventsTest {
     EventTopic<String> topic = us.topic("forwarded", Codec.utf8());
     topic.subscribe(event -> {});
 
-    Poll.done(topic.publish("outside", meta));
+    Wait.value(topic.publish("outside", meta));
     traces.await("process forwarded", 1);
-    Poll.done(traces.inRoot(() -> topic.publish("inside", meta)));
+    Wait.value(traces.inRoot(() -> topic.publish("inside", meta)));
 
     List<SpanData> handled = traces.await("process forwarded", 2);
     assertThat(handled.getFirst().getTraceId()).isEqualTo(given);
@@ -181,28 +181,28 @@ class ObservedEventsTest {
     ordered.consumer().start(message -> received.add(message.headers()));
     plain.consumer().start(message -> received.add(message.headers()));
 
-    Poll.done(ordered.publish("tea", full));
-    Poll.done(ordered.publish("tea", large));
-    Poll.done(plain.publish("tea"));
+    Wait.value(ordered.publish("tea", full));
+    Wait.value(ordered.publish("tea", large));
+    Wait.value(plain.publish("tea"));
 
-    Poll.until("all events have arrived", () -> received.size() == 3);
+    Wait.until("all events have arrived", () -> received.size() == 3);
     assertThat(received).containsExactlyInAnyOrder(full.headers(), large.headers(), Map.of());
   }
 
   @Test
   void aPostboxEncryptsTheContext() {
     var note = new CompletableFuture<String>();
-    Poll.done(
+    Wait.value(
         eu.postbox("notes", Codec.utf8())
             .receive(message -> note.complete(Traces.currentSpanId()))
             .ready());
 
-    Poll.done(traces.inRoot(() -> us.postbox("notes", Codec.utf8()).send(eu.id(), "tea")));
+    Wait.value(traces.inRoot(() -> us.postbox("notes", Codec.utf8()).send(eu.id(), "tea")));
 
-    assertThat(traces.pathTo(Poll.done(note)))
+    assertThat(traces.pathTo(Wait.value(note)))
         .containsExactly("root", "publish notes.postbox", "process notes.postbox");
     List<Message<Bytes>> stored = new ArrayList<>();
-    Poll.done(
+    Wait.value(
         eu.topic("notes.postbox", Codec.bytes())
             .durable()
             .replay(Start.beginning())

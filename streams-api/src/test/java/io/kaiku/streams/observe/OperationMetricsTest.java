@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.KaikuException;
@@ -14,8 +15,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.observe.BusObserver.Observation;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.Traces;
 import io.opentelemetry.sdk.metrics.data.DoublePointData;
 import io.opentelemetry.sdk.metrics.data.HistogramPointData;
@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The metrics of operations, and what an observer must not change. */
 class OperationMetricsTest {
-  @AutoClose private final MemoryBuses buses = new MemoryBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
   private final Traces traces = new Traces();
 
   @Test
@@ -61,11 +61,11 @@ class OperationMetricsTest {
             },
             buses.system());
 
-    Poll.done(orders.publish("tea"));
+    Wait.value(orders.publish("tea"));
 
-    assertThat(Poll.done(headers)).doesNotContainKey("traceparent");
+    assertThat(Wait.value(headers)).doesNotContainKey("traceparent");
     assertThat(traces.named("publish orders")).isEmpty();
-    Poll.until(
+    Wait.until(
         "the operations are counted",
         () ->
             values(bus, MetricNames.OPERATION)
@@ -91,10 +91,10 @@ class OperationMetricsTest {
         .startAcknowledging(message -> {});
     orders.consumer("failing").timeout(Duration.ofHours(1)).source().take(1).run(buses.system());
 
-    Poll.done(orders.publish("tea"));
+    Wait.value(orders.publish("tea"));
 
     for (String name : List.of("process orders dropping", "process orders failing")) {
-      Poll.until(name, () -> values(bus, MetricNames.OPERATION_ERRORS).getOrDefault(name, 0L) > 0);
+      Wait.until(name, () -> values(bus, MetricNames.OPERATION_ERRORS).getOrDefault(name, 0L) > 0);
     }
   }
 
@@ -103,8 +103,8 @@ class OperationMetricsTest {
     var topic = buses.start("eu", "", traces.observer.withNewTraces(0)).topic("news", Codec.utf8());
     var received = new CompletableFuture<Message<String>>();
     topic.consumer().start(received::complete);
-    Poll.done(topic.publish("tea"));
-    Message<String> message = Poll.done(received);
+    Wait.value(topic.publish("tea"));
+    Message<String> message = Wait.value(received);
 
     assertThat(traces.inRoot(() -> message.inContext(Traces::currentSpanId))).matches("0+");
   }
@@ -148,11 +148,11 @@ class OperationMetricsTest {
     echo.respond(request -> request.value());
     var topic = bus.topic("orders", Codec.utf8());
     var response = new CompletableFuture<String>();
-    topic.subscribe(event -> response.complete(Poll.done(echo.request(event.value()))));
+    topic.subscribe(event -> response.complete(Wait.value(echo.request(event.value()))));
 
-    Poll.done(topic.publish("tea"));
+    Wait.value(topic.publish("tea"));
 
-    assertThat(Poll.done(response)).isEqualTo("tea");
+    assertThat(Wait.value(response)).isEqualTo("tea");
   }
 
   @ParameterizedTest

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
@@ -48,7 +48,7 @@ class OverlayMonitorTest {
     for (String name : List.of("eu-1", "eu-2", "us-1", "ap-1")) {
       Peer peer = start(name, "");
       if (!line.isEmpty()) {
-        Poll.done(peer.connect(line.getLast().addresses().getFirst()));
+        Wait.value(peer.connect(line.getLast().addresses().getFirst()));
       }
       line.add(peer);
     }
@@ -74,7 +74,7 @@ class OverlayMonitorTest {
   void watcherSeesEveryMemberAndNothingIsSentBeforeIt() {
     Queue<Received> sent = subscribeToOverlayTopic(line.get(1));
     subscribeAll();
-    Poll.until("events reach the last peer", () -> publish() && !atLastPeer.isEmpty());
+    Wait.until("events reach the last peer", () -> publish() && !atLastPeer.isEmpty());
     assertThat(sent).isEmpty();
 
     line.getFirst().overlay().watch(latest::set);
@@ -114,7 +114,7 @@ class OverlayMonitorTest {
         .overlay()
         .watchWithReportTimes((overlay, times) -> arrived.add(times.getOrDefault(id(3), 0L)));
 
-    Poll.until(
+    Wait.until(
         "more reports have arrived than were published",
         () -> arrived.size() > 2 + reporters(onTopic).filter(id(3)::equals).count());
   }
@@ -122,15 +122,15 @@ class OverlayMonitorTest {
   @Test
   void watcherOfAnEarlierReleaseFindsTheReportsOnTheTopic() {
     Peer older = start("us-2", "kaiku.streams.overlay = off");
-    Poll.done(older.connect(line.getLast().addresses().getFirst()));
+    Wait.value(older.connect(line.getLast().addresses().getFirst()));
     List<String> members = line.stream().map(peer -> peer.id().toString()).toList();
     line.add(older);
     Queue<Received> onTopic = subscribeToOverlayTopic(older);
 
-    Poll.until(
+    Wait.until(
         "all members publish reports",
         () -> {
-          Poll.done(older.topic("kaiku.overlay").publish(Bytes.fromHex("00")));
+          Wait.value(older.topic("kaiku.overlay").publish(Bytes.fromHex("00")));
           return reporters(onTopic).toList().containsAll(members);
         });
   }
@@ -188,7 +188,7 @@ class OverlayMonitorTest {
     List<String> requested = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       var result = line.getFirst().topic(TOPIC).publishTraced(Bytes.utf8("an order"));
-      requested.add(Poll.done(result).id().hex());
+      requested.add(Wait.value(result).id().hex());
     }
 
     until(
@@ -230,7 +230,7 @@ class OverlayMonitorTest {
   void silentPeerIsDescribedByItsNeighbours() {
     Peer silent = start("us-2", "kaiku.streams.overlay = off");
     line.add(silent);
-    Poll.done(silent.connect(line.get(2).addresses().getFirst()));
+    Wait.value(silent.connect(line.get(2).addresses().getFirst()));
     silent.topic(TOPIC).join();
     line.get(2).topic(TOPIC).join();
     line.getFirst().overlay().watch(latest::set);
@@ -258,12 +258,12 @@ class OverlayMonitorTest {
 
   /** Publishes an event at the first peer. */
   private boolean publish() {
-    Poll.done(line.getFirst().topic(TOPIC).publish(Bytes.utf8("an order")));
+    Wait.value(line.getFirst().topic(TOPIC).publish(Bytes.utf8("an order")));
     return true;
   }
 
   private Overlay until(String description, Predicate<Overlay> condition) {
-    Poll.until(description, () -> latest.get() != null && condition.test(latest.get()));
+    Wait.until(description, () -> latest.get() != null && condition.test(latest.get()));
     return latest.get();
   }
 

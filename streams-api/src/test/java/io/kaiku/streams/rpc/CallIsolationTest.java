@@ -3,12 +3,12 @@ package io.kaiku.streams.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.CallException.Code;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A faulty handler or caller harms only its own calls. */
 class CallIsolationTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @AfterAll
   static void close() {
@@ -71,7 +71,7 @@ class CallIsolationTest {
   }
 
   private static String ask(EventBus client, String name, String request) {
-    return Poll.done(topic(client, name).request(request, LONG_TIMEOUT));
+    return Wait.value(topic(client, name).request(request, LONG_TIMEOUT));
   }
 
   @Test
@@ -81,14 +81,14 @@ class CallIsolationTest {
         Stream.generate(() -> topic(greedy, "first").request("block", LONG_TIMEOUT))
             .limit(4)
             .toList();
-    Poll.until("four handlers block", () -> blocked.get() == 4);
+    Wait.until("four handlers block", () -> blocked.get() == 4);
 
     assertThat(Failures.of(topic(greedy, "first").request("more", LONG_TIMEOUT)))
         .matches(failure -> failure.code() == Code.RESOURCE_EXHAUSTED && !failure.mayHaveRun());
     assertThat(ask(greedy, "second", "other service")).isEqualTo("other service");
     assertThat(ask(BUSES.start("", "", server), "first", "other caller")).isEqualTo("other caller");
     unblock.complete("late");
-    assertThat(stuck.stream().map(Poll::done)).containsOnly("late");
+    assertThat(stuck.stream().map(Wait::value)).containsOnly("late");
   }
 
   @Test
@@ -99,12 +99,12 @@ class CallIsolationTest {
                 () -> topic(client, "first").request("block", LONG_TIMEOUT).toCompletableFuture())
             .limit(11)
             .toList();
-    Poll.until(
+    Wait.until(
         "one is refused and two run",
         () -> calls.stream().anyMatch(CompletableFuture::isDone) && blocked.get() == 2);
 
     unblock.complete("late");
-    assertThat(calls.stream().map(call -> Poll.done(call.exceptionally(Throwable::getMessage))))
+    assertThat(calls.stream().map(call -> Wait.value(call.exceptionally(Throwable::getMessage))))
         .filteredOn(result -> !result.equals("late"))
         .singleElement()
         .asString()
@@ -119,10 +119,10 @@ class CallIsolationTest {
     assertThat(ask(BUSES.start("", "", small), "third", "first")).isEqualTo("first");
     EventBus other = BUSES.start("", "", small);
     // The first call's thread may still be finishing.
-    Poll.until(
+    Wait.until(
         "the other caller is served",
         () ->
-            Poll.done(
+            Wait.value(
                 topic(other, "third")
                     .request("", LONG_TIMEOUT)
                     .handle((reply, failure) -> failure == null)));
@@ -144,7 +144,7 @@ class CallIsolationTest {
     assertThat(Stream.of("a", "b").map(request -> ask(client, "third", request)))
         .containsOnly("null");
     server.peer().disconnect(client.peer().id());
-    Poll.done(server.stop());
+    Wait.value(server.stop());
     assertThat(cancellations).hasValue(0);
   }
 
@@ -165,7 +165,7 @@ class CallIsolationTest {
     }
     unblock.complete("");
 
-    Poll.until("all callbacks block", () -> callbacks.get() == 10);
+    Wait.until("all callbacks block", () -> callbacks.get() == 10);
     assertThat(ask(client, "first", "next")).isEqualTo("next");
     never.complete(null);
   }
@@ -182,7 +182,7 @@ class CallIsolationTest {
     assertThat(Failures.of(topic(client, "first").request("large", LONG_TIMEOUT)).code())
         .isEqualTo(Code.RESOURCE_EXHAUSTED);
     unblock.complete("late");
-    assertThat(Poll.done(running)).isEqualTo("late");
+    assertThat(Wait.value(running)).isEqualTo("late");
   }
 
   @ParameterizedTest
@@ -196,8 +196,8 @@ class CallIsolationTest {
             .via(client.peer().flow(server.peer().id(), "/kaiku/request/first"))
             .runWith(Sink.ignore(), BUSES.system());
 
-    assertThatThrownBy(() -> Poll.done(garbage)).hasMessageContaining("PROTOCOL_VIOLATION");
+    assertThatThrownBy(() -> Wait.value(garbage)).hasMessageContaining("PROTOCOL_VIOLATION");
     unblock.complete("late");
-    assertThat(Poll.done(running)).isEqualTo("late");
+    assertThat(Wait.value(running)).isEqualTo("late");
   }
 }

@@ -2,13 +2,13 @@ package io.kaiku.streams.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -50,17 +50,17 @@ class DistantCallsTest {
         EventBus caller = start("")) {
       var link = new AtomicReference<>(CompletableFuture.completedFuture(true));
       var sent = new KamonCounters(caller.peer().id());
-      Poll.done(caller.peer().connect(delayed(server, link::get)));
+      Wait.value(caller.peer().connect(delayed(server, link::get)));
       link.set(new CompletableFuture<>());
       topic(server).respond(Request::value);
 
       CompletableFuture<String> call =
           topic(caller).request("late", Duration.ofMinutes(1)).toCompletableFuture();
-      Poll.until(
+      Wait.until(
           "the caller asks again", () -> call.isDone() || sent.since("call.lookup_repeated") > 0);
       link.get().complete(true);
 
-      assertThat(Poll.done(call)).isEqualTo("late");
+      assertThat(Wait.value(call)).isEqualTo("late");
     }
   }
 
@@ -92,12 +92,12 @@ class DistantCallsTest {
                 turns.acquire();
                 return request.value();
               });
-      Poll.done(
+      Wait.value(
           caller.peer().connect(delayed(server, () -> CompletableFuture.completedStage(true))));
       RequestTopic<String, String> topic = topic(caller);
-      Poll.done(topic.ready());
+      Wait.value(topic.ready());
       var environment = PeerAccess.servicesOf(caller.peer()).environment();
-      Poll.done(
+      Wait.value(
           environment
               .peer()
               .swarm()
@@ -110,12 +110,12 @@ class DistantCallsTest {
       List<String> requests = IntStream.range(0, CALLS).mapToObj(String::valueOf).toList();
       List<CompletionStage<String>> calls =
           requests.stream().map(each -> topic.request(each, Duration.ofMinutes(1))).toList();
-      Poll.until("all handlers block", () -> turns.getQueueLength() == PERMITS);
+      Wait.until("all handlers block", () -> turns.getQueueLength() == PERMITS);
       turns.release();
-      Poll.until("enough calls are refused", () -> served.since("call.refused.busy") >= minRefused);
+      Wait.until("enough calls are refused", () -> served.since("call.refused.busy") >= minRefused);
       turns.release(CALLS - 1);
 
-      assertThat(calls.stream().map(Poll::done)).containsExactlyElementsOf(requests);
+      assertThat(calls.stream().map(Wait::value)).containsExactlyElementsOf(requests);
       return sent.since("call.multiplexed");
     }
   }
@@ -138,7 +138,7 @@ class DistantCallsTest {
     int port = server.peer().addresses().getFirst().port(Protocol.TCP).orElseThrow();
     Tcp tcp = Tcp.get(SYSTEM);
     Tcp.ServerBinding proxy =
-        Poll.done(
+        Wait.value(
             tcp.bind("127.0.0.1", 0)
                 .to(
                     Sink.foreach(

@@ -2,9 +2,9 @@ package io.kaiku.streams.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.testing.Poll;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -13,7 +13,7 @@ final class Failures {
   private Failures() {}
 
   static CallException of(CompletionStage<?> stage) {
-    Throwable failure = Poll.done(stage.handle((value, cause) -> cause));
+    Throwable failure = Wait.value(stage.handle((value, cause) -> cause));
     assertThat(failure).as("the failure").isNotNull();
     return (CallException) ApiFutures.cause(failure);
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.StringValue;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.CallException.Code;
@@ -11,8 +12,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -32,7 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RequestTopicTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @AfterAll
   static void close() {
@@ -63,7 +63,7 @@ class RequestTopicTest {
   }
 
   private String ask() {
-    return Poll.done(prices(client).request("?", LONG_TIMEOUT));
+    return Wait.value(prices(client).request("?", LONG_TIMEOUT));
   }
 
   @Test
@@ -82,7 +82,7 @@ class RequestTopicTest {
 
     assertThat(
             Stream.of(acme.withHeader("Trace", "1"), acme, LONG_TIMEOUT)
-                .map(options -> Poll.done(prices(client).request("sku", options))))
+                .map(options -> Wait.value(prices(client).request("sku", options))))
         .containsExactly(
             "sku " + client.id() + " acme 1 true",
             "sku " + client.id() + " acme - true",
@@ -109,7 +109,7 @@ class RequestTopicTest {
 
     EventBus distant = BUSES.start("eu", "kaiku.peers.target-degree = 1", server);
     respondWithId(distant);
-    assertThat(Poll.done(prices(client).ready())).containsExactly(distant.id());
+    assertThat(Wait.value(prices(client).ready())).containsExactly(distant.id());
     assertThat(ask()).isEqualTo(distant.id());
   }
 
@@ -119,7 +119,7 @@ class RequestTopicTest {
     EventBus remote = BUSES.start("us", "", client);
     List<Registration> near = List.of(respondWithId(server), respondWithId(second));
     respondWithId(remote);
-    Poll.done(prices(client).ready(3, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(3, Duration.ofMinutes(1)));
 
     assertThat(
             Stream.generate(this::ask)
@@ -140,9 +140,9 @@ class RequestTopicTest {
             request -> {
               throw new CallException(Code.NOT_FOUND, "none");
             });
-    Poll.done(prices(client).ready(3, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(3, Duration.ofMinutes(1)));
 
-    Replies<String> replies = Poll.done(prices(client).requestAll("?", LONG_TIMEOUT));
+    Replies<String> replies = Wait.value(prices(client).requestAll("?", LONG_TIMEOUT));
 
     assertThat(replies.values())
         .isEqualTo(Map.of(server.id(), server.id(), client.id(), client.id()));
@@ -197,13 +197,13 @@ class RequestTopicTest {
 
     CompletableFuture<String> abandoned =
         prices(client).request("?", LONG_TIMEOUT).toCompletableFuture();
-    Poll.until("the responder runs", () -> !running.isEmpty());
+    Wait.until("the responder runs", () -> !running.isEmpty());
     abandoned.cancel(false);
-    assertThat(Poll.done(running.remove())).isTrue();
+    assertThat(Wait.value(running.remove())).isTrue();
 
     assertThat(Failures.of(prices(client).request("?", Duration.ofMillis(50))).code())
         .isEqualTo(Code.DEADLINE_EXCEEDED);
-    running.forEach(Poll::done);
+    running.forEach(Wait::value);
   }
 
   @ParameterizedTest
@@ -219,13 +219,13 @@ class RequestTopicTest {
               server.peer().disconnect(client.peer().id());
               return disconnected.get();
             });
-    Poll.done(prices(client).ready(2, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(2, Duration.ofMinutes(1)));
 
     CompletionStage<String> reply =
         prices(client).request("?", LONG_TIMEOUT.withIdempotent(idempotent));
 
     if (idempotent) {
-      assertThat(Poll.done(reply)).isEqualTo(remote.id());
+      assertThat(Wait.value(reply)).isEqualTo(remote.id());
     } else {
       assertThat(Failures.of(reply))
           .matches(failure -> failure.code() == Code.UNAVAILABLE && failure.mayHaveRun());
@@ -244,18 +244,18 @@ class RequestTopicTest {
               entered.complete(null);
               return finish.get();
             });
-    Poll.done(prices(client).ready(2, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(2, Duration.ofMinutes(1)));
     CompletionStage<String> running = prices(client).request("?", LONG_TIMEOUT);
-    Poll.done(entered);
+    Wait.value(entered);
 
     CompletionStage<?> stopped = server.stop();
 
     assertThat(ask()).isEqualTo(remote.id());
     finish.complete("done");
-    assertThat(Poll.done(running)).isEqualTo("done");
-    Poll.done(stopped);
+    assertThat(Wait.value(running)).isEqualTo("done");
+    Wait.value(stopped);
     assertThatThrownBy(() -> respondWithId(server)).isInstanceOf(KaikuException.Stopped.class);
-    assertThatThrownBy(() -> Poll.done(prices(server).request("?")))
+    assertThatThrownBy(() -> Wait.value(prices(server).request("?")))
         .hasCauseInstanceOf(KaikuException.Stopped.class);
   }
 
@@ -295,11 +295,11 @@ class RequestTopicTest {
     respondWithId(server);
     EventBus listed = BUSES.start("us", "", client);
     respondWithId(listed);
-    Poll.done(prices(client).ready(2, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(2, Duration.ofMinutes(1)));
 
     var restricted = prices(client, ServiceRules.open().withServers(listed.id()));
 
-    assertThat(Poll.done(restricted.request("?", LONG_TIMEOUT))).isEqualTo(listed.id());
+    assertThat(Wait.value(restricted.request("?", LONG_TIMEOUT))).isEqualTo(listed.id());
   }
 
   @Test
@@ -313,9 +313,9 @@ class RequestTopicTest {
     book.put("all", server.id(), unknown.id());
     book.put("empty");
 
-    assertThat(Poll.done(prices(client).request("?", LONG_TIMEOUT.withTarget("backup"))))
+    assertThat(Wait.value(prices(client).request("?", LONG_TIMEOUT.withTarget("backup"))))
         .isEqualTo(unknown.id());
-    assertThat(Poll.done(book.open("all", "/files/1")).peer()).isEqualTo(unknown.peer().id());
+    assertThat(Wait.value(book.open("all", "/files/1")).peer()).isEqualTo(unknown.peer().id());
     assertThat(Failures.of(prices(client).request("?", LONG_TIMEOUT.withTarget("empty"))))
         .isInstanceOf(CallException.NoResponders.class);
     assertThatThrownBy(() -> book.peers("bakup"))
@@ -350,7 +350,7 @@ class RequestTopicTest {
                 .code())
         .isEqualTo(Code.INVALID_ARGUMENT);
     assertThat(
-            Poll.done(
+            Wait.value(
                 client.requests("stock", Codec.utf8(), Codec.utf8()).request("1", LONG_TIMEOUT)))
         .isEqualTo("1");
   }
@@ -364,19 +364,19 @@ class RequestTopicTest {
         .handle("/echo/1", remote -> org.apache.pekko.stream.javadsl.Flow.of(ByteString.class));
 
     ByteString upper =
-        Poll.done(
+        Wait.value(
             Source.single(ByteString.fromString("abc"))
                 .via(client.peer().flow(server.peer().id(), "/upper/1"))
                 .runFold(ByteString.emptyByteString(), ByteString::concat, BUSES.system()));
     assertThat(upper.utf8String()).isEqualTo("ABC");
     assertThat(
-            Poll.done(
+            Wait.value(
                 client
                     .requests("/echo/1", Codec.utf8(), Codec.utf8())
                     .request("abc", LONG_TIMEOUT.withTarget(server.id()))))
         .isEqualTo("abc");
     assertThat(
-            Poll.done(
+            Wait.value(
                 client.requests("/upper/1", Codec.utf8(), Codec.utf8()).request("", LONG_TIMEOUT)))
         .isEmpty();
   }

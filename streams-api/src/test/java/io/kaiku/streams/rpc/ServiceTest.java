@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.StringValue;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.CallException.Code;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +34,7 @@ import org.reactivestreams.FlowAdapters;
 import org.reactivestreams.Publisher;
 
 class ServiceTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @AfterAll
   static void close() {
@@ -149,7 +149,7 @@ class ServiceTest {
         .containsExactly(new Level("anull", 2), new Level("bnull", 2));
     assertThat(stock.first("a")).isOne();
     assertThat(stock.echo(StringValue.of("n"), new byte[3]).getValue()).isEqualTo("n3");
-    assertThat(Poll.done(stock.caller())).isEqualTo(client.id());
+    assertThat(Wait.value(stock.caller())).isEqualTo(client.id());
     assertThat(Failures.of(stock::clear))
         .hasMessageContaining("call of Stock.clear")
         .hasStackTraceContaining("ServiceTest")
@@ -167,7 +167,7 @@ class ServiceTest {
         ServiceRules.open().withCodecs(type -> type.equals(String.class) ? Codec.utf8() : null);
     server.rpc().service(Greeter.class, plainText).serve(String::repeat);
     ServiceDefinition<Greeter> greeter = client.rpc().service(Greeter.class, plainText);
-    assertThat(Poll.done(greeter.ready())).containsExactly(server.id());
+    assertThat(Wait.value(greeter.ready())).containsExactly(server.id());
     Greeter inJson = client.rpc().service(Greeter.class).client(LONG_TIMEOUT);
 
     assertThat(greeter.client(LONG_TIMEOUT).greet("hi", 2)).isEqualTo("hihi");
@@ -180,12 +180,12 @@ class ServiceTest {
   void streamsFlowInBothDirections(boolean local) {
     Stock called = local ? server.rpc().client(Stock.class) : stock;
 
-    assertThat(Poll.done(called.sum(publish(Source.range(1, 1_000))))).isEqualTo(500_500);
-    assertThat(Poll.done(called.sum(publish(Source.empty())))).isZero();
+    assertThat(Wait.value(called.sum(publish(Source.range(1, 1_000))))).isEqualTo(500_500);
+    assertThat(Wait.value(called.sum(publish(Source.empty())))).isZero();
     Flow.Publisher<Level> levels =
         called.check("a", FlowAdapters.toFlowPublisher(publish(Source.range(1, 5_000))));
     assertThat(
-            Poll.done(
+            Wait.value(
                 Source.fromPublisher(FlowAdapters.toPublisher(levels))
                     .map(Level::count)
                     .runWith(Sink.seq(), BUSES.system())))
@@ -215,7 +215,7 @@ class ServiceTest {
     assertThat(Failures.of(sum))
         .hasMessageContaining("CANCELLED")
         .hasMessageContaining("disk full");
-    assertThat(Poll.done(sourceEnded))
+    assertThat(Wait.value(sourceEnded))
         .hasMessageContaining("CANCELLED")
         .as("the failure in the server")
         .isNotNull();
@@ -241,12 +241,12 @@ class ServiceTest {
               @Override
               public void onComplete() {}
             });
-    Poll.until("the stream runs", () -> produced.get() > 0);
+    Wait.until("the stream runs", () -> produced.get() > 0);
 
     IntStream.range(0, 200).forEach(i -> assertThat(stock.first("a")).isOne());
     assertThat(produced.get()).isLessThan(100);
-    Poll.done(subscription).cancel();
-    Poll.done(sourceEnded);
+    Wait.value(subscription).cancel();
+    Wait.value(sourceEnded);
   }
 
   @RpcService(name = "Stock")
@@ -304,7 +304,7 @@ class ServiceTest {
               @Override
               public void clear(boolean dryRun) {}
             });
-    Poll.done(client.rpc().service(NewerStock.class).ready(2, Duration.ofMinutes(1)));
+    Wait.value(client.rpc().service(NewerStock.class).ready(2, Duration.ofMinutes(1)));
     assertThat(newer.audit()).isEqualTo("audited");
   }
 

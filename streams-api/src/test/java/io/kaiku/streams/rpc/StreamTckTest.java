@@ -1,12 +1,12 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.testing.TckEnvironment;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.Objects;
@@ -29,7 +29,7 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 /** The publishers and the subscriber that RPC gives to an application, over real calls. */
 class StreamTckTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
 
   @AfterAll
   static void close() {
@@ -135,7 +135,7 @@ class StreamTckTest {
       if (OPEN.size() > 32) {
         OPEN.remove().cancel(false);
       }
-      return Poll.done(received);
+      return Wait.value(received);
     }
   }
 
@@ -150,7 +150,7 @@ class StreamTckTest {
     public Flow.Subscriber<Integer> createFlowSubscriber() {
       var subscriber = new CompletableFuture<Flow.Subscriber<? super Integer>>();
       var unused = RequestVerification.receive(subscriber::complete);
-      return (Flow.Subscriber<Integer>) Poll.done(subscriber);
+      return (Flow.Subscriber<Integer>) Wait.value(subscriber);
     }
 
     @Override

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Int64Value;
 import com.google.protobuf.StringValue;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.MemoryBuses;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
@@ -33,7 +33,7 @@ import org.reactivestreams.FlowAdapters;
 /** Peers that declare different types under one name. */
 @ResourceLock(CapturedLog.LOCK)
 class TypeDisagreementTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final TestBuses BUSES = new TestBuses();
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final CallOptions OPTIONS = CallOptions.defaults().withTimeout(TIMEOUT);
 
@@ -133,7 +133,7 @@ class TypeDisagreementTest {
 
   private <S> S client(Class<S> type, int replicas) {
     ServiceDefinition<S> service = caller.rpc().service(type);
-    Poll.done(service.ready(replicas, TIMEOUT));
+    Wait.value(service.ready(replicas, TIMEOUT));
     return service.client(OPTIONS);
   }
 
@@ -198,10 +198,10 @@ class TypeDisagreementTest {
     Bank larger = client(Bank.class, 2);
     Newer newer = client(Newer.class, 2);
 
-    Poll.until(
+    Wait.until(
         "both replicas respond",
         () -> repeat(() -> larger.find("a").balance()).containsAll(List.of(1L, 2L)));
-    Poll.until(
+    Wait.until(
         "both replicas respond",
         () -> repeat(() -> newer.find("a").balance()).containsAll(List.of(1L, 2L)));
     assertThat(log.lines()).noneMatch(line -> line.contains("AccountService declare"));
@@ -223,8 +223,8 @@ class TypeDisagreementTest {
     bank.requests(name, Codec.utf8(), own).respond(request -> value);
     other.requests(name, Codec.utf8(), foreign).respond(request -> wrong);
     RequestTopic<String, A> topic = caller.requests(name, Codec.utf8(), own);
-    Poll.done(topic.ready(2, TIMEOUT));
-    assertThat(repeat(() -> Poll.done(topic.request("a", OPTIONS)))).as(name).containsOnly(value);
+    Wait.value(topic.ready(2, TIMEOUT));
+    assertThat(repeat(() -> Wait.value(topic.request("a", OPTIONS)))).as(name).containsOnly(value);
   }
 
   interface Before {
@@ -274,11 +274,11 @@ class TypeDisagreementTest {
     other.requests("theirs", Codec.bytes(), Codec.bytes()).respond(request -> login);
     bank.requests("ours", json, json).respond(Request::value);
 
-    Poll.done(
+    Wait.value(
         caller
             .requests("theirs", json, json)
             .request(new Account("a", 1), OPTIONS.withTarget(other.id())));
-    Poll.done(
+    Wait.value(
         caller
             .requests("ours", Codec.bytes(), Codec.bytes())
             .request(login, OPTIONS.withTarget(bank.id())));
@@ -289,9 +289,9 @@ class TypeDisagreementTest {
   @Test
   void subscribersReportAPublisherWithOtherTypes() {
     bank.topic("accounts", Codec.json(Account.class)).subscribe(event -> {});
-    Poll.done(bank.topic("accounts", Codec.json(Login.class)).publish(new Login("a", "b")));
+    Wait.value(bank.topic("accounts", Codec.json(Login.class)).publish(new Login("a", "b")));
     other.topic("states", kryo(Before.State.class)).subscribe(event -> {});
-    Poll.done(other.topic("states", kryo(After.State.class)).publish(After.State.OPEN));
+    Wait.value(other.topic("states", kryo(After.State.class)).publish(After.State.OPEN));
 
     log.awaitLine("topic accounts", "[balance]", "[email]");
     log.awaitLine("topic states", "enum constants");

@@ -131,7 +131,7 @@ public abstract class ConsumerContract {
   protected void stopConsumer() {
     released.complete(null);
     if (consumer != null) {
-      Poll.done(consumer.stop());
+      Wait.value(consumer.stop());
     }
   }
 
@@ -151,7 +151,7 @@ public abstract class ConsumerContract {
     numbers.stream()
         .map(number -> send(keyOf.apply(number), NUMBERS.encode(number)))
         .toList()
-        .forEach(Poll::done);
+        .forEach(Wait::value);
   }
 
   /** Starts a consumer that records the events of each successful call. */
@@ -162,7 +162,7 @@ public abstract class ConsumerContract {
               handler.on(messages);
               handled.addAll(messages.stream().map(Message::value).toList());
             });
-    Poll.done(consumer.ready());
+    Wait.value(consumer.ready());
   }
 
   protected final void start(MessageHandler<Integer> handler) {
@@ -185,11 +185,11 @@ public abstract class ConsumerContract {
   protected final void startBlocked() {
     start(this::blockFirst);
     publish("a", 1);
-    Poll.done(blocked);
+    Wait.value(blocked);
   }
 
   protected final void awaitHandled(int count) {
-    Poll.until(count + " events are handled", () -> handled.size() >= count);
+    Wait.until(count + " events are handled", () -> handled.size() >= count);
   }
 
   protected final void assertHandled(Integer... numbers) {
@@ -255,7 +255,7 @@ public abstract class ConsumerContract {
 
     publish(numbers(1, 120), number -> "k" + number);
 
-    Poll.until("all handlers are busy", () -> calls.get() >= expected);
+    Wait.until("all handlers are busy", () -> calls.get() >= expected);
     awaitCounts(0, expected, 120 - expected);
     assertThat(calls).hasValue(expected);
   }
@@ -280,10 +280,10 @@ public abstract class ConsumerContract {
     startBlocked();
 
     for (int number = 2; number < policies.maxBytes / LARGE_BYTES + 8; number++) {
-      Poll.done(send("a", payload(number, LARGE_BYTES)));
+      Wait.value(send("a", payload(number, LARGE_BYTES)));
     }
 
-    Poll.until("the consumer has read ahead", () -> heldBytes() >= policies.maxBytes / 3);
+    Wait.until("the consumer has read ahead", () -> heldBytes() >= policies.maxBytes / 3);
     assertHoldsAtMost(policies.maxBytes);
   }
 
@@ -348,7 +348,7 @@ public abstract class ConsumerContract {
       awaitHandled(1_000);
       assertThat(handled.stream().sorted().toList()).isEqualTo(numbers(2_001, 3_000));
     }
-    Poll.done(consumer.stop());
+    Wait.value(consumer.stop());
     assertAttempts(1);
   }
 
@@ -378,7 +378,7 @@ public abstract class ConsumerContract {
           assertThat(messages).noneMatch(message -> message.value() == 13);
         });
     publish("a", 1);
-    Poll.done(blocked);
+    Wait.value(blocked);
     publish(numbers(2, 30), number -> "a");
     awaitCounts(0, 1, 29);
 
@@ -398,7 +398,7 @@ public abstract class ConsumerContract {
 
     assertThat(stopped.isDone()).isEqualTo(policies.closing == Closing.CANCELS);
     released.complete(null);
-    Poll.done(stopped);
+    Wait.value(stopped);
     awaitHandled(1);
     assertThat(handled).isEqualTo(numbers(1, policies.closing == Closing.DRAINS ? 3 : 1));
     if (policies.closing == Closing.LEAVES_TO_SUCCESSOR) {
@@ -414,7 +414,7 @@ public abstract class ConsumerContract {
     publish("a", 1);
 
     assertHandled(1);
-    Poll.done(consumer.ended());
+    Wait.value(consumer.ended());
     if (policies.closing == Closing.LEAVES_TO_SUCCESSOR) {
       start(message -> {});
       publish("a", 2);

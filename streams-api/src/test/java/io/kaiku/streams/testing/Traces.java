@@ -1,5 +1,6 @@
 package io.kaiku.streams.testing;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.observe.OpenTelemetryObserver;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.context.Scope;
@@ -52,13 +53,13 @@ public final class Traces {
 
   /** Waits until a number of spans with a name have ended. */
   public List<SpanData> await(String name, int count) {
-    Poll.until(count + " spans " + name + " have ended", () -> named(name).size() >= count);
+    Wait.until(count + " spans " + name + " have ended", () -> named(name).size() >= count);
     return named(name);
   }
 
   /** Waits until a span has ended. */
   public SpanData await(String id) {
-    Poll.until("the span " + id + " has ended", () -> !withId(id).isEmpty());
+    Wait.until("the span " + id + " has ended", () -> !withId(id).isEmpty());
     return withId(id).getFirst();
   }
 

@@ -3,9 +3,9 @@ package io.kaiku.streams.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Poll;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -20,11 +20,11 @@ class LargeEventsTest {
   private static void assertCarriesALargeEvent(Topic from, Topic to) {
     ManualSubscriber collector = ManualSubscriber.eager();
     to.subscribe(Buffer.spilling(), collector);
-    Poll.done(from.ready(1, Duration.ofMinutes(1)));
+    Wait.value(from.ready(1, Duration.ofMinutes(1)));
 
-    Poll.done(from.publish(Bytes.wrap(new byte[SIZE])));
+    Wait.value(from.publish(Bytes.wrap(new byte[SIZE])));
 
-    Poll.until("the event is delivered", () -> !collector.events().isEmpty());
+    Wait.until("the event is delivered", () -> !collector.events().isEmpty());
     assertThat(((TopicMessage) collector.events().getFirst()).data().size()).isEqualTo(SIZE);
   }
 
@@ -38,10 +38,10 @@ class LargeEventsTest {
   void withMaxBytesWidensLinksThatAreAlreadyOpen() {
     try (Peer publisher = start("");
         Peer subscriber = start("")) {
-      Poll.done(subscriber.connect(publisher.addresses().getFirst()));
+      Wait.value(subscriber.connect(publisher.addresses().getFirst()));
       subscriber.topic("small").join();
-      Poll.done(publisher.topic("small").ready(1, Duration.ofMinutes(1)));
-      Poll.done(publisher.topic("small").publish(Bytes.utf8("opens the link")));
+      Wait.value(publisher.topic("small").ready(1, Duration.ofMinutes(1)));
+      Wait.value(publisher.topic("small").publish(Bytes.utf8("opens the link")));
       TopicRules large = TopicRules.signed().withMaxBytes(SIZE);
 
       assertCarriesALargeEvent(publisher.topic("t", large), subscriber.topic("t", large));
@@ -52,7 +52,7 @@ class LargeEventsTest {
   void maxDataBytesInTheConfigurationIsSufficient() {
     try (Peer publisher = start("kaiku.gossipsub.topic.max-data-bytes = 3MiB");
         Peer subscriber = start("kaiku.streams.topics.t.max-data-bytes = 3MiB")) {
-      Poll.done(subscriber.connect(publisher.addresses().getFirst()));
+      Wait.value(subscriber.connect(publisher.addresses().getFirst()));
 
       assertCarriesALargeEvent(publisher.topic("t"), subscriber.topic("t"));
     }

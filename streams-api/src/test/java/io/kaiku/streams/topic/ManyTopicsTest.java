@@ -3,11 +3,11 @@ package io.kaiku.streams.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.hostile.harness.KamonCounters;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -33,16 +33,16 @@ class ManyTopicsTest {
     Queue<Received> received = new ConcurrentLinkedQueue<>();
     try (Peer publisher = start("");
         Peer subscriber = start("")) {
-      Poll.done(subscriber.connect(publisher.addresses().getFirst()));
+      Wait.value(subscriber.connect(publisher.addresses().getFirst()));
       KamonCounters counters = new KamonCounters(subscriber.id());
       long startNanos = System.nanoTime();
       for (int i = 0; i < MANY; i++) {
         subscriber.topic(name(i)).subscribe(Buffer.spilling(), new QueueingSubscriber<>(received));
       }
       for (int i = 0; i < MANY; i++) {
-        Poll.done(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));
+        Wait.value(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));
       }
-      Poll.until("all events arrive", () -> received.size() == MANY);
+      Wait.until("all events arrive", () -> received.size() == MANY);
       // An RPC holds 100 subscriptions, and a timer sends a partly filled one every 100 ms.
       long timerFlushes = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) / 100;
       assertThat(counters.since("out.send.Rpc")).isBetween(100L, 500 + timerFlushes);

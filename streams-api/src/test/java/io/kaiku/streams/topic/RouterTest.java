@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -42,11 +43,11 @@ class RouterTest {
         Peer.builder()
             .system(system)
             .dataCentre(dataCentre)
-            .config(Poll.ACKNOWLEDGEMENTS + "kaiku.peers.target-degree = 1\n" + settings)
+            .config(TestBuses.ACKNOWLEDGEMENTS + "kaiku.peers.target-degree = 1\n" + settings)
             .listen("127.0.0.1:0")
             .startBlocking();
     peers.add(peer);
-    Stream.of(neighbours).forEach(other -> Poll.done(peer.connect(other.addresses().getFirst())));
+    Stream.of(neighbours).forEach(other -> Wait.value(peer.connect(other.addresses().getFirst())));
     return peer;
   }
 
@@ -57,7 +58,7 @@ class RouterTest {
   }
 
   private static Topic ready(Peer peer, int others) {
-    Poll.done(peer.topic("t").ready(others, Duration.ofMinutes(1)));
+    Wait.value(peer.topic("t").ready(others, Duration.ofMinutes(1)));
     return peer.topic("t");
   }
 
@@ -68,14 +69,14 @@ class RouterTest {
     Peer ap = start("ap", "", us);
     peers.forEach(peer -> subscribe(peer.topic("t")));
     ready(us, 2);
-    Poll.until("eu knows the data centre of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
+    Wait.until("eu knows the data centre of ap", () -> eu.dataCentre(ap.id()).equals("ap"));
 
-    Poll.until(
+    Wait.until(
         "ap acknowledges in time",
         () -> {
-          Handed result = Poll.done(ready(eu, 1).publish(HELLO));
+          Handed result = Wait.value(ready(eu, 1).publish(HELLO));
           return result.received().equals(List.of(us.id()))
-              && Poll.done(eu.dataCentres(result)).equals(Set.of("us", "ap"));
+              && Wait.value(eu.dataCentres(result)).equals(Set.of("us", "ap"));
         });
   }
 
@@ -85,9 +86,9 @@ class RouterTest {
     var subscriber =
         Stream.generate(() -> subscribe(start("us", "", hub).topic("t"))).limit(6).toList();
 
-    Poll.done(ready(hub, 6).publish(HELLO));
+    Wait.value(ready(hub, 6).publish(HELLO));
 
-    subscriber.forEach(one -> Poll.until("the message has arrived", () -> !one.texts().isEmpty()));
+    subscriber.forEach(one -> Wait.until("the message has arrived", () -> !one.texts().isEmpty()));
   }
 
   @Test
@@ -96,9 +97,9 @@ class RouterTest {
     ManualSubscriber subscriber = subscribe(start("", "", one).topic("t"));
     List<String> texts = IntStream.range(0, 300).mapToObj(Integer::toString).toList();
 
-    assertThat(Poll.done(ready(one, 1).publishAll(texts.stream().map(Bytes::utf8).toList())))
+    assertThat(Wait.value(ready(one, 1).publishAll(texts.stream().map(Bytes::utf8).toList())))
         .hasSize(300);
-    Poll.until("all messages have arrived", () -> subscriber.texts().equals(texts));
+    Wait.until("all messages have arrived", () -> subscriber.texts().equals(texts));
   }
 
   @Test
@@ -112,8 +113,8 @@ class RouterTest {
     ManualSubscriber subscriber =
         subscribe(start("", closed, one).topic("t", TopicRules.hopByHop()));
 
-    Poll.done(ready(one, 1).publishAll(List.of(HELLO, HELLO)));
-    Poll.until("both messages have arrived", () -> subscriber.texts().size() == 2);
+    Wait.value(ready(one, 1).publishAll(List.of(HELLO, HELLO)));
+    Wait.until("both messages have arrived", () -> subscriber.texts().size() == 2);
     assertThat(((TopicMessage) subscriber.events().getFirst()).author()).contains(one.id());
     assertThat(one.topic("t").signaturePolicy()).isEqualTo("hop-by-hop");
     assertThatThrownBy(() -> start("", profile)).hasMessageContaining("network-key-file");
@@ -138,7 +139,7 @@ class RouterTest {
 
     one.router().rate(other.id(), -5);
 
-    Poll.until("the peer has left the mesh", () -> topic.peers().mesh().isEmpty());
+    Wait.until("the peer has left the mesh", () -> topic.peers().mesh().isEmpty());
     assertThat(one.router().scores().get(other.id()).application()).isEqualTo(-5);
   }
 
@@ -149,8 +150,8 @@ class RouterTest {
     Peer other = start("", "kaiku.gossipsub.direct = [\"" + one.addresses().getFirst() + "\"]");
     subscribe(other.topic("t"));
 
-    Poll.done(ready(other, 1).publish(HELLO));
-    Poll.until("the message has arrived", () -> !subscriber.texts().isEmpty());
+    Wait.value(ready(other, 1).publish(HELLO));
+    Wait.until("the message has arrived", () -> !subscriber.texts().isEmpty());
     assertThat(other.topic("t").peers().mesh()).isEmpty();
   }
 
@@ -168,11 +169,11 @@ class RouterTest {
 
     assertThat(local.send(whole.id(), part)).isFalse();
     assertThat(local.send(partial.id(), part)).isTrue();
-    assertThat(Poll.done(received)).isEqualTo(part);
-    Handed result = Poll.done(topic.publish(HELLO));
+    assertThat(Wait.value(received)).isEqualTo(part);
+    Handed result = Wait.value(topic.publish(HELLO));
     assertThat(Stream.concat(result.received().stream(), result.sent().stream()))
         .containsExactly(whole.id());
     remote.close();
-    Poll.until("the peer has stopped exchanging parts", () -> local.peers().isEmpty());
+    Wait.until("the peer has stopped exchanging parts", () -> local.peers().isEmpty());
   }
 }

@@ -2,9 +2,9 @@ package io.kaiku.streams.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Poll;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -34,7 +34,7 @@ class TopicLifecycleTest {
   private static void subscribeAndClose(Topic topic) {
     Subscription subscription = topic.subscribe(BUFFER, ManualSubscriber.eager());
     subscription.close();
-    Poll.done(subscription.ended());
+    Wait.value(subscription.ended());
   }
 
   private void cycleTopicsWithRules(int count) {
@@ -49,7 +49,7 @@ class TopicLifecycleTest {
     for (int i = 0; i < 200; i++) {
       subscribeAndClose(peer.topic("reply." + i));
     }
-    Poll.until("only the joined topic is left", () -> peer.topics().size() == 1);
+    Wait.until("only the joined topic is left", () -> peer.topics().size() == 1);
     assertThat(peer.topics()).extracting(Topic::name).containsExactly("joined");
 
     joined.close();
@@ -60,7 +60,7 @@ class TopicLifecycleTest {
   @Test
   void listsOnlyTheMostRecentPublishOnlyTopics() {
     for (int i = 0; i < 50; i++) {
-      Poll.done(peer.topic("reply." + i).publish(Bytes.EMPTY));
+      Wait.value(peer.topic("reply." + i).publish(Bytes.EMPTY));
     }
 
     assertThat(peer.topics()).hasSize(MAX_TOPICS).extracting(Topic::name).contains("reply.49");
@@ -70,14 +70,14 @@ class TopicLifecycleTest {
   void rulesOfClosedTopicsDoNotCountTowardsTheTopicLimit() {
     cycleTopicsWithRules(10 * MAX_TOPICS);
 
-    Poll.until("old rules are released", () -> peer.topics().size() == MAX_TOPICS);
+    Wait.until("old rules are released", () -> peer.topics().size() == MAX_TOPICS);
   }
 
   @Test
   void rulesOutliveTheirSubscriptionsAndAnyNumberOfPlainTopics() {
     subscribeAndClose(peer.topic("t", TopicRules.unsigned()));
     for (int i = 0; i < 10 * MAX_TOPICS; i++) {
-      Poll.done(peer.topic("plain." + i).publish(Bytes.EMPTY));
+      Wait.value(peer.topic("plain." + i).publish(Bytes.EMPTY));
     }
 
     assertThat(peer.topic("t").signaturePolicy()).isEqualTo("strict-no-sign");
@@ -91,9 +91,9 @@ class TopicLifecycleTest {
 
     ManualSubscriber collector = ManualSubscriber.eager();
     topic.subscribe(BUFFER, collector);
-    Poll.done(topic.publish(Bytes.utf8("x")));
+    Wait.value(topic.publish(Bytes.utf8("x")));
 
-    Poll.until("the event is delivered", () -> !collector.events().isEmpty());
+    Wait.until("the event is delivered", () -> !collector.events().isEmpty());
     assertThat(((TopicMessage) collector.events().getFirst()).author()).isEmpty();
   }
 
@@ -103,7 +103,7 @@ class TopicLifecycleTest {
 
     cycleTopicsWithRules(2 * MAX_TOPICS);
 
-    Poll.until(
+    Wait.until(
         "no layer refers to the rules",
         () -> {
           System.gc();
@@ -123,7 +123,7 @@ class TopicLifecycleTest {
                         CompletableFuture.completedStage(
                             prefix.isEmpty() ? Verdict.IGNORE : Verdict.ACCEPT)));
     var joined = topic.join();
-    Poll.until("the topic is joined", () -> topic.peers().joined());
+    Wait.until("the topic is joined", () -> topic.peers().joined());
     joined.close();
     return new WeakReference<>(prefix);
   }
@@ -154,13 +154,13 @@ class TopicLifecycleTest {
 
     // A local publish would be kept for 10 s, for a first remote subscriber.
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
-      Poll.done(remote.connect(peer.addresses().getFirst()));
-      Poll.done(remote.topic("t").ready(1, Duration.ofMinutes(1)));
-      Poll.done(remote.topic("t").publish(Bytes.utf8("x")));
+      Wait.value(remote.connect(peer.addresses().getFirst()));
+      Wait.value(remote.topic("t").ready(1, Duration.ofMinutes(1)));
+      Wait.value(remote.topic("t").publish(Bytes.utf8("x")));
     }
-    WeakReference<Bytes> id = Poll.done(delivered);
+    WeakReference<Bytes> id = Wait.value(delivered);
 
-    Poll.until(
+    Wait.until(
         "no layer refers to the id",
         () -> {
           System.gc();
@@ -172,14 +172,14 @@ class TopicLifecycleTest {
   void peersOfAnUnusedTopicAreCurrentWithoutAListener() {
     try (Peer subscriber = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
       var joined = subscriber.topic("t").join();
-      Poll.done(peer.connect(subscriber.addresses().getFirst()));
+      Wait.value(peer.connect(subscriber.addresses().getFirst()));
       Topic topic = peer.topic("t");
 
-      Poll.until("the subscriber is listed", () -> !topic.peers().peers().isEmpty());
+      Wait.until("the subscriber is listed", () -> !topic.peers().peers().isEmpty());
       assertThat(topic.peers().peers()).containsExactly(subscriber.id());
 
       joined.close();
-      Poll.until("the subscriber is gone", () -> topic.peers().peers().isEmpty());
+      Wait.until("the subscriber is gone", () -> topic.peers().peers().isEmpty());
     }
   }
 }

@@ -3,10 +3,11 @@ package io.kaiku.streams.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.TestBuses;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -36,8 +37,8 @@ class TopicTest {
     left = peer("left");
     middle = peer("");
     right = peer("right");
-    Poll.done(left.connect(middle.addresses().getFirst()));
-    Poll.done(right.connect(middle.addresses().getFirst()));
+    Wait.value(left.connect(middle.addresses().getFirst()));
+    Wait.value(right.connect(middle.addresses().getFirst()));
   }
 
   @AfterAll
@@ -55,7 +56,7 @@ class TopicTest {
     return Peer.builder()
         .system(system)
         .network(network)
-        .config(Poll.ACKNOWLEDGEMENTS + LINE_TOPOLOGY)
+        .config(TestBuses.ACKNOWLEDGEMENTS + LINE_TOPOLOGY)
         .listen("127.0.0.1:0")
         .startBlocking();
   }
@@ -77,9 +78,9 @@ class TopicTest {
     Topic relay = middle.topic("row");
     BlockingQueue<Received> queue = subscribe(right.topic("row"));
     var membership = relay.join();
-    Poll.until("the mesh has formed", () -> !relay.peers().mesh().isEmpty());
+    Wait.until("the mesh has formed", () -> !relay.peers().mesh().isEmpty());
 
-    Handed result = Poll.done(left.topic("row").publish(Bytes.utf8("hello")));
+    Handed result = Wait.value(left.topic("row").publish(Bytes.utf8("hello")));
     TopicMessage message = next(queue);
 
     assertThat(result.received()).containsExactly(middle.id());
@@ -89,7 +90,7 @@ class TopicTest {
     assertThat(message.data()).isEqualTo(Bytes.utf8("hello"));
     assertThat(relay.peers().joined()).isTrue();
     membership.close();
-    Poll.until("the topic is left", () -> !relay.peers().joined());
+    Wait.until("the topic is left", () -> !relay.peers().joined());
   }
 
   @Test
@@ -107,10 +108,10 @@ class TopicTest {
                             }));
     BlockingQueue<Received> atMiddle = subscribe(middle.topic("validated", rules));
     BlockingQueue<Received> atRight = subscribe(right.topic("validated"));
-    Poll.until("the mesh has formed", () -> !middle.topic("validated").peers().mesh().isEmpty());
+    Wait.until("the mesh has formed", () -> !middle.topic("validated").peers().mesh().isEmpty());
 
     for (String text : new String[] {"bad", "old", "good"}) {
-      Poll.done(left.topic("validated").publish(Bytes.utf8(text)));
+      Wait.value(left.topic("validated").publish(Bytes.utf8(text)));
     }
 
     assertThat(next(atMiddle).data()).isEqualTo(Bytes.utf8("good"));
@@ -126,10 +127,10 @@ class TopicTest {
     BlockingQueue<Received> queue = subscribe(middle.topic("identity", byFirstByte));
     Topic from = left.topic("identity", byFirstByte);
 
-    Poll.done(from.publish(Bytes.utf8("a1")));
+    Wait.value(from.publish(Bytes.utf8("a1")));
     assertThat(from.publish(Bytes.utf8("a2")).toCompletableFuture())
         .failsWithin(60, TimeUnit.SECONDS);
-    Poll.done(from.publish(Bytes.utf8("b")));
+    Wait.value(from.publish(Bytes.utf8("b")));
 
     assertThat(next(queue).data()).isEqualTo(Bytes.utf8("a1"));
     TopicMessage second = next(queue);
@@ -143,10 +144,10 @@ class TopicTest {
     CompletableFuture<Flow.Subscription> upstream = new CompletableFuture<>();
     Subscription subscription =
         left.topic("cancelled").subscribe(BUFFER, new CallbackSubscriber(upstream, received -> {}));
-    Poll.done(upstream).cancel();
+    Wait.value(upstream).cancel();
 
-    Poll.done(subscription.ended());
-    Poll.until("the topic is left", () -> !left.topic("cancelled").peers().joined());
+    Wait.value(subscription.ended());
+    Wait.until("the topic is left", () -> !left.topic("cancelled").peers().joined());
   }
 
   @Test
@@ -162,13 +163,13 @@ class TopicTest {
                     received -> {
                       throw new AssertionError("on purpose");
                     }));
-    Poll.done(upstream).request(1);
-    Poll.done(left.topic("throws").publish(Bytes.utf8("x")));
+    Wait.value(upstream).request(1);
+    Wait.value(left.topic("throws").publish(Bytes.utf8("x")));
 
-    assertThatThrownBy(() -> Poll.done(subscription.ended()))
+    assertThatThrownBy(() -> Wait.value(subscription.ended()))
         .hasRootCauseMessage("on purpose")
         .hasRootCauseInstanceOf(AssertionError.class);
-    Poll.until("the topic is left", () -> !middle.topic("throws").peers().joined());
+    Wait.until("the topic is left", () -> !middle.topic("throws").peers().joined());
   }
 
   /** A subscriber that passes its subscription to the test. */
@@ -203,10 +204,10 @@ class TopicTest {
             .subscribe(BUFFER, new QueueingSubscriber<>(new LinkedBlockingQueue<>()));
     topic.join();
 
-    Poll.until("the peer has subscribed", () -> topic.peers().peers().contains(middle.id()));
+    Wait.until("the peer has subscribed", () -> topic.peers().peers().contains(middle.id()));
     subscription.close();
-    Poll.until("the peer has unsubscribed", () -> topic.peers().peers().isEmpty());
-    Poll.done(subscription.ended());
+    Wait.until("the peer has unsubscribed", () -> topic.peers().peers().isEmpty());
+    Wait.value(subscription.ended());
     assertThat(seen).anyMatch(state -> state.peers().contains(middle.id()));
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.telemetry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -173,7 +174,12 @@ class TelemetryPeersTest {
               .start();
     }
 
-    assertThat(ResultPoll.present(() -> aggregator.problem(roundTrip))).contains("the helper");
+    assertThat(
+            Wait.present(
+                "a later period brings it",
+                Duration.ofMinutes(3),
+                () -> aggregator.problem(roundTrip)))
+        .contains("the helper");
     TelemetryAggregator helping = TelemetryAggregator.start(helper, tasks);
     TelemetryResult measured = awaitResult(aggregator, roundTrip, isAllIn("<= 60000"));
     var unused = awaitResult(aggregator, faulty, isAllIn(TelemetryTask.UNKNOWN));
@@ -253,7 +259,9 @@ class TelemetryPeersTest {
   private static TelemetryResult awaitResult(
       TelemetryAggregator aggregator, TelemetryTask task, Predicate<TelemetryResult> condition)
       throws Exception {
-    return ResultPoll.present(
+    return Wait.present(
+        "a later period brings it",
+        Duration.ofMinutes(3),
         () -> aggregator.results(task).stream().filter(condition).findFirst());
   }
 

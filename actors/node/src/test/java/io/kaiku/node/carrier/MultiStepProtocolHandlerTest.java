@@ -2,6 +2,7 @@ package io.kaiku.node.carrier;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
@@ -10,7 +11,6 @@ import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.StateMachineAdapter;
-import io.kaiku.node.testing.Eventually;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
 import io.kaiku.node.testing.StubConnection;
@@ -87,7 +87,7 @@ class MultiStepProtocolHandlerTest {
 
     assertThat(stream.ended().code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(connection.inbound(ID).ended()).isNull();
-    new Eventually(KIT.system()).holds(() -> assertThat(swarm.tools.count("malformed")).isOne());
+    Wait.untilAsserted(() -> assertThat(swarm.tools.count("malformed")).isOne());
   }
 
   @Test

@@ -2,42 +2,28 @@ package io.kaiku.node.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
+import ch.qos.logback.classic.Level;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.AnchoredClock;
 import io.kaiku.node.testing.Keys;
 import java.util.concurrent.atomic.AtomicLong;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
 @Isolated
 class RateLimitedLogTest {
+  private static final String LOGGER = "io.kaiku.test.remote";
 
   private static final PeerId ALICE = Keys.of(1).peerId();
   private static final PeerId BOB = Keys.of(2).peerId();
 
   private final AtomicLong nanos = new AtomicLong();
-  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku.test.remote");
-  private final ListAppender<ILoggingEvent> lines = new ListAppender<>();
-  private final RateLimitedLog log = new RateLimitedLog(logger, new AnchoredClock(0, nanos::get));
-
-  @BeforeEach
-  void listen() {
-    logger.setAdditive(false);
-    logger.setLevel(ch.qos.logback.classic.Level.INFO);
-    lines.start();
-    logger.addAppender(lines);
-  }
-
-  @AfterEach
-  void silence() {
-    logger.detachAppender(lines);
-  }
+  @AutoClose private final CapturedLog lines = new CapturedLog(Level.INFO, LOGGER);
+  private final RateLimitedLog log =
+      new RateLimitedLog(LoggerFactory.getLogger(LOGGER), new AnchoredClock(0, nanos::get));
 
   @Test
   void writesOneLinePerEventAndPeerAndCountsTheSuppressed() {
@@ -46,13 +32,13 @@ class RateLimitedLogTest {
     }
     log.note("link.malformed", BOB, () -> "nonsense");
     log.note("other", ALICE, () -> "nonsense");
-    assertThat(lines.list).hasSize(3);
+    assertThat(lines.events()).hasSize(3);
 
     nanos.addAndGet(60_000_000_000L);
     log.note("link.malformed", ALICE, () -> "again");
 
-    assertThat(lines.list).hasSize(4);
-    assertThat(lines.list.getLast().getFormattedMessage())
+    assertThat(lines.events()).hasSize(4);
+    assertThat(lines.events().getLast().getFormattedMessage())
         .isEqualTo(ALICE + ": again (and 9 more like this)");
   }
 
@@ -64,14 +50,14 @@ class RateLimitedLogTest {
       log.note("gate.refused", ALICE, () -> "attempt " + attempt);
     }
     log.summarise();
-    assertThat(lines.list).hasSize(1);
+    assertThat(lines.events()).hasSize(1);
 
     nanos.addAndGet(60_000_000_000L);
     log.summarise();
     log.summarise();
 
-    assertThat(lines.list).hasSize(2);
-    assertThat(lines.list.getLast().getFormattedMessage())
+    assertThat(lines.events()).hasSize(2);
+    assertThat(lines.events().getLast().getFormattedMessage())
         .isEqualTo(ALICE + ": attempt 1234 (and 1232 more like this)");
   }
 
@@ -81,7 +67,7 @@ class RateLimitedLogTest {
       log.note("link.malformed", Keys.of(i).peerId(), () -> "nonsense");
     }
 
-    assertThat(lines.list).hasSize(200);
+    assertThat(lines.events()).hasSize(200);
   }
 
   @Test
@@ -92,7 +78,7 @@ class RateLimitedLogTest {
 
     log.warn("gossipsub.slow_peer", BOB, () -> "events dropped");
 
-    assertThat(lines.list.getLast().getFormattedMessage()).isEqualTo(BOB + ": events dropped");
+    assertThat(lines.events().getLast().getFormattedMessage()).isEqualTo(BOB + ": events dropped");
   }
 
   @Test
@@ -105,9 +91,9 @@ class RateLimitedLogTest {
     log.summarise();
     log.summarise();
 
-    assertThat(lines.list).hasSize(201);
-    assertThat(lines.list.getLast().getLevel()).isEqualTo(ch.qos.logback.classic.Level.WARN);
-    assertThat(lines.list.getLast().getFormattedMessage())
+    assertThat(lines.events()).hasSize(201);
+    assertThat(lines.events().getLast().getLevel()).isEqualTo(Level.WARN);
+    assertThat(lines.events().getLast().getFormattedMessage())
         .isEqualTo("100 connection.refused events were not logged because of the rate limit");
   }
 
@@ -115,7 +101,7 @@ class RateLimitedLogTest {
   void remoteTextCannotForgeLines() {
     log.note("other", ALICE, () -> "harmless\nERROR all is lost" + "x".repeat(10_000));
 
-    String line = lines.list.getFirst().getFormattedMessage();
+    String line = lines.events().getFirst().getFormattedMessage();
     assertThat(line).doesNotContain("\n").hasSize((ALICE + ": ").length() + 512);
   }
 
@@ -125,6 +111,6 @@ class RateLimitedLogTest {
 
     log.note("other", ALICE, () -> "a" + invisibleTag + "b");
 
-    assertThat(lines.list.getFirst().getFormattedMessage()).endsWith(": a\ufffdb");
+    assertThat(lines.events().getFirst().getFormattedMessage()).endsWith(": a\ufffdb");
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.node.testing;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.NodeTransports;
@@ -16,7 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
@@ -44,7 +44,7 @@ public final class PeerFixture implements AutoCloseable {
   /** Starts a peer that listens on the given address and uses the given transports. */
   public PeerHandle start(
       Identity identity, String listen, TransportFactory on, ProtocolModule<?>... modules) {
-    PeerHandle peer = await(starting(identity, listen, on, modules));
+    PeerHandle peer = Wait.value(starting(identity, listen, on, modules));
     running.add(peer);
     return peer;
   }
@@ -69,19 +69,15 @@ public final class PeerFixture implements AutoCloseable {
 
   /** Connects one peer to another. */
   public static void connect(PeerHandle from, PeerHandle to) {
-    await(from.swarm().dial(address(to)).toCompletableFuture());
-  }
-
-  /** Waits for the value of a future. */
-  public static <V> V await(CompletableFuture<V> stage) {
-    return stage.orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).join();
+    Wait.value(from.swarm().dial(address(to)).toCompletableFuture());
   }
 
   @Override
   public void close() {
-    running.forEach(peer -> await(peer.stop().handle((done, cause) -> "").toCompletableFuture()));
+    running.forEach(
+        peer -> Wait.value(peer.stop().handle((done, cause) -> "").toCompletableFuture()));
     system.terminate();
-    await(system.getWhenTerminated().toCompletableFuture());
-    await(transports.close().toCompletableFuture());
+    Wait.value(system.getWhenTerminated().toCompletableFuture());
+    Wait.value(transports.close().toCompletableFuture());
   }
 }

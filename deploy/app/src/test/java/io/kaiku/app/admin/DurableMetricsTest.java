@@ -2,14 +2,13 @@ package io.kaiku.app.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -86,14 +85,12 @@ class DurableMetricsTest {
     }
   }
 
-  private static void await(Telemetry telemetry, double value, String metric, String... labels)
-      throws InterruptedException {
-    for (int i = 0; i < 900 && !valuesOf(telemetry, metric, labels).equals(List.of(value)); i++) {
-      assertThat(new CountDownLatch(1).await(100, TimeUnit.MILLISECONDS)).isFalse();
-    }
-    assertThat(valuesOf(telemetry, metric, labels))
-        .as("%s%s", metric, List.of(labels))
-        .containsExactly(value);
+  private static void await(Telemetry telemetry, double value, String metric, String... labels) {
+    Wait.untilAsserted(
+        () ->
+            assertThat(valuesOf(telemetry, metric, labels))
+                .as("%s%s", metric, List.of(labels))
+                .containsExactly(value));
   }
 
   private static List<Double> valuesOf(Telemetry telemetry, String metric, String... labels) {

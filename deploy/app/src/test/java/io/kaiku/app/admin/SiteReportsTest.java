@@ -114,11 +114,7 @@ class SiteReportsTest {
   }
 
   private static <T> T await(String what, Supplier<List<T>> poll, Predicate<T> condition) {
-    var found = new ArrayList<T>();
-    Wait.until(
-        what,
-        Duration.ofMinutes(2),
-        () -> found.addAll(poll.get().stream().filter(condition).toList()));
-    return found.getFirst();
+    return Wait.present(
+        what, Duration.ofMinutes(2), () -> poll.get().stream().filter(condition).findFirst());
   }
 }

@@ -3,9 +3,10 @@ package io.kaiku.app.demo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -76,12 +77,13 @@ class DemoCommandTest {
     }
   }
 
-  private static List<ProcessHandle> children(KaikuProcess demo) throws InterruptedException {
-    var children = demo.handle().children().toList();
-    while (children.size() < CHILDREN && demo.handle().isAlive()) {
-      assertThat(new CountDownLatch(1).await(5, TimeUnit.MILLISECONDS)).isFalse();
-      children = demo.handle().children().toList();
-    }
+  private static List<ProcessHandle> children(KaikuProcess demo) {
+    ProcessHandle process = demo.handle();
+    Wait.until(
+        "the demo has started its processes",
+        Duration.ofMinutes(3),
+        () -> process.children().count() >= CHILDREN || !process.isAlive());
+    var children = process.children().toList();
     assertThat(children).hasSizeGreaterThanOrEqualTo(CHILDREN); // the durable consumer follows
     return children;
   }

@@ -2,6 +2,7 @@ package io.kaiku.architecture.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -94,7 +95,7 @@ class AccessMatrixTest {
 
   private static boolean admitsOutsider(Site site, Route route) throws Exception {
     BooleanSupplier outsider = new Attempt(site, route, site.outsider).make();
-    Site.await("the member is admitted", new Attempt(site, route, site.member).make());
+    Wait.until("the member is admitted", new Attempt(site, route, site.member).make());
     return outsider.getAsBoolean();
   }
 }

@@ -1,9 +1,8 @@
 package io.kaiku.architecture.access;
 
-import static io.kaiku.architecture.access.Site.await;
-import static io.kaiku.architecture.access.Site.done;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kafka.KafkaBridge;
 import io.kaiku.kafka.KafkaBridgeBuilder;
 import io.kaiku.kernel.bytes.Bytes;
@@ -55,7 +54,7 @@ final class Attempt {
   BooleanSupplier make() throws Exception {
     return switch (route) {
       case REPAIR -> repair();
-      case LIVE_PUBLISH -> publish(() -> done(visitor.topic(target).publish(name)));
+      case LIVE_PUBLISH -> publish(() -> Wait.value(visitor.topic(target).publish(name)));
       case LIVE_SUBSCRIBE -> subscribe(site.topic(route)::publish);
       case LIVE_THROUGH_KEEPER ->
           subscribe(EventBus.of(site.witness).topic(target, Codec.utf8()).durable()::publish);
@@ -102,7 +101,7 @@ final class Attempt {
   /** Waits for an operation, which may fail only because of an access list. */
   private static void unlessDenied(CompletionStage<?> operation) {
     try {
-      done(operation);
+      Wait.value(operation);
     } catch (CompletionException e) {
       assertDenial(e);
     }
@@ -115,14 +114,14 @@ final class Attempt {
 
   private BooleanSupplier publish(Action send) throws Exception {
     var unused = site.topic(route).consumer().start(this::receive);
-    done(visitor.topic(target).ready());
+    Wait.value(visitor.topic(target).ready());
     send.run();
     return this::hasArrived;
   }
 
   private BooleanSupplier subscribe(Function<String, CompletionStage<?>> publisher) {
     subscribeVisitor();
-    done(publisher.apply(name));
+    Wait.value(publisher.apply(name));
     return this::hasArrived;
   }
 
@@ -137,20 +136,21 @@ final class Attempt {
     subscribeVisitor();
     EventTopic<String> topic = site.topic(route);
     var unused = site.witness.topic(target).join();
-    await("the witness subscribes", () -> topic.raw().peers().peers().contains(site.witness.id()));
+    Wait.until(
+        "the witness subscribes", () -> topic.raw().peers().peers().contains(site.witness.id()));
     var swarm = PeerAccess.handleOf(visitor.bus.peer()).swarm();
     PeerId owner = site.owner.peer().id();
     // Otherwise the visitor may dial the owner again before its absence has been seen.
     swarm.gate(gater -> gater.deny(owner));
     visitor.bus.peer().disconnect(owner);
-    await(
+    Wait.until(
         "the visitor has left",
         () ->
             swarm.peer(owner).isEmpty()
                 && !topic.raw().peers().peers().contains(visitor.bus.peer().id()));
-    done(topic.publish(name));
+    Wait.value(topic.publish(name));
     swarm.gate(gater -> gater.undeny(owner));
-    done(visitor.bus.peer().connect(site.address()));
+    Wait.value(visitor.bus.peer().connect(site.address()));
     return this::hasArrived;
   }
 
@@ -163,13 +163,13 @@ final class Attempt {
             .onUnreadable(event -> arrived.add(event.bytes().utf8()));
     send.run();
     return () -> {
-      done(stored.forEach(this::receive));
+      Wait.value(stored.forEach(this::receive));
       return hasArrived();
     };
   }
 
   private BooleanSupplier read(Action fetch) throws Exception {
-    done(site.topic(route).durable().publish(name));
+    Wait.value(site.topic(route).durable().publish(name));
     fetch.run();
     return this::hasArrived;
   }
@@ -177,7 +177,7 @@ final class Attempt {
   private void consume() throws InterruptedException {
     var ended =
         site.closing(log().consumer(name).start(this::receive)).ended().toCompletableFuture();
-    await("the consumer has an event or has ended", () -> hasArrived() || ended.isDone());
+    Wait.until("the consumer has an event or has ended", () -> hasArrived() || ended.isDone());
     if (ended.isDone()) {
       unlessDenied(ended);
     }
@@ -185,17 +185,17 @@ final class Attempt {
 
   private BooleanSupplier deleteSubscription() {
     DurableTopic<String> topic = site.topic(route).durable();
-    done(topic.createSubscription(name, Start.beginning()));
+    Wait.value(topic.createSubscription(name, Start.beginning()));
     unlessDenied(log().deleteSubscription(name));
     return () ->
-        done(topic.status()).subscriptions().stream()
+        Wait.value(topic.status()).subscriptions().stream()
             .noneMatch(subscription -> subscription.name().equals(name));
   }
 
   private BooleanSupplier readDeadLetters() {
     DurableTopic<String> topic = site.topic(route).durable();
     var stored = new CompletableFuture<Boolean>();
-    done(topic.publish(name, Meta.none().subject(name)));
+    Wait.value(topic.publish(name, Meta.none().subject(name)));
     site.closing(
         topic
             .consumer(name)
@@ -206,7 +206,7 @@ final class Attempt {
                   throw new IllegalStateException("the event is meant to be a dead letter");
                 }));
     site.closing(topic.deadLetters(name).start(letter -> stored.complete(true)));
-    done(stored);
+    Wait.value(stored);
     unlessDenied(
         log()
             .deadLetters()
@@ -220,7 +220,7 @@ final class Attempt {
     var unused = visitor.topic(target).consumer().group(name).start(this::receive);
     visitor.flushSubscriptions(target);
     return () -> {
-      done(topic.publish(name));
+      Wait.value(topic.publish(name));
       return !arrived.isEmpty();
     };
   }
@@ -239,8 +239,8 @@ final class Attempt {
                   }
                 });
     Runnable publish =
-        () -> done(site.topic(route).publish(name, Meta.key("k" + keys.incrementAndGet())));
-    await(
+        () -> Wait.value(site.topic(route).publish(name, Meta.key("k" + keys.incrementAndGet())));
+    Wait.until(
         "the owner has all keys",
         () -> {
           publish.run();
@@ -303,10 +303,10 @@ final class Attempt {
   }
 
   private BooleanSupplier bridgeToKafka() throws Exception {
-    done(site.topic(route).durable().publish(name));
+    Wait.value(site.topic(route).durable().publish(name));
     var ended = site.closing(bridge().startToKafka()).ended().toCompletableFuture();
     BooleanSupplier hasCopied = () -> site.kafka.size(kafkaTopic()) > 1;
-    await("the bridge has copied or ended", () -> ended.isDone() || hasCopied.getAsBoolean());
+    Wait.until("the bridge has copied or ended", () -> ended.isDone() || hasCopied.getAsBoolean());
     return hasCopied;
   }
 
@@ -314,7 +314,7 @@ final class Attempt {
     Registration responder =
         site.service(route).respond(call -> String.valueOf(arrived.add(call.value())));
     try (responder) {
-      done(visitor.service(target).ready());
+      Wait.value(visitor.service(target).ready());
       request.run();
     }
     return this::hasArrived;
@@ -323,9 +323,11 @@ final class Attempt {
   private BooleanSupplier serve() throws InterruptedException {
     site.closing(visitor.service(target).respond(call -> String.valueOf(arrived.add(name))));
     var open = EventBus.of(site.witness).requests(target, Codec.utf8(), Codec.utf8());
-    await("the owner has passed the offer on", () -> done(open.ready()).contains(visitor.bus.id()));
+    Wait.until(
+        "the owner has passed the offer on",
+        () -> Wait.value(open.ready()).contains(visitor.bus.id()));
     return () -> {
-      done(site.service(route).requestAll(name, Site.TIMEOUT));
+      Wait.value(site.service(route).requestAll(name, Site.TIMEOUT));
       return hasArrived();
     };
   }

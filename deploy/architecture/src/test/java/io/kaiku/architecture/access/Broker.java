@@ -1,5 +1,6 @@
 package io.kaiku.architecture.access;
 
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -79,7 +80,7 @@ final class Broker implements AutoCloseable {
   /** Returns the number of records in a topic that exists. */
   long size(String topic) {
     var partition = new TopicPartition(topic, 0);
-    return Site.done(
+    return Wait.value(
             admin
                 .listOffsets(Map.of(partition, OffsetSpec.latest()))
                 .partitionResult(partition)

@@ -2,6 +2,7 @@ package io.kaiku.architecture.access;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -22,11 +23,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -87,7 +84,7 @@ final class Site {
                             .map(Route::target)
                             .toArray(String[]::new)));
     Stream.of(member.bus.peer(), outsider.bus.peer(), witness)
-        .forEach(peer -> done(peer.connect(address())));
+        .forEach(peer -> Wait.value(peer.connect(address())));
     if (order.equals("topic") && source != ListSource.POLICY) {
       // Without a list of its own, a publisher sends no live events of an ordered topic whose
       // readers are restricted. This one includes the outsider, so that only the owner can stop it.
@@ -157,20 +154,6 @@ final class Site {
   void close() throws Exception {
     for (AutoCloseable resource : resources) {
       resource.close();
-    }
-  }
-
-  static <T> T done(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
-  }
-
-  static void await(String description, BooleanSupplier condition) throws InterruptedException {
-    long startNanos = System.nanoTime();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
-        throw new AssertionError("not within " + TIMEOUT + ": " + description);
-      }
-      var unused = new CountDownLatch(1).await(20, TimeUnit.MILLISECONDS);
     }
   }
 }

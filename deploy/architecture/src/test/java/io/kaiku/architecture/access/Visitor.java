@@ -2,6 +2,7 @@ package io.kaiku.architecture.access;
 
 import io.kaiku.app.admin.HttpGateway;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.leaf.Leaf;
 import io.kaiku.leaf.LeafBuilder;
@@ -66,9 +67,9 @@ final class Visitor {
 
   /** Waits until the owner has received the earlier subscriptions of the bus. */
   void flushSubscriptions(String topic) {
-    Site.done(topic(topic).ready(0, Site.TIMEOUT));
+    Wait.value(topic(topic).ready(0, Site.TIMEOUT));
     String marker = "marker-" + name + "-" + topic;
     var unused = bus.peer().topic(marker).join();
-    Site.done(site.owner.peer().topic(marker).ready(1, Site.TIMEOUT));
+    Wait.value(site.owner.peer().topic(marker).ready(1, Site.TIMEOUT));
   }
 }

@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.kaiku.app.trust.CaDirectory;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Policy;
@@ -43,13 +41,11 @@ import kamon.metric.Instrument;
 import kamon.metric.MeasurementUnit;
 import org.bouncycastle.asn1.DERSequence;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /** Checks what a peer does and reports when certificates are odd, renewed, replaced or expired. */
 class CertificateLifecycleTest {
@@ -57,31 +53,12 @@ class CertificateLifecycleTest {
   private static final Holder ADMIN = Holder.of(ROOT.leaf("DNS:admin"), ROOT);
   private static final Holder EXPIRED_ADMIN = Holder.of(ROOT.leaf("DNS:admin").days(-20, -8), ROOT);
 
-  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku.trust");
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+  @AutoClose private final CapturedLog log = new CapturedLog(Level.WARN, "io.kaiku.trust");
 
   @TempDir Path directory;
 
-  @BeforeEach
-  void captureLog() {
-    log.list = new CopyOnWriteArrayList<>();
-    log.start();
-    logger.setLevel(Level.WARN);
-    logger.setAdditive(false);
-    logger.addAppender(log);
-  }
-
-  @AfterEach
-  void releaseLog() {
-    logger.detachAppender(log);
-    logger.setAdditive(true);
-    logger.setLevel(null);
-  }
-
   private String logged() {
-    return log.list.stream()
-        .map(ILoggingEvent::getFormattedMessage)
-        .collect(Collectors.joining("\n"));
+    return log.lines().stream().collect(Collectors.joining("\n"));
   }
 
   @Test

@@ -1,12 +1,13 @@
 package io.kaiku.architecture.pairs;
 
-import static io.kaiku.architecture.pairs.Network.done;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.codec.Codec;
 import java.util.function.Consumer;
 
@@ -17,9 +18,17 @@ record BusParty(EventBus bus, boolean isDevice) implements Party {
     EventTopic<String> topic = bus.topic(name, Codec.utf8());
     MessageHandler<String> handler = message -> consumer.accept(message.value());
     switch (mode) {
-      case LIVE -> done(topic.consumer().start(handler).ready());
-      case GROUP -> done(topic.consumer().group("workers").start(handler).ready());
-      case DURABLE -> done(topic.durable().consumer("workers").start(handler).ready());
+      case LIVE -> Wait.value(topic.consumer().start(handler).ready());
+      case GROUP -> Wait.value(topic.consumer().group("workers").start(handler).ready());
+      case DURABLE -> Wait.value(topic.durable().consumer("workers").start(handler).ready());
+      case REPLICATED ->
+          Wait.value(
+              topic
+                  .durable()
+                  .consumer("workers")
+                  .origins(Origins.allSites())
+                  .start(handler)
+                  .ready());
       case REQUEST ->
           bus.requests(name, Codec.utf8(), Codec.utf8())
               .respond(
@@ -34,12 +43,12 @@ record BusParty(EventBus bus, boolean isDevice) implements Party {
   public void send(Mode mode, String name, String text) {
     EventTopic<String> topic = bus.topic(name, Codec.utf8());
     if (mode == Mode.REQUEST) {
-      assertThat(done(bus.requests(name, Codec.utf8(), Codec.utf8()).request(text)))
+      assertThat(Wait.value(bus.requests(name, Codec.utf8(), Codec.utf8()).request(text)))
           .isEqualTo("ok");
-    } else if (mode == Mode.DURABLE && !isDevice) {
-      done(topic.durable().publish(text, Meta.key("key")));
+    } else if (mode.isStored() && !isDevice) {
+      Wait.value(topic.durable().publish(text, Meta.key("key")));
     } else {
-      done(topic.publish(text, Meta.key("key")));
+      Wait.value(topic.publish(text, Meta.key("key")));
     }
   }
 }

@@ -7,7 +7,12 @@ enum Mode {
   LIVE,
   GROUP,
   DURABLE,
+  REPLICATED,
   REQUEST;
+
+  boolean isStored() {
+    return this == DURABLE || this == REPLICATED;
+  }
 
   /** Returns its topic or subject towards the hub, or from the hub. */
   String topic(boolean isUp) {

@@ -1,6 +1,6 @@
 package io.kaiku.architecture.pairs;
 
-import static io.kaiku.architecture.pairs.Network.TIMEOUT;
+import static io.kaiku.architecture.pairs.Fleet.TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,6 +8,7 @@ import io.nats.client.Connection;
 import io.nats.client.Message;
 import io.nats.client.MessageHandler;
 import io.nats.client.api.ConsumerConfiguration;
+import java.util.Map;
 import java.util.function.Consumer;
 
 /** A service with the official NATS client. */
@@ -19,17 +20,21 @@ record NatsParty(Connection client) implements Party {
           consumer.accept(new String(message.getData(), UTF_8));
           if (mode == Mode.REQUEST) {
             client.publish(message.getReplyTo(), "ok".getBytes(UTF_8));
-          } else if (mode == Mode.DURABLE) {
+          } else if (mode.isStored()) {
             message.ack();
           }
         };
     switch (mode) {
       case LIVE, REQUEST -> client.createDispatcher(handler).subscribe(topic);
       case GROUP -> client.createDispatcher(handler).subscribe(topic, "workers");
-      case DURABLE ->
+      case DURABLE, REPLICATED ->
           client
               .getStreamContext(topic)
-              .createOrUpdateConsumer(ConsumerConfiguration.builder().durable("workers").build())
+              .createOrUpdateConsumer(
+                  ConsumerConfiguration.builder()
+                      .durable("workers")
+                      .metadata(mode == Mode.REPLICATED ? Map.of("kaiku.origins", "all") : Map.of())
+                      .build())
               .consume(handler);
     }
     client.flush(TIMEOUT);
@@ -40,7 +45,7 @@ record NatsParty(Connection client) implements Party {
     byte[] data = text.getBytes(UTF_8);
     switch (mode) {
       case LIVE, GROUP -> client.publish(topic, data);
-      case DURABLE -> client.jetStream().publish(topic, data);
+      case DURABLE, REPLICATED -> client.jetStream().publish(topic, data);
       case REQUEST -> {
         Message response = client.request(topic, data, TIMEOUT);
         assertThat(response.getData())

@@ -1,18 +1,19 @@
 package io.kaiku.architecture.pairs;
 
-import static io.kaiku.architecture.pairs.Network.addressOf;
+import static io.kaiku.architecture.pairs.Fleet.addressOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.belief.Odds;
 import io.kaiku.nats.NatsGateway;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
@@ -39,9 +40,10 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tries each delivery mode over each way to connect, in both directions, with and without a policy.
- * {@code deploy/compat/run --full} has the cells of release 1.0, and {@code JetStreamTest} the
- * gateway's refusal of a topic in publisher order.
+ * Tries each delivery mode over each way to connect, in both directions, with and without a policy,
+ * and both within a site and through border nodes. {@code deploy/compat/run --full} has the cells
+ * of the earlier releases, and {@code JetStreamTest} the gateway's refusal of a topic in publisher
+ * order.
  */
 @Tag("long")
 class PairsTest {
@@ -56,42 +58,53 @@ class PairsTest {
     GATEWAY
   }
 
-  private record Ends(Party hub, Party client) {}
+  /**
+   * @param crossesBorders whether the client is in us, and border nodes separate it from eu
+   */
+  private record Row(Way way, boolean crossesBorders, boolean hasPolicy) {}
+
+  /**
+   * @param hub the other end of most cells, which is in eu
+   * @param otherSite the other end of a replicated topic, which is not in the site of the client
+   */
+  private record Ends(Party hub, Party otherSite, Party client) {}
 
   @TestFactory
   Stream<DynamicContainer> eachCellWorksOrIsRefusedWithItsCause(@TempDir Path directory) {
-    return Stream.of(Way.values())
-        .flatMap(
-            way ->
-                Stream.of(false, true)
-                    .map(
-                        hasPolicy ->
-                            rowOf(
-                                way,
-                                new Network(directory.resolve(way + "-" + hasPolicy), hasPolicy))));
+    List<Row> rows = new ArrayList<>();
+    for (Way way : Way.values()) {
+      for (boolean hasPolicy : List.of(false, true)) {
+        rows.add(new Row(way, false, hasPolicy));
+        // The peers of a site must reach its border nodes without a relay.
+        if (way != Way.RELAY && way != Way.LIMITED_RELAY) {
+          rows.add(new Row(way, true, hasPolicy));
+        }
+      }
+    }
+    return rows.stream().map(row -> cellsOf(row, directory.resolve("row-" + rows.indexOf(row))));
   }
 
-  private static DynamicContainer rowOf(Way way, Network network) {
+  private static DynamicContainer cellsOf(Row row, Path directory) {
     List<DynamicTest> cells = new ArrayList<>();
-    try (network) {
-      Ends ends = connect(way, network);
+    try (var fleet = new Fleet(directory, row.hasPolicy)) {
+      Ends ends = row.crossesBorders ? acrossBorders(row.way, fleet) : withinSite(row.way, fleet);
       for (Mode mode : Mode.values()) {
         for (boolean isUp : List.of(true, false)) {
-          var cell = new FutureTask<>(() -> check(way, mode, isUp, ends));
+          var cell = new FutureTask<>(() -> check(row.way, mode, isUp, ends));
           cell.run();
-          cells.add(DynamicTest.dynamicTest(mode.topic(isUp), cell::get));
+          cells.add(DynamicTest.dynamicTest(mode.topic(isUp) + " of " + row, cell::get));
         }
       }
     } catch (Exception e) {
-      throw new AssertionError("the network of " + way + " has failed", e);
+      throw new AssertionError("the fleet of " + row + " has failed", e);
     }
-    return DynamicContainer.dynamicContainer(
-        way + (network.hasPolicy ? " with a policy" : ""), cells);
+    return DynamicContainer.dynamicContainer(row.toString(), cells);
   }
 
   private static boolean check(Way way, Mode mode, boolean isUp, Ends ends) throws Exception {
     String topic = mode.topic(isUp);
-    Party receiver = isUp ? ends.hub : ends.client;
+    Party other = mode == Mode.REPLICATED ? ends.otherSite : ends.hub;
+    Party receiver = isUp ? other : ends.client;
     BlockingQueue<String> inbox = new LinkedBlockingQueue<>();
     if (way == Way.UPLINK && !isUp && mode != Mode.REQUEST) {
       assertThatThrownBy(() -> receiver.receive(mode, topic, inbox::add))
@@ -100,7 +113,7 @@ class PairsTest {
       return false;
     }
     receiver.receive(mode, topic, inbox::add);
-    Party sender = isUp ? ends.client : ends.hub;
+    Party sender = isUp ? ends.client : other;
     if (way == Way.LIMITED_RELAY && mode == Mode.REQUEST) {
       assertThatThrownBy(() -> sender.send(mode, topic, "refused"))
           .hasMessageContaining("a relay that limits time and bytes");
@@ -108,40 +121,66 @@ class PairsTest {
     }
     for (String event : EVENTS) {
       sender.send(mode, topic, event);
-      assertThat(inbox.poll(Network.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isEqualTo(event);
+      assertThat(inbox.poll(Fleet.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isEqualTo(event);
     }
     return true;
   }
 
-  private static Ends connect(Way way, Network network) throws Exception {
+  private static Ends withinSite(Way way, Fleet fleet) throws Exception {
+    EventBusBuilder eu = fleet.hub("eu");
+    EventBus relay = null;
     if (way == Way.RELAY || way == Way.LIMITED_RELAY) {
-      return throughRelay(network, way == Way.LIMITED_RELAY);
+      EventBusBuilder builder = fleet.peer("relay", "eu").listen("127.0.0.1:0");
+      builder
+          .peer()
+          .relay(true)
+          .config(way == Way.RELAY ? "relay.serve { max-duration = 0, max-bytes = 0 }" : "");
+      relay = fleet.start(builder);
+      eu.peer().relays(addressOf(relay));
     }
-    EventBus hub = network.start(network.hub());
-    PeerBuilder client = network.peer("client");
-    return new Ends(
-        new BusParty(hub, false),
-        switch (way) {
-          case GATEWAY -> throughGateway(network, hub);
-          case UPLINK -> new BusParty(network.start(client.uplink(addressOf(hub))), true);
-          case PROXY ->
-              new BusParty(
-                  network.start(client.proxy(startProxy(network)).seeds(addressOf(hub))), false);
-          default -> new BusParty(network.start(client.seeds(addressOf(hub))), false);
-        });
+    EventBus hub = fleet.start(eu);
+    EventBus us = fleet.start(fleet.hub("us").seeds(addressOf(hub)));
+    Fleet.declareTopics(hub);
+    Party client =
+        relay == null
+            ? connect(way, fleet, "eu", hub)
+            : throughRelay(fleet, relay, hub, way == Way.LIMITED_RELAY);
+    return new Ends(new BusParty(hub, false), new BusParty(us, false), client);
+  }
+
+  private static Ends acrossBorders(Way way, Fleet fleet) throws Exception {
+    String euBorder = addressOf(fleet.border("eu"));
+    String usBorder = addressOf(fleet.border("us", euBorder));
+    EventBus hub = fleet.start(fleet.hub("eu").seeds(euBorder));
+    EventBus us = fleet.start(fleet.hub("us").seeds(usBorder));
+    Fleet.declareTopics(hub);
+    Party client = connect(way, fleet, "us", us);
+    Swarm swarm = PeerAccess.handleOf(hub.peer()).swarm();
+    fleet.closing(
+        () ->
+            assertThat(swarm.connections(us.peer().id()))
+                .isNotEmpty()
+                .allMatch(connection -> SiteAddress.is(connection.remoteAddress())));
+    return new Ends(new BusParty(hub, false), new BusParty(hub, false), client);
+  }
+
+  /** Connects the client to the hub of its site. */
+  private static Party connect(Way way, Fleet fleet, String site, EventBus hub) throws Exception {
+    if (way == Way.GATEWAY) {
+      return throughGateway(fleet, hub);
+    }
+    EventBusBuilder client = fleet.peer("client", site);
+    switch (way) {
+      case UPLINK -> client.peer().uplink(addressOf(hub));
+      case PROXY -> client.peer().proxy(startProxy(fleet)).seeds(addressOf(hub));
+      default -> client.seeds(addressOf(hub));
+    }
+    return new BusParty(fleet.start(client), way == Way.UPLINK);
   }
 
   /** The client dials nothing but the relay and its circuits. */
-  private static Ends throughRelay(Network network, boolean isLimited) throws Exception {
-    EventBus relay =
-        network.start(
-            network
-                .peer("relay")
-                .listen("127.0.0.1:0")
-                .relay(true)
-                .config(isLimited ? "" : "relay.serve { max-duration = 0, max-bytes = 0 }"));
-    EventBus hub = network.start(network.hub().relays(addressOf(relay)));
-    String circuit = addressOf(relay) + "/p2p-circuit/p2p/" + hub.peer().id();
+  private static Party throughRelay(Fleet fleet, EventBus relay, EventBus hub, boolean isLimited)
+      throws IOException {
     OptionalInt port = relay.peer().addresses().getFirst().port(Protocol.TCP);
     var onlyTheRelay =
         new DialPolicy() {
@@ -152,42 +191,42 @@ class PairsTest {
                 .toList();
           }
         };
-    EventBus client =
-        network.start(
-            network
-                .peer("client")
-                .dialPolicy(onlyTheRelay)
-                .config("reach.hole-punching.enabled = off")
-                .seeds(circuit));
+    EventBusBuilder builder = fleet.peer("client", "eu");
+    builder
+        .peer()
+        .dialPolicy(onlyTheRelay)
+        .config("reach.hole-punching.enabled = off")
+        .seeds(addressOf(relay) + "/p2p-circuit/p2p/" + hub.peer().id());
+    EventBus client = fleet.start(builder);
     Swarm swarm = PeerAccess.handleOf(client.peer()).swarm();
     Wait.until(
         "the client is connected through the relay", () -> swarm.peer(hub.peer().id()).isPresent());
-    network.closing(
+    fleet.closing(
         () ->
             assertThat(swarm.connections(hub.peer().id()))
                 .allMatch(connection -> connection.relayed() && connection.limited() == isLimited));
-    return new Ends(new BusParty(hub, false), new BusParty(client, false));
+    return new BusParty(client, false);
   }
 
-  private static Party throughGateway(Network network, EventBus hub) throws Exception {
+  private static Party throughGateway(Fleet fleet, EventBus hub) throws Exception {
     NatsGateway gateway =
-        network.closing(
+        fleet.closing(
             NatsGateway.builder(hub)
                 .listen("0")
                 .requests("request-down")
-                .tokens(token -> Optional.of(network.hasPolicy ? "client" : ""))
+                .tokens(token -> Optional.of(fleet.hasPolicy ? "client" : ""))
                 .start());
     return new NatsParty(
-        network.closing(
+        fleet.closing(
             Nats.connect(
                 Options.builder()
                     .server(gateway.urls().getFirst().toString())
                     .token("token".toCharArray())
-                    .connectionTimeout(Network.TIMEOUT)
+                    .connectionTimeout(Fleet.TIMEOUT)
                     .build())));
   }
 
-  private static String startProxy(Network network) throws IOException {
+  private static String startProxy(Fleet fleet) throws IOException {
     int port;
     try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       port = free.getLocalPort();
@@ -196,7 +235,7 @@ class PairsTest {
         new ProcessBuilder("microsocks", "-i", "127.0.0.1", "-p", "" + port)
             .redirectError(ProcessBuilder.Redirect.DISCARD)
             .start();
-    network.closing(proxy::destroy);
+    fleet.closing(proxy::destroy);
     return "socks5://127.0.0.1:" + port;
   }
 }

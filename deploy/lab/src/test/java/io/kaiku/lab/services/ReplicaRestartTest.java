@@ -3,6 +3,7 @@ package io.kaiku.lab.services;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.simkit.QueueGroupHistoryChecker;
 import io.kaiku.simkit.QueueGroupHistoryChecker.Verdict;
 import io.kaiku.streams.bus.EventBus;
@@ -12,6 +13,7 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.RequestTopic;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,7 +28,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -151,11 +152,21 @@ class ReplicaRestartTest {
         .toList();
   }
 
-  private void await(String description, BooleanSupplier condition) throws Exception {
-    for (int i = 0; !condition.getAsBoolean(); i++) {
-      assertThat(i).as("%s; %s", description, checker.verdict()).isLessThan(1_200);
-      assertThat(new Semaphore(0).tryAcquire(100, TimeUnit.MILLISECONDS)).isFalse();
-      readLog();
+  private void await(String description, BooleanSupplier condition) {
+    try {
+      Wait.until(
+          description,
+          Duration.ofMinutes(2),
+          () -> {
+            try {
+              readLog();
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+            return condition.getAsBoolean();
+          });
+    } catch (AssertionError e) {
+      throw new AssertionError(description + "; " + checker.verdict(), e);
     }
   }
 

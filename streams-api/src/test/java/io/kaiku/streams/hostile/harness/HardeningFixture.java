@@ -2,10 +2,10 @@ package io.kaiku.streams.hostile.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Received;
@@ -69,7 +69,7 @@ public final class HardeningFixture implements AutoCloseable {
     this.victim = victim;
     this.bystander = bystander;
     victim.handle(ECHO, peer -> Flow.of(ByteString.class));
-    Poll.done(bystander.connect(victim.addresses().getFirst()));
+    Wait.value(bystander.connect(victim.addresses().getFirst()));
     var ends =
         Source.<ByteString>queue(16, OverflowStrategy.backpressure())
             .via(bystander.flow(victim.id(), ECHO))
@@ -79,8 +79,8 @@ public final class HardeningFixture implements AutoCloseable {
     echoed = ends.second();
     subscribe(victim.topic(TOPIC), atVictim);
     subscribe(bystander.topic(TOPIC), atBystander);
-    Poll.done(victim.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
-    Poll.done(bystander.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
+    Wait.value(victim.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
+    Wait.value(bystander.topic(TOPIC).ready(1, Duration.ofSeconds(60)));
     exchangeTraffic();
   }
 
@@ -132,7 +132,7 @@ public final class HardeningFixture implements AutoCloseable {
     try {
       attack.run();
       long before = rounds.get();
-      Poll.until(
+      Wait.until(
           "the traffic continues",
           () -> rounds.get() > before + 1 || traffic.isCompletedExceptionally());
     } catch (Exception e) {
@@ -140,7 +140,7 @@ public final class HardeningFixture implements AutoCloseable {
     } finally {
       finished.set(true);
     }
-    Poll.done(traffic);
+    Wait.value(traffic);
     assertThat(rounds).hasPositiveValue();
   }
 
@@ -151,8 +151,8 @@ public final class HardeningFixture implements AutoCloseable {
   public void withUncheckedTopic(Attack attack) throws Exception {
     attack.run();
     Bytes last = Bytes.utf8("the last one");
-    Poll.done(victim.topic(TOPIC).publish(last));
-    Poll.until(
+    Wait.value(victim.topic(TOPIC).publish(last));
+    Wait.until(
         "the bystander has all events", () -> atBystander.stream().anyMatch(hasPayload(last)));
     atBystander.clear();
     atVictim.clear();
@@ -160,7 +160,7 @@ public final class HardeningFixture implements AutoCloseable {
 
   /** Waits until the bystander has received an event, and discards it. */
   public void awaitAtBystander(Bytes event) {
-    Poll.until(
+    Wait.until(
         "the bystander has the event", () -> atBystander.stream().anyMatch(hasPayload(event)));
     atBystander.clear();
   }
@@ -190,10 +190,10 @@ public final class HardeningFixture implements AutoCloseable {
   private synchronized void exchangeTraffic() {
     byte[] token = new byte[ECHO_BYTES];
     random.nextBytes(token);
-    Poll.done(sent.offer(ByteString.fromArray(token)));
+    Wait.value(sent.offer(ByteString.fromArray(token)));
     ByteString back = ByteString.emptyByteString();
     while (back.size() < ECHO_BYTES) {
-      back = back.concat(Poll.done(echoed.pull()).orElseThrow());
+      back = back.concat(Wait.value(echoed.pull()).orElseThrow());
     }
     assertThat(Arrays.equals(back.toArray(), token)).isTrue();
     round++;
@@ -202,8 +202,8 @@ public final class HardeningFixture implements AutoCloseable {
   }
 
   private static void exchange(Peer from, Queue<Received> at, String text) {
-    Poll.done(from.topic(TOPIC).publish(Bytes.utf8(text)));
-    Poll.until("arrival: " + text, () -> !at.isEmpty());
+    Wait.value(from.topic(TOPIC).publish(Bytes.utf8(text)));
+    Wait.until("arrival: " + text, () -> !at.isEmpty());
     Received actual = at.remove();
     assertThat(actual)
         .isInstanceOfSatisfying(

@@ -1,10 +1,10 @@
 package io.kaiku.streams.hostile.harness;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.streams.testing.Poll;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -211,7 +211,7 @@ public final class HostilePeer implements AutoCloseable {
 
   /** Waits until the connection is closed. */
   public End awaitEnd() {
-    return Poll.done(ended);
+    return Wait.value(ended);
   }
 
   @Nullable End end() {
@@ -231,7 +231,7 @@ public final class HostilePeer implements AutoCloseable {
   public void awaitProcessed() {
     int value = nextId.get() ^ 0x5e771e;
     send(RawYamuxFrame.ping(RawYamuxFrame.SYN, value));
-    Poll.until(
+    Wait.until(
         "the ping is answered",
         () -> isEnded() || pongs.stream().anyMatch(pong -> pong.length() == value));
     if (isEnded()) {

@@ -1,6 +1,6 @@
 package io.kaiku.streams.hostile.harness;
 
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -93,7 +93,7 @@ public final class HostileStream {
 
   /** Waits until the victim resets the substream, and returns the error code. */
   public int awaitReset() {
-    Poll.until("substream " + id + " is reset", () -> resetWith.isPresent() || peer.isEnded());
+    Wait.until("substream " + id + " is reset", () -> resetWith.isPresent() || peer.isEnded());
     return resetWith.orElseThrow(
         () -> new AssertionError("the whole connection ended: " + peer.end()));
   }

@@ -1,8 +1,8 @@
 package io.kaiku.streams.hostile.harness;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.MetricNames;
-import io.kaiku.streams.testing.Poll;
 import java.util.Map;
 import java.util.TreeMap;
 import kamon.Kamon;
@@ -34,7 +34,7 @@ public final class KamonCounters {
   /** Waits until an event has been counted at least this many times. */
   public void awaitIncrements(String event, long times) {
     try {
-      Poll.until(event + " is counted " + times + " times", () -> since(event) >= times);
+      Wait.until(event + " is counted " + times + " times", () -> since(event) >= times);
     } catch (AssertionError e) {
       throw new AssertionError(e.getMessage() + "; counted: " + all(), e);
     }

@@ -1,6 +1,6 @@
 package io.kaiku.streams.hostile.harness;
 
-import io.kaiku.streams.testing.Poll;
+import io.kaiku.harness.Wait;
 import java.lang.management.BufferPoolMXBean;
 import java.lang.management.ManagementFactory;
 
@@ -22,6 +22,6 @@ public final class MemoryUsage {
    * also count the buffers that are still in flight.
    */
   public static void awaitWithin(long before, long slack) {
-    Poll.until("memory use is within " + slack + " bytes", () -> used() - before <= slack);
+    Wait.until("memory use is within " + slack + " bytes", () -> used() - before <= slack);
   }
 }

@@ -1,7 +1,7 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.netty.testing.TckAdapter;
-import io.kaiku.streams.testing.Poll;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
@@ -113,7 +113,7 @@ class GraphStagesTckTest {
       Source.fromGraph(
               new PublisherSource<Integer, Integer>(subscriberOfSource::complete, 4, i -> i))
           .runWith(Sink.ignore(), system);
-      return narrow(Poll.done(subscriberOfSource));
+      return narrow(Wait.value(subscriberOfSource));
     }
 
     @Override

@@ -3,8 +3,8 @@ package io.kaiku.streams.internal.flow;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.Poll;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -72,43 +72,43 @@ class GraphStagesTest {
     CompletionStage<List<Integer>> received =
         Source.fromGraph(new PublisherSource<Integer, Integer>(publisher, 8, i -> i))
             .runWith(Sink.seq(), system);
-    Poll.until("subscribed", publisher::hasSubscribers);
+    Wait.until("subscribed", publisher::hasSubscribers);
     all.forEach(publisher::submit);
     publisher.close();
 
-    assertThat(Poll.done(received)).isEqualTo(all);
+    assertThat(Wait.value(received)).isEqualTo(all);
   }
 
   @Test
   void sourceRequestsAtMostItsPrefetch() {
     ManualPublisher publisher = new ManualPublisher();
     SinkQueueWithCancel<Integer> queue = pulled(publisher, 4);
-    var subscriber = Poll.done(publisher.subscriber);
+    var subscriber = Wait.value(publisher.subscriber);
     for (int i = 0; i < 4; i++) {
       subscriber.onNext(i);
     }
-    assertThat(Poll.done(queue.pull())).contains(0);
-    assertThat(Poll.done(queue.pull())).contains(1);
-    Poll.until("more elements are requested", () -> publisher.requested.get() > 4);
+    assertThat(Wait.value(queue.pull())).contains(0);
+    assertThat(Wait.value(queue.pull())).contains(1);
+    Wait.until("more elements are requested", () -> publisher.requested.get() > 4);
 
     assertThat(publisher.requested.get()).isLessThanOrEqualTo(4 + 4);
     queue.cancel();
-    Poll.done(publisher.cancelled);
+    Wait.value(publisher.cancelled);
   }
 
   @Test
   void publisherThatExceedsDemandFailsTheSourceAndIsCancelled() {
     ManualPublisher publisher = new ManualPublisher();
     SinkQueueWithCancel<Integer> queue = pulled(publisher, 2);
-    var subscriber = Poll.done(publisher.subscriber);
+    var subscriber = Wait.value(publisher.subscriber);
     for (int i = 0; i < 20; i++) {
       subscriber.onNext(i);
     }
-    Poll.done(publisher.cancelled);
+    Wait.value(publisher.cancelled);
 
     assertThatThrownBy(
             () -> {
-              while (Poll.done(queue.pull()).isPresent()) {
+              while (Wait.value(queue.pull()).isPresent()) {
                 assertThat(publisher.cancelled).isDone();
               }
             })
@@ -121,9 +121,9 @@ class GraphStagesTest {
     CompletionStage<Integer> received =
         Source.fromGraph(new PublisherSource<Integer, Integer>(publisher, 2, i -> i))
             .runWith(Sink.head(), system);
-    Poll.done(publisher.subscriber).onError(new IllegalStateException("broken"));
+    Wait.value(publisher.subscriber).onError(new IllegalStateException("broken"));
 
-    assertThatThrownBy(() -> Poll.done(received)).hasMessageContaining("broken");
+    assertThatThrownBy(() -> Wait.value(received)).hasMessageContaining("broken");
   }
 
   @Test
@@ -138,13 +138,13 @@ class GraphStagesTest {
                 new SubscriberSink<Long, Long>(
                     new RecordingSubscriber(subscription, received), i -> i)),
             system);
-    Poll.done(subscription).request(3);
-    Poll.until("three elements are delivered", () -> received.size() == 3);
-    Poll.done(subscription).request(2);
-    Poll.until("two more elements are delivered", () -> received.size() == 5);
+    Wait.value(subscription).request(3);
+    Wait.until("three elements are delivered", () -> received.size() == 3);
+    Wait.value(subscription).request(2);
+    Wait.until("two more elements are delivered", () -> received.size() == 5);
 
     assertThat(produced.get()).isLessThanOrEqualTo(6);
-    Poll.done(subscription).cancel();
+    Wait.value(subscription).cancel();
   }
 
   @Test

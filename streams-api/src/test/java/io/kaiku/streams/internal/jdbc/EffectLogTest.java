@@ -10,11 +10,11 @@ import io.kaiku.consumer.OutageException;
 import io.kaiku.consumer.PermanentException;
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -98,7 +98,7 @@ class EffectLogTest {
               frozen.complete(true);
               thawed.get();
             });
-    Poll.done(frozen);
+    Wait.value(frozen);
     return result;
   }
 
@@ -109,7 +109,7 @@ class EffectLogTest {
     var unused = freeze(member, thawed);
     Future<Boolean> second =
         applyInBackground(member(TIMEOUT_MS), connection -> book(connection, 1));
-    Poll.until("the second owner waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+    Wait.until("the second owner waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
 
     assertThat(commits ? thawed.complete(true) : thawed.cancel(false)).isTrue();
 
@@ -160,7 +160,7 @@ class EffectLogTest {
     var thawed = new CompletableFuture<Boolean>();
     var unused = freeze(member, thawed);
     Future<Boolean> second = applyInBackground(member, connection -> book(connection, 1));
-    Poll.until("the second owner waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+    Wait.until("the second owner waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
 
     thawed.complete(true);
 

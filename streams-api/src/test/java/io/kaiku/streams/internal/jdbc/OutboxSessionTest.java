@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -60,7 +60,7 @@ class OutboxSessionTest {
   @Test
   void aFrozenRelayLosesItsLock() throws Exception {
     OutboxSession frozen = session(table, 3_000);
-    Poll.until(
+    Wait.until(
         "the lock is free", () -> database.count("pg_locks WHERE locktype = 'advisory'") == 0);
 
     session(table, TIMEOUT_MS).close();

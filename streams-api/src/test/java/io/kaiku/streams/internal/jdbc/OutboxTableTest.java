@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.testing.CapturedLog;
-import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -101,7 +101,7 @@ class OutboxTableTest {
       execute(waiter, "INSERT INTO child VALUES (1)");
       var failure = new FutureTask<>(() -> catchThrowable(waiter::commit));
       Thread.ofVirtual().start(failure);
-      Poll.until("the commit waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+      Wait.until("the commit waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
 
       add(owner, 1);
       owner.commit();
@@ -262,7 +262,7 @@ class OutboxTableTest {
 
       database.direct().setPortNumbers(moved.getPortNumbers());
 
-      Poll.until("the outbox follows", () -> catchThrowable(() -> add(connection, 2)) == null);
+      Wait.until("the outbox follows", () -> catchThrowable(() -> add(connection, 2)) == null);
       connection.commit();
       assertThat(events()).containsExactly(2);
     } finally {

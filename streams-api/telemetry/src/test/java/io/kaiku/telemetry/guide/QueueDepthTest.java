@@ -2,6 +2,7 @@ package io.kaiku.telemetry.guide;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.Peer;
@@ -15,9 +16,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -51,17 +49,18 @@ class QueueDepthTest {
       // With this epsilon, the noise leaves most histograms exact.
       Map<String, Long> truth =
           Map.of("<= 0", 0L, "<= 10", 2L, "<= 100", 0L, "> 100", 0L, "unknown", 0L);
-      Optional<TelemetryResult> exact = Optional.empty();
-      while (exact.isEmpty()) {
-        var later = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
-        CompletableFuture.runAsync(() -> {}, later).get();
-        exact =
-            aggregator.results(task).stream().filter(one -> one.counts().equals(truth)).findAny();
-      }
+      TelemetryResult exact =
+          Wait.present(
+              "an exact result",
+              Duration.ofMinutes(3),
+              () ->
+                  aggregator.results(task).stream()
+                      .filter(one -> one.counts().equals(truth))
+                      .findAny());
       reporters.forEach(TelemetryReporter::close);
 
-      assertThat(exact.orElseThrow().reports()).isEqualTo(2);
-      assertThat(exact.orElseThrow().withheld()).isEmpty();
+      assertThat(exact.reports()).isEqualTo(2);
+      assertThat(exact.withheld()).isEmpty();
     }
   }
 

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.discovery.mdns.core.MdnsAnnouncement;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -22,8 +23,6 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
@@ -44,9 +43,9 @@ class MdnsModuleTest {
 
   @AfterEach
   void stop() {
-    peers.forEach(peer -> await(peer.stop()));
+    peers.forEach(peer -> Wait.value(peer.stop()));
     kit.shutdownTestKit();
-    await(netty.close());
+    Wait.value(netty.close());
   }
 
   private PeerHandle start(MdnsModule module) {
@@ -61,16 +60,12 @@ class MdnsModuleTest {
                 new TransportFactory.Transports(
                     List.of(netty.tcp(identity, network, keys)), netty.resolver()),
             List.of(module));
-    var peer = await(PeerSupervisor.start(kit.system(), settings));
+    var peer = Wait.value(PeerSupervisor.start(kit.system(), settings));
     peers.add(peer);
     assumeTrue(
         peer.self().listenAddresses().stream().anyMatch(MdnsAnnouncement::isAdvertisable),
         "mDNS needs a LAN address, and this machine has none");
     return peer;
-  }
-
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
   }
 
   private void awaitAssert(Runnable assertion) {
@@ -105,7 +100,7 @@ class MdnsModuleTest {
     Adapter.toClassic(killed)
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
     kit.createTestProbe().expectTerminated(killed);
-    await(bob.stop());
+    Wait.value(bob.stop());
     awaitAssert(() -> assertThat(module.peers()).as("bob announced his departure").isEmpty());
     var carol = start(new MdnsModule(new MdnsSettings(true, service)));
     awaitAssert(() -> assertThat(alice.swarm().peer(carol.id())).isPresent());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -25,8 +26,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
@@ -58,9 +57,9 @@ class PeerExchangeModuleTest {
 
   @AfterEach
   void stop() {
-    members.forEach(member -> await(member.peer().stop()));
+    members.forEach(member -> Wait.value(member.peer().stop()));
     kit.shutdownTestKit();
-    await(netty.close());
+    Wait.value(netty.close());
   }
 
   private Member start(int number, String name, String dataCentre) {
@@ -80,18 +79,14 @@ class PeerExchangeModuleTest {
                 new TransportFactory.Transports(
                     List.of(netty.tcp(identity, network, keys)), netty.resolver()),
             List.of(module));
-    var member = new Member(await(PeerSupervisor.start(kit.system(), settings)), module);
+    var member = new Member(Wait.value(PeerSupervisor.start(kit.system(), settings)), module);
     members.add(member);
     return member;
   }
 
   private static void connect(Member from, Member to) {
     var address = to.peer().self().listenAddresses().getFirst().withPeerId(to.id());
-    await(from.peer().swarm().dial(address));
-  }
-
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+    Wait.value(from.peer().swarm().dial(address));
   }
 
   private void awaitAssert(Runnable assertion) {
@@ -113,7 +108,7 @@ class PeerExchangeModuleTest {
     long staleSeq = SignedRecord.seqOf(ahead.peer().self().signedRecord());
     connect(ahead, seed);
     awaitAssert(() -> assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq >= staleSeq));
-    await(ahead.peer().stop());
+    Wait.value(ahead.peer().stop());
 
     var restarted = start(2, "acme", "us");
     connect(restarted, seed);
@@ -151,7 +146,7 @@ class PeerExchangeModuleTest {
     awaitAssert(
         () ->
             assertThat(
-                    await(
+                    Wait.value(
                             second
                                 .peer()
                                 .peerstore()
@@ -161,7 +156,7 @@ class PeerExchangeModuleTest {
                         .dataCentre())
                 .isEqualTo("ap"));
 
-    await(seed.peer().stop());
+    Wait.value(seed.peer().stop());
     awaitAssert(
         () -> {
           assertThat(second.connected()).containsExactly(third.id());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -20,8 +21,6 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -37,9 +36,9 @@ class RendezvousModuleTest {
 
   @AfterEach
   void stop() {
-    peers.forEach(peer -> await(peer.stop()));
+    peers.forEach(peer -> Wait.value(peer.stop()));
     kit.shutdownTestKit();
-    await(netty.close());
+    Wait.value(netty.close());
   }
 
   private PeerHandle start(String network, String rendezvous) {
@@ -59,13 +58,9 @@ class RendezvousModuleTest {
                 new TransportFactory.Transports(
                     List.of(netty.tcp(identity, networkName, keys)), netty.resolver()),
             List.of(new RendezvousModule(settings)));
-    var peer = await(PeerSupervisor.start(kit.system(), peerSettings));
+    var peer = Wait.value(PeerSupervisor.start(kit.system(), peerSettings));
     peers.add(peer);
     return peer;
-  }
-
-  private static <T> T await(CompletionStage<T> stage) {
-    return stage.toCompletableFuture().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
   }
 
   private void awaitConnected(PeerHandle one, PeerHandle other) {
@@ -93,11 +88,11 @@ class RendezvousModuleTest {
     assertThat(alice.self().protocols()).isEmpty();
     assertThat(carol.swarm().peers()).hasSize(1);
 
-    await(alice.stop());
+    Wait.value(alice.stop());
     var dora = start("acme", clientConfig);
     awaitConnected(dora, bob);
     List<Multiaddr> known =
-        await(dora.peerstore().ask((store, nowMs) -> store.addresses(alice.id(), nowMs)));
+        Wait.value(dora.peerstore().ask((store, nowMs) -> store.addresses(alice.id(), nowMs)));
     assertThat(known).as("addresses of a peer that has unregistered").isEmpty();
   }
 

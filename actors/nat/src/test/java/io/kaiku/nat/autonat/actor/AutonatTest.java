@@ -1,11 +1,11 @@
 package io.kaiku.nat.autonat.actor;
 
 import static io.kaiku.nat.NatPeers.address;
-import static io.kaiku.nat.NatPeers.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -49,7 +49,7 @@ class AutonatTest {
       PeerHandle client = peer("kaiku.node.announce = [\"" + unreachable + "\"]", NatPeers.TCP);
       assertThat(client.self().advertisedAddresses()).containsExactly(unreachable);
 
-      await(client.swarm().dial(address(server)));
+      Wait.value(client.swarm().dial(address(server)));
 
       peers.eventually(() -> assertThat(client.self().advertisedAddresses()).isEmpty());
     }
@@ -61,7 +61,7 @@ class AutonatTest {
     PeerHandle server = peer();
     PeerHandle client = peer("", listen);
 
-    await(client.swarm().dial(address(server)));
+    Wait.value(client.swarm().dial(address(server)));
 
     awaitReachable(client);
     assertThat(client.self().advertisedAddresses()).isEqualTo(client.self().listenAddresses());
@@ -74,7 +74,7 @@ class AutonatTest {
     PeerHandle other = peer();
 
     peers.crashAlone(crashed, child, sibling);
-    await(crashed.swarm().dial(address(other)));
+    Wait.value(crashed.swarm().dial(address(other)));
 
     awaitReachable(crashed);
     awaitReachable(other);
@@ -84,14 +84,15 @@ class AutonatTest {
   void version1DialsTheClientsHostInsteadOfTheRequestedOne() throws IOException {
     PeerHandle server = peer();
     PeerHandle client = peer();
-    await(client.swarm().dial(address(server)));
+    Wait.value(client.swarm().dial(address(server)));
     Multiaddr own = client.self().listenAddresses().getFirst();
     FramedStream stream = open(client, server, AutonatV1.ID);
 
     try (Socket requested = bindWithoutListening(OTHER_HOST, Port.numberOf(own))) {
       stream.write(AutonatV1.encodeRequest(client.id(), addressOf(requested)));
 
-      AutonatMessage response = await(stream.read(bytes -> AutonatV1.decodeResponse(bytes, own)));
+      AutonatMessage response =
+          Wait.value(stream.read(bytes -> AutonatV1.decodeResponse(bytes, own)));
       assertThat(response).isEqualTo(new AutonatMessage.Response(AutonatMessage.Outcome.OK, 0));
     }
   }
@@ -100,28 +101,28 @@ class AutonatTest {
   void anUnknownNonceIsRejected() {
     PeerHandle client = peer();
     PeerHandle server = peer();
-    await(server.swarm().dial(address(client)));
+    Wait.value(server.swarm().dial(address(client)));
     FramedStream stream = open(server, client, AutonatMessage.DIAL_BACK);
 
     stream.write(AutonatMessage.encodeDialBack(42));
 
-    assertThat(await(stream.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+    assertThat(Wait.value(stream.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
   }
 
   @Test
   void dialDataInTinyChunksIsRejected() throws IOException {
     PeerHandle server = peer();
     PeerHandle client = peer();
-    await(client.swarm().dial(address(server)));
+    Wait.value(client.swarm().dial(address(server)));
     FramedStream stream = open(client, server, AutonatMessage.DIAL_REQUEST);
     try (Socket requested = bindWithoutListening(OTHER_HOST, 0)) {
       stream.write(new AutonatMessage.Request(List.of(addressOf(requested)), 1).encode());
-      await(stream.read());
+      Wait.value(stream.read());
 
       Bytes tiny = new AutonatMessage.DataResponse(1).encode();
       IntStream.range(0, 50_000).forEach(i -> stream.write(tiny));
 
-      assertThat(await(stream.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
+      assertThat(Wait.value(stream.closed()).code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     }
   }
 
@@ -138,16 +139,16 @@ class AutonatTest {
                   FramedStream inbound = new FramedStream(substream, AutonatMessage.MAX_BYTES);
                   inbound.read().thenAccept(request -> requested.complete(inbound));
                 });
-    await(peer().swarm().dial(address(server)));
-    FramedStream stream = await(requested);
+    Wait.value(peer().swarm().dial(address(server)));
+    FramedStream stream = Wait.value(requested);
 
     Bytes dataRequest = new AutonatMessage.DataRequest(0, 100_000).encode();
     IntStream.range(0, 1_000).forEach(i -> stream.write(dataRequest));
 
     for (int chunk = 0; chunk < 25; chunk++) {
-      await(stream.read());
+      Wait.value(stream.read());
     }
-    assertThatThrownBy(() -> await(stream.read())).hasMessageContaining("ended");
+    assertThatThrownBy(() -> Wait.value(stream.read())).hasMessageContaining("ended");
   }
 
   private void awaitReachable(PeerHandle client) {
@@ -172,7 +173,8 @@ class AutonatTest {
 
   static FramedStream open(PeerHandle from, PeerHandle to, String protocol) {
     return new FramedStream(
-        await(from.swarm().openConnected(to.id(), List.of(protocol))), AutonatMessage.MAX_BYTES);
+        Wait.value(from.swarm().openConnected(to.id(), List.of(protocol))),
+        AutonatMessage.MAX_BYTES);
   }
 
   /** Occupies a port on which connections are refused. */

@@ -1,10 +1,10 @@
 package io.kaiku.nat.autonat.actor;
 
 import static io.kaiku.nat.NatPeers.address;
-import static io.kaiku.nat.NatPeers.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.Config;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.nat.NatPeers;
 import io.kaiku.nat.autonat.core.AutonatMessage;
@@ -40,11 +40,11 @@ class DialBackRouteTest {
     PeerHandle server = peers.start(CONFIG, module);
     PeerHandle client = peers.start(CONFIG);
     Multiaddr wrong = address(peers.start(CONFIG)).withoutPeerId();
-    await(client.swarm().dial(address(server)));
+    Wait.value(client.swarm().dial(address(server)));
     FramedStream stream = AutonatTest.open(client, server, AutonatMessage.DIAL_REQUEST);
 
     stream.write(new AutonatMessage.Request(List.of(wrong), 1).encode());
 
-    return ((AutonatMessage.Response) await(stream.read(AutonatMessage::decode))).outcome();
+    return ((AutonatMessage.Response) Wait.value(stream.read(AutonatMessage::decode))).outcome();
   }
 }

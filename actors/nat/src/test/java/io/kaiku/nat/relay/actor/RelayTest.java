@@ -1,12 +1,12 @@
 package io.kaiku.nat.relay.actor;
 
 import static io.kaiku.nat.NatPeers.address;
-import static io.kaiku.nat.NatPeers.await;
 import static io.kaiku.nat.NatPeers.newIdentity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -38,17 +38,17 @@ class RelayTest {
     PeerHandle bob = reservedPeer(relay);
     PeerHandle alice = reservedPeer(relay);
 
-    Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
+    Connection connection = Wait.value(alice.swarm().dial(circuit(relay, bob)));
 
     assertThat(connection.remotePeer()).isEqualTo(bob.id());
     assertThat(connection.limited()).isTrue();
     assertThat(connection.facts().transport()).isEqualTo("relay");
     assertThat(connection.remoteAddress()).isEqualTo(circuit(relay, bob).withoutPeerId());
     assertThat(echo(alice, bob, 100_000)).isEqualTo(100_000);
-    assertThat(await(alice.swarm().dial(bob.id())))
+    assertThat(Wait.value(alice.swarm().dial(bob.id())))
         .as("one circuit is enough")
         .isSameAs(connection);
-    assertThatThrownBy(() -> await(alice.swarm().open(bob.id(), List.of(ECHO))))
+    assertThatThrownBy(() -> Wait.value(alice.swarm().open(bob.id(), List.of(ECHO))))
         .hasCauseInstanceOf(SwarmException.OnlyLimited.class)
         .hasMessageContaining("openLimited");
   }
@@ -60,7 +60,7 @@ class RelayTest {
     PeerHandle bob = reservedPeer(relay, bobIdentity);
     PeerHandle alice = reservedPeer(relay);
 
-    Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
+    Connection connection = Wait.value(alice.swarm().dial(circuit(relay, bob)));
 
     assertThat(connection.limited()).isFalse();
     assertThat(echo(alice, bob, 20_000_000)).isEqualTo(20_000_000);
@@ -73,9 +73,9 @@ class RelayTest {
     PeerHandle alice = reservedPeer(relay);
     List<Substream> unread = new ArrayList<>();
     var unused = bob.swarm().handle(List.of("/unread"), unread::add);
-    await(alice.swarm().dial(circuit(relay, bob)));
+    Wait.value(alice.swarm().dial(circuit(relay, bob)));
 
-    Substream substream = await(alice.swarm().openConnected(bob.id(), List.of("/unread")));
+    Substream substream = Wait.value(alice.swarm().openConnected(bob.id(), List.of("/unread")));
     ByteSource source = new ByteSource(substream.outbound(), 100_000_000);
     substream.outbound().onSubscribe(source);
 
@@ -88,13 +88,13 @@ class RelayTest {
     PeerHandle relay = relay("serve.max-bytes = 50000");
     PeerHandle bob = reservedPeer(relay);
     PeerHandle alice = reservedPeer(relay);
-    Connection connection = await(alice.swarm().dial(circuit(relay, bob)));
+    Connection connection = Wait.value(alice.swarm().dial(circuit(relay, bob)));
 
     assertThatThrownBy(() -> echo(alice, bob, 100_000))
         .hasMessageContaining("the relayed stream was reset");
 
-    await(connection.closed());
-    Connection next = await(alice.swarm().dial(circuit(relay, bob)));
+    Wait.value(connection.closed());
+    Connection next = Wait.value(alice.swarm().dial(circuit(relay, bob)));
     assertThat(next).isNotSameAs(connection);
     assertThat(echo(alice, bob, 10_000)).isEqualTo(10_000);
   }
@@ -103,10 +103,10 @@ class RelayTest {
   void aDialFailsWithoutAReservation() {
     PeerHandle relay = relay("");
     PeerHandle bob = peer("");
-    await(bob.swarm().dial(address(relay)));
+    Wait.value(bob.swarm().dial(address(relay)));
     PeerHandle alice = reservedPeer(relay);
 
-    assertThatThrownBy(() -> await(alice.swarm().dial(circuit(relay, bob))))
+    assertThatThrownBy(() -> Wait.value(alice.swarm().dial(circuit(relay, bob))))
         .hasMessageContaining("no reservation for that peer");
   }
 
@@ -121,7 +121,8 @@ class RelayTest {
             .encapsulate(Multiaddr.of("/p2p-circuit"))
             .withPeerId(bob.id());
 
-    assertThat(await(alice.swarm().dial(withoutRelayAddress)).remotePeer()).isEqualTo(bob.id());
+    assertThat(Wait.value(alice.swarm().dial(withoutRelayAddress)).remotePeer())
+        .isEqualTo(bob.id());
   }
 
   @Test
@@ -133,7 +134,7 @@ class RelayTest {
             .encapsulate(Multiaddr.of("/p2p-circuit"))
             .withPeerId(newIdentity().peerId());
 
-    assertThatThrownBy(() -> await(bob.swarm().dial(nested)))
+    assertThatThrownBy(() -> Wait.value(bob.swarm().dial(nested)))
         .hasMessageContaining("more than one relay");
   }
 
@@ -142,13 +143,13 @@ class RelayTest {
     PeerHandle relay = relay("");
     PeerHandle bob = reservedPeer(relay);
     PeerHandle alice = reservedPeer(relay);
-    await(alice.swarm().dial(circuit(relay, bob)));
+    Wait.value(alice.swarm().dial(circuit(relay, bob)));
     assertThat(echo(alice, bob, 1)).isEqualTo(1);
     Connection inbound = bob.swarm().peer(alice.id()).orElseThrow().connections().getFirst();
 
-    await(alice.stop());
+    Wait.value(alice.stop());
 
-    assertThat(await(inbound.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
+    assertThat(Wait.value(inbound.closed()).code()).isEqualTo(ErrorCode.SHUTDOWN);
   }
 
   @Test
@@ -156,7 +157,7 @@ class RelayTest {
     PeerHandle relay = relay("");
     PeerHandle bob = reservedPeer(relay);
 
-    await(relay.stop());
+    Wait.value(relay.stop());
 
     peers.eventually(
         () -> assertThat(bob.self().advertisedAddresses()).noneMatch(RelayTest::isCircuit));
@@ -167,13 +168,14 @@ class RelayTest {
     PeerHandle relay = relay("");
     PeerHandle bob = reservedPeer(relay);
     PeerHandle alice = reservedPeer(relay);
-    await(alice.swarm().dial(circuit(relay, bob)));
+    Wait.value(alice.swarm().dial(circuit(relay, bob)));
 
     peers.crashAlone(relay, "relay/service", "relay/client");
 
     assertThat(echo(alice, bob, 1_000)).isEqualTo(1_000);
     PeerHandle carol = reservedPeer(relay);
-    assertThat(await(alice.swarm().dial(circuit(relay, carol))).remotePeer()).isEqualTo(carol.id());
+    assertThat(Wait.value(alice.swarm().dial(circuit(relay, carol))).remotePeer())
+        .isEqualTo(carol.id());
   }
 
   @Test
@@ -186,7 +188,7 @@ class RelayTest {
     peers.crashAlone(relay, "relay/client", "relay/service");
 
     awaitReservation(relay);
-    assertThat(await(alice.swarm().dial(circuit(relay, bob))).remotePeer())
+    assertThat(Wait.value(alice.swarm().dial(circuit(relay, bob))).remotePeer())
         .as("the service has kept the reservation")
         .isEqualTo(bob.id());
   }
@@ -246,11 +248,11 @@ class RelayTest {
 
   /** Sends bytes to the echo handler of a peer and returns the number that it echoed. */
   private static long echo(PeerHandle from, PeerHandle to, int size) {
-    Substream substream = await(from.swarm().openConnected(to.id(), List.of(ECHO)));
+    Substream substream = Wait.value(from.swarm().openConnected(to.id(), List.of(ECHO)));
     ByteCounter echoed = new ByteCounter();
     substream.inbound().subscribe(echoed);
     substream.outbound().onSubscribe(new ByteSource(substream.outbound(), size));
-    return await(echoed.ended);
+    return Wait.value(echoed.ended);
   }
 
   private static final class ByteSource implements Flow.Subscription {

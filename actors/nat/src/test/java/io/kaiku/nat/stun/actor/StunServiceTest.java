@@ -3,6 +3,7 @@ package io.kaiku.nat.stun.actor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -38,7 +39,7 @@ class StunServiceTest {
     try (DatagramSocket client = client(server, "127.0.0.1")) {
       awaitOwnAddress(client);
     }
-    var connection = NatPeers.await(dialer.swarm().dial(NatPeers.address(server)));
+    var connection = Wait.value(dialer.swarm().dial(NatPeers.address(server)));
 
     assertThat(connection.remotePeer()).isEqualTo(server.id());
   }

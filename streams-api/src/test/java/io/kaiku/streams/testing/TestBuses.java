@@ -1,6 +1,8 @@
 package io.kaiku.streams.testing;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.harness.Wait;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.internal.spi.PeerAccess;
@@ -10,8 +12,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** Buses on the in-memory transport that share an actor system, for one test class. */
-public final class MemoryBuses implements AutoCloseable {
+/** The buses of a test or a test class, which share an actor system and stop together. */
+public final class TestBuses implements AutoCloseable {
+  /**
+   * Makes a publisher wait for acknowledgements, so that {@code received()} names every responsive
+   * peer however slow the machine is.
+   */
+  public static final String ACKNOWLEDGEMENTS = "kaiku.gossipsub.publish.min-ack-timeout = 30s\n";
+
   /** A busy machine must not cut a test's shutdown task short. */
   private static final String PATIENT_PHASES =
       "pekko.coordinated-shutdown { default-phase-timeout = 1m, phases.cluster-shutdown.timeout ="
@@ -28,27 +36,48 @@ public final class MemoryBuses implements AutoCloseable {
     return system;
   }
 
-  /** Starts a bus that is connected to some others. */
+  /** Starts a bus on the in-memory transport that is connected to some others. */
   public EventBus start(String dataCentre, String hocon, EventBus... neighbours) {
-    return start(EventBus.builder().dataCentre(dataCentre).config(hocon), neighbours);
+    return inMemory(EventBus.builder().dataCentre(dataCentre).config(hocon), neighbours);
   }
 
   /** Starts a bus with an observer. */
   public EventBus start(
       String dataCentre, String hocon, BusObserver observer, EventBus... neighbours) {
-    return start(
+    return inMemory(
         EventBus.builder().dataCentre(dataCentre).config(hocon).observer(observer), neighbours);
   }
 
-  private EventBus start(EventBusBuilder builder, EventBus... neighbours) {
-    builder.listen("/memory/0");
+  private EventBus inMemory(EventBusBuilder builder, EventBus... neighbours) {
+    EventBus bus = start(builder.listen("/memory/0"));
+    for (EventBus neighbour : neighbours) {
+      Wait.value(bus.peer().connect(neighbour.peer().addresses().getFirst()));
+    }
+    return bus;
+  }
+
+  /** Starts a bus of the network "test" that listens on TCP. */
+  public EventBus onLoopback(String dataCentre, String hocon, String... seeds) {
+    return start(
+        EventBus.builder()
+            .network("test")
+            .dataCentre(dataCentre)
+            .listen("127.0.0.1:0")
+            .seeds(seeds)
+            .config(hocon));
+  }
+
+  /** Starts a bus with any options. */
+  public EventBus start(EventBusBuilder builder) {
     builder.peer().system(system);
     EventBus bus = builder.startBlocking();
     started.add(bus);
-    for (EventBus neighbour : neighbours) {
-      Poll.done(bus.peer().connect(neighbour.peer().addresses().getFirst()));
-    }
     return bus;
+  }
+
+  /** Returns the TCP address of a bus as {@code host:port}. */
+  public static String hostAndPort(EventBus bus) {
+    return "127.0.0.1:" + bus.peer().addresses().getFirst().port(Protocol.TCP).orElseThrow();
   }
 
   /** Stops the buses that have been started. */
@@ -58,8 +87,8 @@ public final class MemoryBuses implements AutoCloseable {
         .filter(bus -> !PeerAccess.durableOf(bus.peer()).isKeeper())
         .map(EventBus::stop)
         .toList()
-        .forEach(Poll::done);
-    started.stream().map(EventBus::stop).toList().forEach(Poll::done);
+        .forEach(Wait::value);
+    started.stream().map(EventBus::stop).toList().forEach(Wait::value);
     started.clear();
   }
 

@@ -1,0 +1,111 @@
+package io.kaiku.architecture.pairs;
+
+import io.kaiku.harness.Wait;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventBusBuilder;
+import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.internal.spi.KeeperGroups;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.testing.TestServices;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+
+/** The sites eu and us, each with a hub that keeps topics and serves uplinks. */
+final class Fleet implements AutoCloseable {
+  static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+  /** Each service has only the rights that its cells need. */
+  private static final String POLICY =
+      """
+      hub     may keep, manage, publish, subscribe, call, serve *
+      hub     may consume * as *
+      hub     may act-for client
+      client  may publish live-up, group-up, durable-up, replicated-up
+      client  may subscribe live-down
+      client  may consume group-down, durable-down, replicated-down as workers
+      client  may call request-up
+      client  may serve request-down
+      relay   may subscribe nothing
+      border  may serve kaiku.border
+      """;
+
+  private final TestBuses buses = new TestBuses();
+  private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+  private final TestServices services;
+  private final Path directory;
+  private final String policy;
+  final boolean hasPolicy;
+
+  Fleet(Path directory, boolean hasPolicy) throws IOException, MalformedException {
+    this.directory = directory;
+    this.hasPolicy = hasPolicy;
+    this.services = new TestServices(buses, directory);
+    this.policy = services.policySetting(POLICY);
+  }
+
+  EventBusBuilder hub(String site) throws IOException {
+    EventBusBuilder hub =
+        peer("hub", site).listen("127.0.0.1:0").dataFolder(directory.resolve("data-" + site));
+    hub.peer()
+        .uplinkRelay(true)
+        .keepOrdered(
+            site.equals("eu")
+                ? new String[] {"durable-up", "durable-down"}
+                : new String[] {"other"});
+    return hub;
+  }
+
+  /** Starts the border node of a site. */
+  EventBus border(String site, String... seeds) throws IOException {
+    return start(
+        peer("border", site)
+            .listen("127.0.0.1:0")
+            .seeds(seeds)
+            .config("border { enabled = on, allow-open-network = on }"));
+  }
+
+  /** Returns a peer that does not listen, so that a hub cannot dial it in another way. */
+  EventBusBuilder peer(String service, String site) throws IOException {
+    EventBusBuilder builder = EventBus.builder().listen().dataCentre(site);
+    return builder.config(
+        hasPolicy ? services.settingsOf(service) + policy : TestBuses.ACKNOWLEDGEMENTS);
+  }
+
+  /** Creates the replicated topics. The other durable ones are in the settings of the hub of eu. */
+  static void declareTopics(EventBus eu) {
+    Wait.until("both hubs are known", () -> new KeeperGroups(eu.peer()).status("").size() == 2);
+    for (boolean isUp : new boolean[] {true, false}) {
+      Wait.value(
+          eu.catalogue()
+              .declare(TopicDefinition.of(Mode.REPLICATED.topic(isUp)).withSites("eu", "us")));
+    }
+  }
+
+  EventBus start(EventBusBuilder builder) {
+    return closing(buses.start(builder));
+  }
+
+  <T extends AutoCloseable> T closing(T resource) {
+    resources.push(resource);
+    return resource;
+  }
+
+  static String addressOf(EventBus bus) {
+    return bus.peer().addresses().getFirst().withPeerId(bus.peer().id()).toString();
+  }
+
+  @Override
+  public void close() {
+    try (buses) {
+      for (AutoCloseable resource : resources) {
+        resource.close();
+      }
+    } catch (Exception e) {
+      throw new IllegalStateException("a part of the fleet has not closed", e);
+    }
+  }
+}
