@@ -144,7 +144,7 @@ public final class DeliveryProcess implements Workload {
   }
 
   private void record(Kind kind, LabEvent event, long value) {
-    history.buffer(new HistoryEntry(worker.name, kind, Traffic.ORDERED, event, value).toString());
+    history.buffer(new HistoryEntry(worker.name, kind, Traffic.NUMBERED, event, value).toString());
   }
 
   private void updateConnected() {

@@ -15,7 +15,10 @@ import org.apache.ratis.util.TimeDuration;
  * notices a lost leader within two of them. A leader sends heartbeats twice per minimum timeout.
  */
 record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
-  static final RatisSettings DEFAULT = new RatisSettings(800, 1_300, 8 << 20);
+  /** The system property is no setting. It lets the soak tell the open segment from a leak. */
+  static final RatisSettings DEFAULT =
+      new RatisSettings(
+          800, 1_300, Integer.getInteger("io.kaiku.keepergroup.segmentBytes", 8 << 20));
 
   /** The most bytes of entries in a request that a follower accepts. */
   static final int APPEND_BYTES = 4 << 20;

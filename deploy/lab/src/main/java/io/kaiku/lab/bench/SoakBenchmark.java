@@ -26,9 +26,9 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "soak",
     description =
-        "Ten processes exchange plain, ordered and durable events and calls, while peers come and"
-            + " go and processes are restarted and killed. It fails if a guarantee is violated, or"
-            + " if heap, direct memory, threads or file descriptors keep growing.")
+        "Ten or more processes exchange plain, numbered and durable events and calls, while peers"
+            + " come and go and processes are restarted and killed. It fails if a guarantee is"
+            + " violated, or if heap, direct memory, threads or file descriptors keep growing.")
 final class SoakBenchmark implements Callable<Integer> {
   /** A line that the log has at the level ERROR, or that the JVM prints for a dying thread. */
   private static final Pattern ERROR = Pattern.compile("^([\\d:.]+ ERROR |Exception in thread )");
@@ -101,7 +101,7 @@ final class SoakBenchmark implements Callable<Integer> {
           String.format(
               Locale.ROOT,
               "%d rounds, %d of them with a kill and %d on a stalled machine; %d visitors%n"
-                  + "sent: %d ordered, %d plain and %d durable events, %d calls%n"
+                  + "sent: %d numbered, %d plain and %d durable events, %d calls%n"
                   + "failed %d, repeated %d, reported as missed %d, plain events lost %d",
               run.rounds(),
               run.kills(),

@@ -7,6 +7,7 @@ import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.lab.bench.soak.SoakWorker;
 import io.kaiku.lab.bench.soak.WorkerRole;
 import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.streams.Keys;
@@ -20,6 +21,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** The processes of {@code kaiku bench soak}. */
@@ -54,33 +56,41 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
   /** About six minutes of durable events, for each event or call per second. */
   private static final long STORE_BYTES_PER_RATE = 40 << 10;
 
+  /** Makes the open segment of a Raft log, which is on the heap, smaller than a leak. */
+  private static final String SMALL_SEGMENTS = "-Dio.kaiku.keepergroup.segmentBytes=65536";
+
   /** A place for a process. The first of each role is never restarted. */
   enum Node {
-    KEEPER_EU("eu", true),
+    BORDER_EU("eu", true),
+    BORDER_EU2("eu", true),
+    BORDER_US("us", true),
+    BORDER_US2("us", true),
+    BORDER_AP("ap", true),
+    BORDER_AP2("ap", true),
+    KEEPER_EU("eu", false),
+    KEEPER_EU2("eu", true),
+    KEEPER_EU3("eu", true),
     KEEPER_US("us", false),
     KEEPER_AP("ap", false),
-    SUBSCRIBER_A("us", true),
+    SUBSCRIBER_A("us", false),
     SUBSCRIBER_B("us", false),
-    SERVICE_A("eu", true),
+    SUBSCRIBER_C("ap", true),
+    SERVICE_A("eu", false),
     SERVICE_B("us", false),
-    PUBLISHER_A("eu", true),
+    PUBLISHER_A("eu", false),
     PUBLISHER_B("us", false),
-    VISITOR_HOST("any", true);
+    VISITOR_HOST("any", false);
 
     final String dataCentre;
-    final boolean isResident;
+    private final boolean needsSites;
 
-    Node(String dataCentre, boolean isResident) {
+    Node(String dataCentre, boolean needsSites) {
       this.dataCentre = dataCentre;
-      this.isResident = isResident;
+      this.needsSites = needsSites;
     }
 
-    static List<Node> withRole(WorkerRole role) {
-      return Stream.of(values()).filter(node -> node.role() == role).toList();
-    }
-
-    static List<Node> residents() {
-      return Stream.of(values()).filter(node -> node.isResident).toList();
+    boolean isResident() {
+      return ordinal() == 0 || values()[ordinal() - 1].role() != role();
     }
 
     WorkerRole role() {
@@ -95,37 +105,79 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
 
   private final SoakOptions options;
   private final Map<Node, Integer> ports = new EnumMap<>(Node.class);
-  private final Map<Node, String> keepers = new EnumMap<>(Node.class);
+
+  /** The addresses of the keepers and the border nodes, with their PeerIds. */
+  private final Map<Node, String> servers = new EnumMap<>(Node.class);
 
   SoakCluster(SoakOptions options, Path directory) throws IOException {
     super(directory, TIMEOUT);
     this.options = options;
-    for (Node keeper : Node.withRole(WorkerRole.KEEPER)) {
-      ports.put(keeper, FreePorts.next());
-      Path key = Files.createDirectories(dataOf(keeper)).resolve("key");
-      keepers.put(keeper, addressOf(keeper) + "/p2p/" + Keys.plain(key).loadOrCreate().peerId());
+    for (Node node : nodes()) {
+      if (node.role() == WorkerRole.KEEPER || node.role() == WorkerRole.BORDER) {
+        ports.put(node, FreePorts.next());
+        Path key = Files.createDirectories(dataOf(node)).resolve("key");
+        servers.put(node, addressOf(node) + "/p2p/" + Keys.plain(key).loadOrCreate().peerId());
+      }
     }
-    if (options.isOrdered) {
+    if (options.isOrdered || options.hasSites) {
       List<String> members =
-          keepers.entrySet().stream()
-              .map(keeper -> keeper.getKey().dataCentre + "=" + keeper.getValue())
+          withRole(WorkerRole.KEEPER).stream()
+              .filter(keeper -> !isLoneKeeper(keeper))
+              .map(keeper -> keeper.dataCentre + "=" + servers.get(keeper))
               .toList();
       var unused =
           StoppedKeepers.found(new StoppedKeepers.Place(dataOf(Node.KEEPER_EU), ""), members, "");
     }
   }
 
-  /** Starts nodes, and waits until each does its work. Publishers are paused. */
-  void start(List<Node> nodes) {
+  List<Node> nodes() {
+    return Stream.of(Node.values()).filter(node -> options.hasSites || !node.needsSites).toList();
+  }
+
+  List<Node> withRole(WorkerRole role) {
+    return nodes().stream().filter(node -> node.role() == role).toList();
+  }
+
+  List<Node> residents() {
+    return nodes().stream().filter(Node::isResident).toList();
+  }
+
+  /** Returns whether a node is the only keeper of its site. */
+  boolean isLoneKeeper(Node node) {
+    return options.hasSites && node.role() == WorkerRole.KEEPER && !node.dataCentre.equals("eu");
+  }
+
+  /** Starts all nodes, and waits until each does its work. Publishers are paused. */
+  void startAll() {
+    launchAll(nodes());
+    if (options.hasSites) {
+      await(
+          "the replicated topic exists",
+          () -> execute(Node.PUBLISHER_A, "declare " + storeBytes()).path("declared").asBoolean());
+    }
+    putToWork(nodes());
+  }
+
+  /** Starts a node again, and waits until it does its work. A publisher is paused. */
+  void start(Node node) {
+    launchAll(List.of(node));
+    putToWork(List.of(node));
+  }
+
+  private void launchAll(List<Node> nodes) {
     for (Node node : nodes) {
       List<String> java = WorkerProcess.plainJava();
       java.addAll(JVM_OPTIONS);
+      java.add(SMALL_SEGMENTS);
       java.addAll(options.jvmOptions);
       java.addAll(
           List.of("-cp", BusClassPath.of(BusSystem.KAIKU, true), SoakWorker.class.getName()));
       launch(node, java, setupOf(node));
     }
     awaitStarted(nodes);
+  }
+
+  private void putToWork(List<Node> nodes) {
     nodes.forEach(node -> on(node).send("work"));
     awaitStarted(nodes);
   }
@@ -141,35 +193,79 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
   }
 
   private SoakWorker.Setup setupOf(Node node) {
-    List<String> seeds = new ArrayList<>(keepers.values());
-    seeds.remove(keepers.get(node));
+    Map<String, List<String>> borders = new TreeMap<>();
+    for (Node border : withRole(WorkerRole.BORDER)) {
+      borders
+          .computeIfAbsent(border.dataCentre, site -> new ArrayList<>())
+          .add(servers.get(border));
+    }
     Path data = node == Node.VISITOR_HOST ? null : dataOf(node);
     return new SoakWorker.Setup(
-        new BusSetup(node.dataCentre, addressOf(node), seeds, data, settings()),
-        node.isResident,
+        new BusSetup(node.dataCentre, addressOf(node), seedsOf(node), data, settingsOf(node)),
+        subscriptionsOf(node),
+        borders,
         options.plantsDefects && node == Node.SUBSCRIBER_A,
         options.rate / 2.0,
         31 * options.seed + processes().size() + 1);
   }
 
-  private String settings() {
+  /** With sites, only a border node knows an address in another site. */
+  private List<String> seedsOf(Node node) {
+    return withRole(options.hasSites ? WorkerRole.BORDER : WorkerRole.KEEPER).stream()
+        .filter(seed -> seed != node)
+        .filter(
+            seed ->
+                !options.hasSites
+                    || node.role() == WorkerRole.BORDER
+                    || seed.dataCentre.equals(node.dataCentre))
+        .map(servers::get)
+        .toList();
+  }
+
+  private List<Traffic> subscriptionsOf(Node node) {
+    return switch (node) {
+      case SUBSCRIBER_A -> List.of(Traffic.BILLING);
+      case SUBSCRIBER_B ->
+          options.hasSites ? List.of(Traffic.BILLING) : List.of(Traffic.BILLING, Traffic.AUDIT);
+      case SUBSCRIBER_C -> List.of(Traffic.AUDIT);
+      default -> List.of();
+    };
+  }
+
+  private String settingsOf(Node node) {
     List<String> lines = new ArrayList<>(List.of(SMALL_BOUNDS));
+    if (!options.hasSites) {
+      lines.addAll(topicSettings());
+    } else if (node.role() == WorkerRole.BORDER) {
+      lines.add("kaiku.border { enabled = on, allow-open-network = on }");
+    } else if (node.role() == WorkerRole.KEEPER) {
+      lines.add(
+          "kaiku.durable.catalogue { enabled = on, await-group = " + !isLoneKeeper(node) + " }");
+    }
+    lines.add("kaiku.streams.topics." + SoakWorker.PLAIN_TOPIC + ".ordered = off");
+    lines.addAll(options.settings);
+    return String.join("\n", lines);
+  }
+
+  private List<String> topicSettings() {
+    List<String> lines = new ArrayList<>();
     String topic = "kaiku.durable.topics." + SoakWorker.DURABLE_TOPIC;
-    keepers.forEach(
+    servers.forEach(
         (keeper, address) ->
             lines.add(
                 (options.isOrdered ? "kaiku.durable.topic" : topic)
                     + (".keepers." + keeper.dataCentre)
                     + (" = [" + ConfigUtil.quoteString(address) + "]")));
-    lines.add(topic + ".max-bytes = " + STORE_BYTES_PER_RATE * options.rate);
-    lines.add(topic + ".max-age = 1h");
+    lines.add(
+        topic + " { max-age = 1h, when-full = discard-oldest, max-bytes = " + storeBytes() + " }");
     if (options.isOrdered) {
       lines.add("kaiku.durable.topic.order = topic");
     }
-    lines.add(topic + ".when-full = discard-oldest");
-    lines.add("kaiku.streams.topics." + SoakWorker.PLAIN_TOPIC + ".ordered = off");
-    lines.addAll(options.settings);
-    return String.join("\n", lines);
+    return lines;
+  }
+
+  private long storeBytes() {
+    return STORE_BYTES_PER_RATE * options.rate;
   }
 
   private String addressOf(Node node) {

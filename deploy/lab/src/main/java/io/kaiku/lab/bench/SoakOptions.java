@@ -77,6 +77,13 @@ final class SoakOptions {
   boolean isOrdered;
 
   @Option(
+      names = "--sites",
+      description =
+          "Connect the three data centres by border nodes, and replicate the durable topic. One"
+              + " site has a keeper group, and the others a lone keeper.")
+  boolean hasSites;
+
+  @Option(
       names = "--keep-files",
       description = "Keep the history, the logs and the class histograms even if the run passes.")
   boolean keepsFiles;
@@ -125,6 +132,8 @@ final class SoakOptions {
         spec,
         Files.isDirectory(directory) && Files.isWritable(directory),
         "--directory must be a writable directory, not " + directory);
+    OptionChecks.require(
+        spec, !(hasSites && isOrdered), "--sites has an ordered topic already; omit --ordered");
     OptionChecks.checkJvmOptions(spec, jvmOptions);
     for (String setting : settings) {
       try {

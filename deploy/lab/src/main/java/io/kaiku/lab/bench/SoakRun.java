@@ -74,7 +74,7 @@ final class SoakRun {
 
   /** Runs rounds until the time is over, or there are too many violations. */
   void run() throws IOException {
-    cluster.start(List.of(Node.values()));
+    cluster.startAll();
     startNanos = System.nanoTime();
     while (!isOver() && violations.size() < MAX_VIOLATIONS) {
       runRound();
@@ -93,7 +93,9 @@ final class SoakRun {
     long sentBefore = sent();
     long visitsBefore = visits();
     int round = checker.startRound();
-    Node.withRole(WorkerRole.PUBLISHER).forEach(node -> cluster.execute(node, "resume " + round));
+    cluster
+        .withRole(WorkerRole.PUBLISHER)
+        .forEach(node -> cluster.execute(node, "resume " + round));
     var over = new AtomicBoolean();
     var visiting =
         CompletableFuture.runAsync(
@@ -110,7 +112,11 @@ final class SoakRun {
 
     List<String> found = new ArrayList<>();
     settle().forEach(problem -> found.add("round " + round + ": " + problem));
-    Stream.of(Node.values()).forEach(node -> cluster.execute(node, "check"));
+    cluster.nodes().forEach(node -> cluster.execute(node, "check"));
+    if (options.hasSites
+        && !cluster.execute(Node.PUBLISHER_A, "paths").path("usesBorderNodes").asBoolean()) {
+      found.add("round " + round + ": a connection has bypassed the border nodes");
+    }
     found.addAll(checker.takeViolations());
     violations.addAll(found);
     rounds = round;
@@ -140,11 +146,17 @@ final class SoakRun {
   private String restart(int round) throws IOException {
     Restart restart = nextRestart();
     List<Node> candidates =
-        Node.withRole(restart.role).stream().filter(node -> !node.isResident).toList();
+        cluster.withRole(restart.role).stream().filter(node -> !node.isResident()).toList();
     Node node = candidates.get(random.nextInt(candidates.size()));
-    boolean changesKey = restart.role != WorkerRole.KEEPER && random.nextBoolean();
+    boolean changesKey =
+        restart.role != WorkerRole.KEEPER
+            && restart.role != WorkerRole.BORDER
+            && random.nextBoolean();
 
     Pause.of(partOfRound(random.nextDouble(0.1, 0.3)));
+    if (cluster.isLoneKeeper(node)) {
+      checker.outage(cluster.on(node).name);
+    }
     if (restart.kills) {
       checker.killed(cluster.on(node).name);
       kills++;
@@ -156,21 +168,21 @@ final class SoakRun {
       cluster.forget(node);
     }
     Pause.of(partOfRound(random.nextDouble(0.3)));
-    cluster.start(List.of(node));
+    cluster.start(node);
     if (restart.role == WorkerRole.PUBLISHER) {
       cluster.execute(node, "resume " + round);
     }
     return (restart.kills ? "killed " : "closed ") + node + (changesKey ? ", new key" : "");
   }
 
-  /** Each eight rounds close and kill each role once, in a random order. */
+  /** Successive rounds close and kill each role once, in a random order. */
   private Restart nextRestart() {
     if (plannedRestarts.isEmpty()) {
-      for (WorkerRole role :
-          List.of(
-              WorkerRole.KEEPER, WorkerRole.PUBLISHER, WorkerRole.SUBSCRIBER, WorkerRole.SERVICE)) {
-        plannedRestarts.add(new Restart(role, false));
-        plannedRestarts.add(new Restart(role, true));
+      for (WorkerRole role : WorkerRole.values()) {
+        if (cluster.withRole(role).size() > 1) {
+          plannedRestarts.add(new Restart(role, false));
+          plannedRestarts.add(new Restart(role, true));
+        }
       }
       Collections.shuffle(plannedRestarts, random);
     }
@@ -185,7 +197,7 @@ final class SoakRun {
     List<String> problems = new ArrayList<>();
     for (int poll = 0; poll < MAX_POLLS; poll++) {
       problems.clear();
-      for (Node publisher : Node.withRole(WorkerRole.PUBLISHER)) {
+      for (Node publisher : cluster.withRole(WorkerRole.PUBLISHER)) {
         long open = cluster.execute(publisher, "pause").path("open").asLong();
         if (open > 0) {
           problems.add(publisher + ": " + open + " events or calls without a result");
@@ -195,7 +207,7 @@ final class SoakRun {
         if (cluster.execute(Node.PUBLISHER_A, "keepers").path("inSync").asBoolean()) {
           break;
         }
-        problems.add("a keeper does not respond, or lacks events");
+        problems.add("a keeper does not respond, or a keeper or a site lacks events");
       }
       Pause.of(POLL);
     }
@@ -204,7 +216,7 @@ final class SoakRun {
 
   private Map<String, Map<Resource, Long>> sample() {
     Map<String, Map<Resource, Long>> byProcess = new LinkedHashMap<>();
-    for (Node node : Node.residents()) {
+    for (Node node : cluster.residents()) {
       JsonNode response = cluster.execute(node, "sample");
       Map<Resource, Long> sample = new EnumMap<>(Resource.class);
       for (Resource resource : Resource.values()) {
@@ -217,7 +229,7 @@ final class SoakRun {
 
   private void writeHistograms(String suffix) {
     if (isWarm) {
-      Node.residents().forEach(node -> cluster.execute(node, "histogram " + suffix));
+      cluster.residents().forEach(node -> cluster.execute(node, "histogram " + suffix));
     }
   }
 

@@ -30,6 +30,8 @@ public record HistoryEntry(
     CLOSING,
     /** The participant is about to get SIGKILL. */
     KILLED,
+    /** The only keeper of a site is about to stop. */
+    OUTAGE,
     /** The participant's process has got no CPU time for a while. */
     STALLED
   }

@@ -4,11 +4,11 @@ import java.util.Locale;
 
 /** A kind of traffic with guarantees of its own. */
 public enum Traffic {
-  ORDERED,
+  NUMBERED,
   PLAIN,
   DURABLE,
   CALL,
-  /** The queue group on the ordered topic. */
+  /** The queue group on the topic with numbered events. */
   GROUP,
   /** The named subscription whose consumers share the durable topic. */
   BILLING,

@@ -10,12 +10,12 @@ import java.util.SplittableRandom;
 final class MixedLoad {
   private static final List<Traffic> MIX =
       List.of(
-          Traffic.ORDERED,
-          Traffic.ORDERED,
-          Traffic.ORDERED,
-          Traffic.ORDERED,
-          Traffic.ORDERED,
-          Traffic.ORDERED,
+          Traffic.NUMBERED,
+          Traffic.NUMBERED,
+          Traffic.NUMBERED,
+          Traffic.NUMBERED,
+          Traffic.NUMBERED,
+          Traffic.NUMBERED,
           Traffic.DURABLE,
           Traffic.DURABLE,
           Traffic.PLAIN,

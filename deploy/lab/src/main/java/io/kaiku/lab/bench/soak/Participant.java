@@ -1,5 +1,7 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.lab.bench.bus.CircuitCheck;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.HistoryEntry.Kind;
 import io.kaiku.lab.faults.LabEvent;
@@ -12,7 +14,9 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.RequestTopic;
 import java.time.Duration;
@@ -50,7 +54,7 @@ final class Participant implements AutoCloseable {
   private final String name;
   private final EventBus bus;
   private final Consumer<HistoryEntry> history;
-  private final EventTopic<String> ordered;
+  private final EventTopic<String> numbered;
   private final EventTopic<String> plain;
   private final DurableTopic<String> durable;
   private final RequestTopic<String, String> requests;
@@ -72,7 +76,7 @@ final class Participant implements AutoCloseable {
     this.name = name;
     this.bus = bus;
     this.history = history;
-    ordered = bus.topic("events", Codec.utf8());
+    numbered = bus.topic("events", Codec.utf8());
     plain = bus.topic(PLAIN_TOPIC, Codec.utf8());
     durable = bus.topic(DURABLE_TOPIC, Codec.utf8()).durable();
     requests = bus.requests("echo", Codec.utf8(), Codec.utf8());
@@ -83,16 +87,16 @@ final class Participant implements AutoCloseable {
   CompletionStage<?> subscribe() {
     history.accept(HistoryEntry.of(name, Kind.JOINING));
     var unused =
-        ordered
+        numbered
             .consumer()
-            .onMissed(count -> record(Kind.MISSED, Traffic.ORDERED, LabEvent.NONE, count))
+            .onMissed(count -> record(Kind.MISSED, Traffic.NUMBERED, LabEvent.NONE, count))
             .start(
                 message -> {
-                  onMessage(Traffic.ORDERED, message);
+                  onMessage(Traffic.NUMBERED, message);
                   received.complete(true);
                 });
     unused = plain.consumer().start(message -> onMessage(Traffic.PLAIN, message));
-    return ordered
+    return numbered
         .ready(1, READY_TIMEOUT)
         .thenCompose(peers -> plain.ready(1, READY_TIMEOUT))
         .thenRun(() -> history.accept(HistoryEntry.of(name, Kind.JOINED)));
@@ -104,9 +108,9 @@ final class Participant implements AutoCloseable {
   }
 
   /** Consumes a named subscription, and completes when that exists. */
-  CompletionStage<?> consume(Traffic subscription) {
-    return durable
-        .consumer(subscription.label())
+  CompletionStage<?> consume(Traffic subscription, boolean isReplicated) {
+    var consumer = durable.consumer(subscription.label());
+    return (isReplicated ? consumer.origins(Origins.allSites()) : consumer)
         .concurrency(CONCURRENCY)
         .onMissed(count -> record(Kind.MISSED, subscription, LabEvent.NONE, count))
         .start(message -> onMessage(subscription, message))
@@ -118,18 +122,18 @@ final class Participant implements AutoCloseable {
     var unused = requests.respond(request -> respond(request.value()));
     unused = bus.rpc().serve(Feed.class, this::follow);
     var unusedMember =
-        ordered
+        numbered
             .consumer()
             .group("workers")
             .concurrency(CONCURRENCY)
             .onMissed(count -> record(Kind.MISSED, Traffic.GROUP, LabEvent.NONE, count))
             .start(message -> onMessage(Traffic.GROUP, message));
-    return ordered.ready(1, READY_TIMEOUT);
+    return numbered.ready(1, READY_TIMEOUT);
   }
 
   /** Completes when subscribers and services are known. */
   CompletionStage<?> readyToSend() {
-    return ordered
+    return numbered
         .ready(1, READY_TIMEOUT)
         .thenCompose(peers -> plain.ready(1, READY_TIMEOUT))
         .thenCompose(peers -> requests.ready(1, READY_TIMEOUT))
@@ -147,7 +151,7 @@ final class Participant implements AutoCloseable {
     open.incrementAndGet();
     CompletionStage<?> result =
         switch (traffic) {
-          case ORDERED -> ordered.publish(event.content(), Meta.key(event.key()));
+          case NUMBERED -> numbered.publish(event.content(), Meta.key(event.key()));
           case PLAIN -> plain.publish(event.content());
           case DURABLE -> durable.publish(event.content(), Meta.key(event.key()));
           case CALL -> call(event);
@@ -176,18 +180,43 @@ final class Participant implements AutoCloseable {
         .runWith(Sink.head(), bus.peer().system());
   }
 
-  /** Returns whether every keeper responds and has all events. */
+  /** Creates the durable topic in some sites, and returns whether their keepers were ready. */
+  CompletionStage<Boolean> declare(List<String> sites, long maxBytes) {
+    TopicDefinition topic =
+        TopicDefinition.of(DURABLE_TOPIC)
+            .withSites(sites.toArray(String[]::new))
+            .withMaxBytes(maxBytes)
+            .withMaxAge(Duration.ofHours(1))
+            .withDiscardOldest(true);
+    return bus.catalogue()
+        .declare(topic)
+        .handle(
+            (declared, failure) -> {
+              if (failure != null) {
+                LOG.info("the topic is not declared yet: {}", Causes.describe(failure));
+              }
+              return failure == null;
+            });
+  }
+
+  /** Returns whether only border nodes connect this bus to other data centres. */
+  boolean usesBorderNodes() {
+    return CircuitCheck.carryAllRemoteTraffic(bus.peer());
+  }
+
+  /** Returns whether every keeper responds and has all events, and so do all other sites. */
   CompletionStage<Boolean> areKeepersInSync() {
     return durable
         .status()
         .thenApply(
             status ->
-                status.keepers().stream()
-                    .allMatch(
-                        keeper ->
-                            keeper.problem().isEmpty()
-                                && keeper.upToDate()
-                                && keeper.behind() + keeper.unavailable() == 0))
+                status.otherSites().stream().allMatch(site -> site.lag() == 0)
+                    && status.keepers().stream()
+                        .allMatch(
+                            keeper ->
+                                keeper.problem().isEmpty()
+                                    && keeper.upToDate()
+                                    && keeper.behind() + keeper.unavailable() == 0))
         .exceptionally(failure -> false);
   }
 

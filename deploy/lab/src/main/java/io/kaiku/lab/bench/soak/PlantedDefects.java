@@ -29,7 +29,7 @@ final class PlantedDefects {
     return entry -> {
       history.accept(entry);
       if (entry.kind() == HistoryEntry.Kind.HANDLED
-          && entry.traffic() == Traffic.ORDERED
+          && entry.traffic() == Traffic.NUMBERED
           && isFirst()) {
         history.accept(entry);
       }

@@ -22,7 +22,7 @@ final class RoundHistory {
 
   final int number;
 
-  private final TopicHistory ordered = new TopicHistory();
+  private final TopicHistory numbered = new TopicHistory();
   private final TopicHistory plain = new TopicHistory();
 
   /**
@@ -37,6 +37,7 @@ final class RoundHistory {
   private final Set<String> closed = new HashSet<>();
   private final Set<WorkerRole> killed = EnumSet.noneOf(WorkerRole.class);
   private boolean stalled;
+  private boolean hasOutage;
 
   /** Starts a round in which these subscribers are due all events. */
   RoundHistory(int number, Collection<String> subscribers) {
@@ -52,7 +53,7 @@ final class RoundHistory {
 
   void record(HistoryEntry entry) {
     String participant = entry.participant();
-    List<TopicHistory> topics = List.of(ordered, plain);
+    List<TopicHistory> topics = List.of(numbered, plain);
     var event = new DurableHistoryChecker.Event(entry.event().sender(), entry.event().number());
     switch (entry.kind()) {
       case SENT -> onSent(entry, event);
@@ -62,8 +63,8 @@ final class RoundHistory {
       case HANDLED -> onHandled(entry, event);
       case MISSED -> {
         missed.merge(entry.traffic(), entry.value(), Long::sum);
-        if (entry.traffic() == Traffic.ORDERED) {
-          ordered.missed(participant, entry.value());
+        if (entry.traffic() == Traffic.NUMBERED) {
+          numbered.missed(participant, entry.value());
         }
       }
       case JOINING -> topics.forEach(topic -> topic.joining(participant));
@@ -77,28 +78,29 @@ final class RoundHistory {
         topics.forEach(topic -> topic.cutOff(participant));
         killed.add(WorkerRole.of(participant));
       }
+      case OUTAGE -> hasOutage = true;
       case STALLED -> stalled = true;
     }
     if (stalled) {
       // A bus that closes waits only for seconds until its last events are confirmed.
-      closed.forEach(ordered::cutOff);
+      closed.forEach(numbered::cutOff);
       closed.clear();
     }
   }
 
   /** Returns whether a handler has yet to receive an event that it is due. */
   boolean hasOutstanding() {
-    return ordered.verdicts().stream().anyMatch(verdict -> ordered.outstanding(verdict) > 0)
+    return numbered.verdicts().stream().anyMatch(verdict -> numbered.outstanding(verdict) > 0)
         || shared.values().stream().anyMatch(checker -> checker.verdict().lost() > 0);
   }
 
   /** Returns the violations, on the assumption that all events have had time to arrive. */
   List<String> violations() {
     List<String> found = new ArrayList<>();
-    for (HistoryChecker.Verdict verdict : ordered.verdicts()) {
+    for (HistoryChecker.Verdict verdict : numbered.verdicts()) {
       String where = "numbered events at " + verdict.subscriber();
       int before = found.size();
-      add(found, where, "lost", ordered.outstanding(verdict));
+      add(found, where, "lost", numbered.outstanding(verdict));
       add(found, where, "delivered after an unreported gap", verdict.unannounced());
       add(found, where, "repeated", verdict.duplicated());
       add(found, where, "reordered", verdict.reordered());
@@ -127,7 +129,7 @@ final class RoundHistory {
   /** Returns what was sent, and the irregularities that need not be violations. */
   Map<String, Long> counts() {
     Map<String, Long> counts = new LinkedHashMap<>();
-    counts.put("orderedEvents", sent.getOrDefault(Traffic.ORDERED, 0L));
+    counts.put("orderedEvents", sent.getOrDefault(Traffic.NUMBERED, 0L));
     counts.put("plainEvents", sent.getOrDefault(Traffic.PLAIN, 0L));
     counts.put("durableEvents", sent.getOrDefault(Traffic.DURABLE, 0L));
     counts.put("calls", sent.getOrDefault(Traffic.CALL, 0L));
@@ -144,8 +146,8 @@ final class RoundHistory {
   private void onSent(HistoryEntry entry, DurableHistoryChecker.Event event) {
     sent.merge(entry.traffic(), 1L, Long::sum);
     checkersOf(entry.traffic()).forEach(checker -> checker.published(event));
-    if (entry.traffic() == Traffic.ORDERED) {
-      ordered.sent(entry.event());
+    if (entry.traffic() == Traffic.NUMBERED) {
+      numbered.sent(entry.event());
     } else if (entry.traffic() == Traffic.PLAIN) {
       plain.sent(entry.event());
     }
@@ -153,9 +155,9 @@ final class RoundHistory {
 
   private void onHandled(HistoryEntry entry, DurableHistoryChecker.Event event) {
     switch (entry.traffic()) {
-      case ORDERED -> {
-        ordered.delivered(entry.participant(), entry.event());
-        if (ordered.wasSent(entry.event())) {
+      case NUMBERED -> {
+        numbered.delivered(entry.participant(), entry.event());
+        if (numbered.wasSent(entry.event())) {
           checker(Traffic.GROUP).acknowledged(event);
         }
       }
@@ -185,12 +187,14 @@ final class RoundHistory {
     return switch (traffic) {
       case CALL -> false;
       case GROUP -> stalled || killed.contains(WorkerRole.SERVICE);
-      default -> stalled || killed.contains(WorkerRole.SUBSCRIBER);
+      default -> stalled || hasOutage || killed.contains(WorkerRole.SUBSCRIBER);
     };
   }
 
   private boolean mayFail(Traffic traffic) {
-    return stalled || (traffic == Traffic.CALL && killed.contains(WorkerRole.SERVICE));
+    return stalled
+        || (traffic == Traffic.CALL && killed.contains(WorkerRole.SERVICE))
+        || ((traffic == Traffic.DURABLE || traffic == Traffic.VISIT) && hasOutage);
   }
 
   private boolean mayMiss(Traffic traffic) {
@@ -200,7 +204,7 @@ final class RoundHistory {
   /** Returns the checkers that are due what a sender of this traffic sends. */
   private List<DurableHistoryChecker> checkersOf(Traffic traffic) {
     return switch (traffic) {
-      case ORDERED -> List.of(checker(Traffic.GROUP));
+      case NUMBERED -> List.of(checker(Traffic.GROUP));
       case DURABLE -> SUBSCRIPTIONS.stream().map(this::checker).toList();
       case CALL -> List.of(checker(Traffic.CALL));
       default -> List.of();

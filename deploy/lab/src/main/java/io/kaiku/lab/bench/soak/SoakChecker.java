@@ -64,6 +64,11 @@ public final class SoakChecker implements Closeable {
     log.append(HistoryEntry.of(participant, HistoryEntry.Kind.KILLED).toString());
   }
 
+  /** Records that the only keeper of a site is about to stop, so that the site cannot store. */
+  public void outage(String keeper) {
+    log.append(HistoryEntry.of(keeper, HistoryEntry.Kind.OUTAGE).toString());
+  }
+
   /** Returns whether every handler has received the events that it is due. */
   public boolean isSettled() {
     reader.readNew(this::record);
@@ -108,7 +113,7 @@ public final class SoakChecker implements Closeable {
         subscribers.put(entry.participant(), round);
         recordSince(round, entry);
       }
-      case JOINED, MISSED, FAILED -> recordSince(round, entry);
+      case JOINED, MISSED, FAILED, OUTAGE -> recordSince(round, entry);
       case CLOSING, KILLED -> {
         subscribers.remove(entry.participant());
         // A crash can repeat events of the previous round.
@@ -138,7 +143,7 @@ public final class SoakChecker implements Closeable {
 
   /** A new subscriber may receive events from before it has joined. */
   private boolean precedesSubscription(HistoryEntry entry) {
-    return (entry.traffic() == Traffic.ORDERED || entry.traffic() == Traffic.PLAIN)
+    return (entry.traffic() == Traffic.NUMBERED || entry.traffic() == Traffic.PLAIN)
         && !entry.event().equals(LabEvent.NONE)
         && entry.event().round() < subscribers.getOrDefault(entry.participant(), round);
   }

@@ -12,6 +12,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -24,7 +25,7 @@ public final class SoakWorker implements Workload {
   /** The name of the durable topic. */
   public static final String DURABLE_TOPIC = Participant.DURABLE_TOPIC;
 
-  /** The name of the topic that must be configured without order. */
+  /** The name of the topic that must be configured for plain events. */
   public static final String PLAIN_TOPIC = Participant.PLAIN_TOPIC;
 
   private final Worker worker;
@@ -38,12 +39,18 @@ public final class SoakWorker implements Workload {
   /**
    * The parameters of a process.
    *
-   * @param resident whether it is never restarted
    * @param defective whether it has the {@link PlantedDefects}
    * @param rate the events and calls per second of a publisher
+   * @param subscriptions the named subscriptions that it consumes
+   * @param borders the addresses of the border nodes of each site; empty in a flat network
    */
   public record Setup(
-      BusSetup bus, boolean resident, boolean defective, double rate, long randomSeed) {}
+      BusSetup bus,
+      List<Traffic> subscriptions,
+      Map<String, List<String>> borders,
+      boolean defective,
+      double rate,
+      long randomSeed) {}
 
   private SoakWorker(Worker worker, Setup setup) throws IOException {
     this.worker = worker;
@@ -55,7 +62,7 @@ public final class SoakWorker implements Workload {
     stalls =
         new StallDetector(
             worker, () -> history.accept(HistoryEntry.of(worker.name, HistoryEntry.Kind.STALLED)));
-    visits = new Visits(setup.bus::builder, history, setup.randomSeed);
+    visits = new Visits(setup.bus, setup.borders, history, setup.randomSeed);
     participant =
         WorkerRole.of(worker.name) == WorkerRole.VISITOR
             ? null
@@ -79,6 +86,15 @@ public final class SoakWorker implements Workload {
       }
       case "visit" -> visits.visit(Integer.parseInt(arguments.getFirst()));
       case "keepers" -> worker.put("inSync", await(participant().areKeepersInSync()));
+      case "declare" ->
+          worker.put(
+              "declared",
+              await(
+                  participant()
+                      .declare(
+                          List.copyOf(setup.borders.keySet()),
+                          Long.parseLong(arguments.getFirst()))));
+      case "paths" -> worker.put("usesBorderNodes", participant().usesBorderNodes());
       case "sample" -> sample();
       case "histogram" -> writeHistogram(ownFile(arguments.getFirst() + ".histogram"));
       case "check" -> stalls.check();
@@ -100,9 +116,8 @@ public final class SoakWorker implements Workload {
     switch (WorkerRole.of(worker.name)) {
       case SUBSCRIBER -> {
         await(participant().subscribe());
-        await(participant().consume(Traffic.BILLING));
-        if (!setup.resident) {
-          await(participant().consume(Traffic.AUDIT));
+        for (Traffic subscription : setup.subscriptions) {
+          await(participant().consume(subscription, !setup.borders.isEmpty()));
         }
       }
       case SERVICE -> await(participant().serve());
@@ -110,7 +125,7 @@ public final class SoakWorker implements Workload {
         await(participant().readyToSend());
         load = new MixedLoad(worker, participant(), setup.rate, setup.randomSeed);
       }
-      case KEEPER, VISITOR -> {}
+      case KEEPER, BORDER, VISITOR -> {}
     }
   }
 

@@ -1,21 +1,21 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.HistoryEntry.Kind;
 import io.kaiku.lab.faults.LabEvent;
 import io.kaiku.lab.faults.Pause;
 import io.kaiku.lab.faults.Traffic;
-import io.kaiku.streams.bus.EventBusBuilder;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,15 +28,21 @@ final class Visits {
   private static final Logger LOG = LoggerFactory.getLogger(Visits.class);
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   private static final Duration STAY = Duration.ofSeconds(2);
-  private static final int ORDERED_EVENTS = 5;
+  private static final int NUMBERED_EVENTS = 5;
 
-  private final Supplier<EventBusBuilder> builders;
+  private final BusSetup setup;
+  private final Map<String, List<String>> borders;
   private final Consumer<HistoryEntry> history;
   private final SplittableRandom random;
   private int visits;
 
-  Visits(Supplier<EventBusBuilder> builders, Consumer<HistoryEntry> history, long seed) {
-    this.builders = builders;
+  Visits(
+      BusSetup setup,
+      Map<String, List<String>> borders,
+      Consumer<HistoryEntry> history,
+      long seed) {
+    this.setup = setup;
+    this.borders = borders;
     this.history = history;
     this.random = new SplittableRandom(seed);
   }
@@ -46,9 +52,20 @@ final class Visits {
     String name = "visitor-" + ++visits;
     var event = new LabEvent(name, round, 1);
     history.accept(new HistoryEntry(name, Kind.SENT, Traffic.VISIT, event, 0));
-    String dataCentre = DATA_CENTRES.get(random.nextInt(DATA_CENTRES.size()));
-    try (var visitor =
-        new Participant(name, builders.get().dataCentre(dataCentre).startBlocking(), history)) {
+    boolean consumes = visits % 4 == 1;
+    // Each site has subscriptions of its own, and the shared one is in us.
+    String site =
+        consumes && !borders.isEmpty()
+            ? "us"
+            : DATA_CENTRES.get(random.nextInt(DATA_CENTRES.size()));
+    var own =
+        new BusSetup(
+            site,
+            setup.listen(),
+            borders.getOrDefault(site, setup.seeds()),
+            null,
+            setup.settings());
+    try (var visitor = new Participant(name, own.start(), history)) {
       await(visitor.subscribe());
       await(visitor.firstEvent());
       await(visitor.readyToSend());
@@ -59,13 +76,13 @@ final class Visits {
           Instant since = Instant.now().minusSeconds(1);
           await(visitor.replay(since, await(visitor.send(Traffic.DURABLE, round))));
         }
-        case 1, 5 -> stay(visitor.consume(Traffic.BILLING));
+        case 1, 5 -> stay(visitor.consume(Traffic.BILLING, !borders.isEmpty()));
         case 2, 6 -> stay(visitor.serve());
         default -> await(visitor.send(Traffic.PLAIN, round));
       }
-      for (int i = 0; i < ORDERED_EVENTS; i++) {
+      for (int i = 0; i < NUMBERED_EVENTS; i++) {
         // Closing the bus must deliver these.
-        var unused = visitor.send(Traffic.ORDERED, round);
+        var unused = visitor.send(Traffic.NUMBERED, round);
       }
     } catch (ExecutionException | TimeoutException e) {
       LOG.warn("{} has failed", name, e);

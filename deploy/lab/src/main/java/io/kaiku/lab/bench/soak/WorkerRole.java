@@ -4,8 +4,10 @@ import java.util.Locale;
 
 /** What a worker process does. The name of each participant starts with its role and a hyphen. */
 public enum WorkerRole {
-  /** Keeps the durable topic, and is a seed. */
+  /** Keeps the durable topic. In a flat network, it is a seed. */
   KEEPER,
+  /** Connects its site to the others, and is a seed. */
+  BORDER,
   /** Publishes to all topics, and makes calls. */
   PUBLISHER,
   /** Subscribes to the live topics, and consumes named subscriptions. */

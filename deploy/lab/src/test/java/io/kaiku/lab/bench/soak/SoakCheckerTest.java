@@ -21,10 +21,10 @@ class SoakCheckerTest {
   /** A correct round. Events 1 and 129 have the same key. */
   private static final String ROUND =
       """
-      publisher-a SENT ORDERED publisher-a # 1 0
-      publisher-a SENT ORDERED publisher-a # 2 0
-      subscriber-a HANDLED ORDERED publisher-a # 1 0
-      subscriber-a HANDLED ORDERED publisher-a # 2 0
+      publisher-a SENT NUMBERED publisher-a # 1 0
+      publisher-a SENT NUMBERED publisher-a # 2 0
+      subscriber-a HANDLED NUMBERED publisher-a # 1 0
+      subscriber-a HANDLED NUMBERED publisher-a # 2 0
       service-a HANDLED GROUP publisher-a # 1 0
       service-b HANDLED GROUP publisher-a # 2 0
       publisher-a SENT PLAIN publisher-a # 1 0
@@ -69,8 +69,8 @@ class SoakCheckerTest {
       delimiter = '|',
       textBlock =
           """
-          HANDLED ORDERED publisher-a # 2 | numbered events at subscriber-a: 1 lost
-          HANDLED ORDERED publisher-a # 1 | after an unreported gap
+          HANDLED NUMBERED publisher-a # 2 | numbered events at subscriber-a: 1 lost
+          HANDLED NUMBERED publisher-a # 1 | after an unreported gap
           HANDLED GROUP publisher-a # 2   | group: 1 acknowledged but never handled
           HANDLED BILLING                 | billing: 1 acknowledged but never handled
           HANDLED AUDIT                   | audit: 1 acknowledged but never handled
@@ -91,9 +91,9 @@ class SoakCheckerTest {
       delimiter = '|',
       textBlock =
           """
-          subscriber-a HANDLED ORDERED publisher-a # 1 0 | numbered events at subscriber-a: 1 repeated
-          subscriber-a HANDLED ORDERED publisher-a # 3 0 | 1 never published
-          subscriber-a HANDLED ORDERED - 0 0 0           | 1 altered
+          subscriber-a HANDLED NUMBERED publisher-a # 1 0 | numbered events at subscriber-a: 1 repeated
+          subscriber-a HANDLED NUMBERED publisher-a # 3 0 | 1 never published
+          subscriber-a HANDLED NUMBERED - 0 0 0           | 1 altered
           subscriber-a HANDLED PLAIN publisher-a # 1 0   | plain events at subscriber-a: 1 repeated
           service-b HANDLED CALL publisher-a # 1 0       | call: 1 repeated
           publisher-a REFUSED CALL publisher-a # 1 0     | call: 1 handled although
@@ -115,7 +115,7 @@ class SoakCheckerTest {
           subscriber-b HANDLED BILLING publisher-a # 129 4 | keeper-eu STALLED   | with an old token
           publisher-a FAILED CALL publisher-a # 1 0        | service-b KILLED    | call: 1 failed
           publisher-a FAILED DURABLE publisher-a # 129 0   | keeper-eu STALLED   | durable: 1 failed
-          subscriber-a MISSED ORDERED - 0 0 1              | publisher-b KILLED  | ordered: 1 missed
+          subscriber-a MISSED NUMBERED - 0 0 1              | publisher-b KILLED  | ordered: 1 missed
           """)
   void onlyTheMatchingFaultExcuses(String added, String fault, String violation)
       throws IOException {
@@ -146,8 +146,8 @@ class SoakCheckerTest {
   @Test
   void aVisitorIsDueOnlyTheEventsOfItsStay() throws IOException {
     runRounds(SoakChecker.OPEN_ROUNDS + 1);
-    append("visitor-1 JOINING; visitor-1 HANDLED ORDERED publisher-a 1 2 0");
-    append(ROUND + "visitor-1 HANDLED ORDERED publisher-a # 2 0; visitor-1 JOINED");
+    append("visitor-1 JOINING; visitor-1 HANDLED NUMBERED publisher-a 1 2 0");
+    append(ROUND + "visitor-1 HANDLED NUMBERED publisher-a # 2 0; visitor-1 JOINED");
     assertThat(checker.isSettled()).isTrue();
 
     round = checker.startRound();
@@ -159,7 +159,7 @@ class SoakCheckerTest {
 
   @Test
   void theLastEventsOfAPublisherMayBeLostOnlyIfItIsKilled() throws IOException {
-    append(ROUND + "publisher-a SENT ORDERED publisher-a # 3 0; publisher-a CLOSING");
+    append(ROUND + "publisher-a SENT NUMBERED publisher-a # 3 0; publisher-a CLOSING");
     assertThat(checker.isSettled()).isFalse();
 
     checker.killed("publisher-a");
@@ -169,7 +169,7 @@ class SoakCheckerTest {
   @Test
   void aRepeatIsFoundAfterItsRoundHasBeenForgotten() throws IOException {
     runRounds(SoakChecker.OPEN_ROUNDS + 1);
-    append("subscriber-a HANDLED ORDERED publisher-a 1 2 0");
+    append("subscriber-a HANDLED NUMBERED publisher-a 1 2 0");
 
     assertThat(checker.takeViolations()).singleElement().asString().contains("long overdue");
   }
