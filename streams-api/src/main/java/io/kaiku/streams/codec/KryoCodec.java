@@ -96,7 +96,7 @@ public final class KryoCodec<T> implements Codec<T> {
       } catch (ClassNotFoundException absent) {
         throw new IllegalStateException(
             "Codec.kryo needs an optional library that is not on the class path: add the dependency"
-                + " com.esotericsoftware:kryo:5.6.2",
+                + " com.esotericsoftware:kryo:5.7.1",
             absent);
       }
     }
