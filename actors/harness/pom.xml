@@ -21,11 +21,11 @@
   </properties>
 
   <dependencies>
-    <!-- Only CapturedLog needs it. -->
+    <!-- For CapturedLog. The tests that use it bring their own. -->
     <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
-      <optional>true</optional>
+      <scope>provided</scope>
     </dependency>
   </dependencies>
 </project>

@@ -118,7 +118,8 @@ public final class PeerHandle {
             .findFirst();
     if (module.isEmpty() && settings.config().swarm().access().membership().usesCertificates()) {
       throw new IllegalArgumentException(
-          "kaiku.trust is set, but the peer has no module that checks certificates");
+          "kaiku.trust is set, but the peer has no module that checks certificates; start it with"
+              + " Peer.builder()");
     }
     return module;
   }

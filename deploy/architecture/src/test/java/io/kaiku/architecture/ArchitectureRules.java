@@ -32,6 +32,7 @@ final class ArchitectureRules {
 
   private static final String[] MAY_USE_PEKKO = {
     "io.kaiku.node..",
+    "io.kaiku.trust",
     "io.kaiku..actor..",
     "io.kaiku.streams..",
     "io.kaiku.testkit..",

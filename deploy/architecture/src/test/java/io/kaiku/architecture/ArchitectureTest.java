@@ -90,7 +90,7 @@ class ArchitectureTest {
         .collect(Collectors.toSet());
   }
 
-  /** The two exceptions are pairs of released types. */
+  /** {@code Registration} and {@code Validator} are pairs of released types. */
   @Test
   void noTwoClassesShareAName() {
     var names =

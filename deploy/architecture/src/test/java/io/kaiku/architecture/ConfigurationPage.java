@@ -18,6 +18,8 @@ import java.util.stream.Collectors;
  * kaiku}. A comment describes the setting below it, and those that follow without a blank line.
  */
 final class ConfigurationPage {
+  private static final List<String> FOR_EXPERTS =
+      List.of("autonat", "gossipsub", "identify", "netty", "ping", "resume", "swarm");
 
   /** A table row: the settings that share one comment, or only the comment of a nested object. */
   private record Row(String object, List<String> comment, List<String> keys, List<String> values) {
@@ -43,8 +45,16 @@ final class ConfigurationPage {
     return undescribed;
   }
 
-  String markdown() {
-    return String.join("", tables.values()) + deprecatedSettings();
+  /** Returns the tables of the page for experts, or those of the main page. */
+  String markdown(boolean isForExperts) {
+    return tables.entrySet().stream()
+            .filter(
+                table ->
+                    FOR_EXPERTS.contains(table.getKey().substring("kaiku.".length()))
+                        == isForExperts)
+            .map(Map.Entry::getValue)
+            .collect(Collectors.joining())
+        + (isForExperts ? deprecatedSettings() : "");
   }
 
   private void addSection(String name, ConfigObject section) {

@@ -18,7 +18,7 @@ final class ManualSettingKeys {
       Pattern.compile("kaiku\\.(options|streams\\.topics|dht\\.instances|swarm\\.limits)\\..*");
 
   private static final List<String> MAY_NAME_OLD_KEYS =
-      List.of("CHANGELOG.md", "configuration.md", "upgrading.md");
+      List.of("CHANGELOG.md", "expert-settings.md", "upgrading.md");
 
   private ManualSettingKeys() {}
 

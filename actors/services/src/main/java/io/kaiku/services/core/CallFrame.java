@@ -107,7 +107,7 @@ public record CallFrame(
 
   /** Returns the limits of a frame whose messages have at most this size together. */
   public static ProtoLimits limits(int maxMessageBytes) {
-    return WireLimits.frame(maxMessageBytes);
+    return ServiceWireLimits.frame(maxMessageBytes);
   }
 
   /** Returns the size of the messages. */

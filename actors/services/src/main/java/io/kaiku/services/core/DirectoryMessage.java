@@ -70,7 +70,7 @@ public record DirectoryMessage(
 
   /** Decodes a message without verifying its offers. */
   public static DirectoryMessage decode(Bytes encoded) throws MalformedException {
-    Wire.Sync message = WireLimits.SYNC.parse(encoded, Wire.Sync.parser());
+    Wire.Sync message = ServiceWireLimits.SYNC.parse(encoded, Wire.Sync.parser());
     return new DirectoryMessage(
         message.getOffersList().stream()
             .map(

@@ -148,7 +148,8 @@ public record QueueGroupStatus(
 
   /** Decodes a status, and checks that its numbers are in range. */
   public static QueueGroupStatus decode(Bytes encoded) throws MalformedException {
-    Wire.GroupStatus status = WireLimits.GROUP_STATUS.parse(encoded, Wire.GroupStatus.parser());
+    Wire.GroupStatus status =
+        ServiceWireLimits.GROUP_STATUS.parse(encoded, Wire.GroupStatus.parser());
     List<StreamInfo> streams = new ArrayList<>();
     for (Wire.Stream stream : status.getStreamsList()) {
       streams.add(

@@ -87,7 +87,7 @@ public record ServiceOffer(
     Parts parts = Parts.of(envelope);
     return new Version(
         SignedEnvelope.claimedSigner(parts.signed),
-        WireLimits.OFFER.parse(parts.body, Wire.Offer.parser()).getSeq());
+        ServiceWireLimits.OFFER.parse(parts.body, Wire.Offer.parser()).getSeq());
   }
 
   private record Parts(Bytes signed, Bytes body) {
@@ -107,7 +107,7 @@ public record ServiceOffer(
     Parts parts = Parts.of(envelope);
     Bytes body = parts.body;
     SignedEnvelope opened = SignedEnvelope.open(parts.signed, DOMAIN);
-    Wire.Offer payload = WireLimits.OFFER.parse(body, Wire.Offer.parser());
+    Wire.Offer payload = ServiceWireLimits.OFFER.parse(body, Wire.Offer.parser());
     if (!opened.payloadType().equals(PAYLOAD_TYPE)
         || !opened.payload().equals(Sha256.of(body))
         || payload.getSeq() < 0) {

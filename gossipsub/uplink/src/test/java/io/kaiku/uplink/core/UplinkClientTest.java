@@ -29,7 +29,8 @@ class UplinkClientTest {
       new UplinkClient.Config(2_000, 4_000, 30_000, 2_000);
 
   private final Driver<Command, Timer, Event> client =
-      new Driver<>(new UplinkClient(List.of("relay", "standby"), CONFIG, new SplittableRandom(1)));
+      new Driver<>(
+          new UplinkClient(List.of("primary", "standby"), CONFIG, new SplittableRandom(1)));
 
   @Test
   void waitsForThePreferredServerButNotLongerThanTheFailoverTime() {
@@ -107,7 +108,7 @@ class UplinkClientTest {
     publish(1);
     result(0, 1, Status.DECLINED);
     assertThat(result(1, 1, Status.NO_SUBSCRIBERS))
-        .containsExactly(new Finished(1, Status.DECLINED, 0, "uplink server: because"));
+        .containsExactly(new Finished(1, Status.DECLINED, 0, "primary: because"));
     publish(2);
     result(0, 2, Status.UNCONFIRMED);
     assertThat(statuses(result(1, 2, Status.DECLINED))).containsExactly(Status.UNCONFIRMED);
@@ -118,7 +119,7 @@ class UplinkClientTest {
     connect();
     publish(1);
     assertThat(result(0, 1, Status.REJECTED))
-        .containsExactly(new Finished(1, Status.REJECTED, 0, "uplink server: because"));
+        .containsExactly(new Finished(1, Status.REJECTED, 0, "primary: because"));
     assertThat(client.command(new Publish(2, UplinkFrame.of(Bytes.wrap(new byte[5_001])))))
         .singleElement()
         .asString()
@@ -132,7 +133,7 @@ class UplinkClientTest {
     assertThat(client.command(new Responded(1, new UplinkResponse.Close(true, "unpaid"))))
         .last()
         .asString()
-        .contains("REJECTED", "uplink server: not served, standby: denied: unpaid");
+        .contains("REJECTED", "primary: not served, standby: denied: unpaid");
     assertThat(client.advance(250)).containsExactlyInAnyOrder(new Open(0), new Open(1));
     accept(1);
     assertThat(publish(2)).contains(sent(1, 2));

@@ -41,7 +41,7 @@ public final class LinkFrames {
   /** Returns frames whose subjects are safe to send to clients. Some may be of unknown kinds. */
   public static List<Wire.Frame> decode(Bytes encoded) throws MalformedException {
     List<Wire.Frame> frames =
-        WireLimits.FRAMES.parse(encoded, Wire.Frames.parser()).getFramesList();
+        NatsWireLimits.FRAMES.parse(encoded, Wire.Frames.parser()).getFramesList();
     for (Wire.Frame frame : frames) {
       boolean isValid =
           switch (frame.getKindCase()) {

@@ -55,7 +55,8 @@ public final class RecordCodec {
 
   /** Decodes a request. */
   public static RecordMessage decodeRequest(Bytes encoded) throws MalformedException {
-    RecordsRequest request = WireLimits.RECORDS_REQUEST.parse(encoded, RecordsRequest.parser());
+    RecordsRequest request =
+        RecordWireLimits.RECORDS_REQUEST.parse(encoded, RecordsRequest.parser());
     return switch (request.getType()) {
       case GET -> {
         if (request.getOffset() < 0 || request.getOffset() >= SlotMap.SLOTS) {
@@ -79,7 +80,8 @@ public final class RecordCodec {
 
   /** Decodes a response. An unknown status is a rejection. */
   public static RecordMessage.Response decodeResponse(Bytes encoded) throws MalformedException {
-    RecordsResponse response = WireLimits.RECORDS_RESPONSE.parse(encoded, RecordsResponse.parser());
+    RecordsResponse response =
+        RecordWireLimits.RECORDS_RESPONSE.parse(encoded, RecordsResponse.parser());
     return new RecordMessage.Response(
         decodeOutcome(response.getStatus()),
         checkTime(response.getClockMs()),

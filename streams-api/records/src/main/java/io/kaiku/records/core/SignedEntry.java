@@ -45,7 +45,7 @@ public record SignedEntry(SignedGrant grant, SlotVersion version, Bytes value, B
   public static SignedEntry decode(Bytes encoded) throws MalformedException {
     SignedEnvelope envelope = Envelopes.open(encoded, MAX_BYTES, DOMAIN, PAYLOAD_TYPE);
     EntryPayload payload =
-        WireLimits.ENTRY_PAYLOAD.parse(envelope.payload(), EntryPayload.parser());
+        RecordWireLimits.ENTRY_PAYLOAD.parse(envelope.payload(), EntryPayload.parser());
     SignedGrant grant = SignedGrant.decode(ProtoBytes.fromByteString(payload.getGrant()));
     if (!grant.writer().equals(envelope.signer())) {
       throw new MalformedException("the entry was not signed by the writer that its grant names");

@@ -48,7 +48,7 @@ public record SignedGrant(
   public static SignedGrant decode(Bytes encoded) throws MalformedException {
     SignedEnvelope envelope = Envelopes.open(encoded, MAX_BYTES, DOMAIN, PAYLOAD_TYPE);
     GrantPayload payload =
-        WireLimits.GRANT_PAYLOAD.parse(envelope.payload(), GrantPayload.parser());
+        RecordWireLimits.GRANT_PAYLOAD.parse(envelope.payload(), GrantPayload.parser());
     PeerId writer = PeerId.fromBytes(ProtoBytes.fromByteString(payload.getWriter()));
     check(payload.getSlot(), writer, payload.getNotBeforeMs(), payload.getExpiresMs());
     return new SignedGrant(

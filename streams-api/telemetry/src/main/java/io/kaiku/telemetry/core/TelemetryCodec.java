@@ -61,7 +61,7 @@ public final class TelemetryCodec {
 
   public static TelemetryMessage decodeRequest(Bytes encoded) throws MalformedException {
     TelemetryRequest request =
-        WireLimits.TELEMETRY_REQUEST.parse(encoded, TelemetryRequest.parser());
+        TelemetryWireLimits.TELEMETRY_REQUEST.parse(encoded, TelemetryRequest.parser());
     Bytes taskId = fromByteString(request.getTaskId());
     long period = request.getPeriod();
     return switch (request.getKindCase()) {
@@ -80,7 +80,7 @@ public final class TelemetryCodec {
 
   public static TelemetryMessage decodeResponse(Bytes encoded) throws MalformedException {
     TelemetryResponse response =
-        WireLimits.TELEMETRY_RESPONSE.parse(encoded, TelemetryResponse.parser());
+        TelemetryWireLimits.TELEMETRY_RESPONSE.parse(encoded, TelemetryResponse.parser());
     return switch (response.getKindCase()) {
       case STATUS ->
           response.getStatus() == 0

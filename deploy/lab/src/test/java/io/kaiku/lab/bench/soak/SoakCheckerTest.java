@@ -115,7 +115,7 @@ class SoakCheckerTest {
           subscriber-b HANDLED BILLING publisher-a # 129 4 | keeper-eu STALLED   | with an old token
           publisher-a FAILED CALL publisher-a # 1 0        | service-b KILLED    | call: 1 failed
           publisher-a FAILED DURABLE publisher-a # 129 0   | keeper-eu STALLED   | durable: 1 failed
-          subscriber-a MISSED NUMBERED - 0 0 1              | publisher-b KILLED  | ordered: 1 missed
+          subscriber-a MISSED NUMBERED - 0 0 1              | publisher-b KILLED  | numbered: 1 missed
           """)
   void onlyTheMatchingFaultExcuses(String added, String fault, String violation)
       throws IOException {
