@@ -3,6 +3,7 @@ package io.kaiku.nats;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.testkit.Inbox;
@@ -125,5 +126,21 @@ class SeveralGatewaysTest extends GatewayFixture {
     client.publish("local", bytes("later"));
     assertThat(local.take().value()).isEqualTo("later");
     Wait.until("both count", () -> pubSub.counters().peek("local").published() == 2);
+  }
+
+  @Test
+  void waitingEventsKeepTheirOrderIfTheGatewayForgetsTheirTopic() throws Exception {
+    Connection client = connect(gateway("a"));
+    var pubSub = PeerAccess.runtimeOf(network.bus("a").peer()).durable().pubSub();
+    EventTopic<String> news = topic("java", "news");
+    Wait.until("no peers are expected", () -> !pubSub.isExpectingPeers());
+    client.publish("news", bytes("1"));
+    numbers(4_096).forEach(number -> client.publish("other-" + number, bytes("")));
+    client.flush(TIMEOUT);
+
+    Inbox<String> inbox = Inbox.of(news);
+    client.publish("news", bytes("2"));
+
+    assertThat(inbox.takeValues(2)).containsExactly("1", "2");
   }
 }

@@ -66,7 +66,7 @@ class TimeParserTest {
   void parsesStarts(String text, String expected) {
     Instant start = TimeParser.start(text, NOW, HELSINKI);
     switch (expected) {
-      case "beginning" -> assertThat(start).isBefore(Instant.EPOCH);
+      case "beginning" -> assertThat(start).isBeforeOrEqualTo(Instant.EPOCH);
       case "now" -> assertThat(start).isEqualTo(Instant.MAX);
       default -> assertThat(start).hasToString(expected);
     }

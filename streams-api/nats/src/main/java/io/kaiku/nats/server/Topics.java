@@ -18,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -42,7 +43,7 @@ final class Topics {
 
   private final Gateway gateway;
   private final DurableModule module;
-  private final Map<String, Handle> handles = new LinkedHashMap<>(16, 0.75f, true);
+  private final SequencedMap<String, Handle> handles = new LinkedHashMap<>(16, 0.75f, true);
 
   /**
    * The ordered topics. An outage removes none of them, because their events would then be
@@ -103,7 +104,8 @@ final class Topics {
   Handle get(String name) {
     Handle handle = handles.computeIfAbsent(name, Handle::new);
     if (handles.size() > MAX_HANDLES) {
-      handles.remove(handles.keySet().iterator().next());
+      // Otherwise the events of the topic's next handle could overtake these.
+      handles.pollFirstEntry().getValue().unheard.publishAll();
     }
     return handle;
   }

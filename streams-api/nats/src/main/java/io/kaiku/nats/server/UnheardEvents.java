@@ -96,7 +96,7 @@ final class UnheardEvents {
       discarded++;
     }
 
-    private void publishAll() {
+    void publishAll() {
       while (!events.isEmpty()) {
         Event event = events.remove();
         count(-event.weight);

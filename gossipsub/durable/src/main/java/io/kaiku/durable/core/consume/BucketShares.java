@@ -29,7 +29,7 @@ public final class BucketShares {
 
   /** Returns the ID of a new member that takes an equal share. Keepers use -1 for each other. */
   public static long newMemberId(RandomGenerator random) {
-    return random.nextLong(Long.MIN_VALUE, -1);
+    return random.nextLong(EXCLUSIVE_BELOW, -1);
   }
 
   /** Returns the ID of a new member that takes all buckets or none, if all others do so too. */

@@ -153,12 +153,6 @@ public final class Keeper {
           topic, self, manifest, succession, leaseDelayMs, isSigned, clock, 0, DeclaredAccess.NONE);
     }
 
-    /** Returns a copy with another manifest. */
-    public Config withManifest(Manifest other) {
-      return new Config(
-          topic, self, other, succession, leaseDelayMs, isSigned, clock, maxDeadLetters, declared);
-    }
-
     Config withLeaseDelayMs(long delayMs) {
       return new Config(
           topic, self, manifest, succession, delayMs, isSigned, clock, maxDeadLetters, declared);
