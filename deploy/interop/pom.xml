@@ -11,7 +11,7 @@
   <artifactId>kaiku-interop</artifactId>
 
   <name>Kaiku interop</name>
-  <description>The interoperation matrix with foreign peers; runs in profile interop.</description>
+  <description>The interoperation matrix, and long tests with foreign peers, which run in the profile interop.</description>
 
   <dependencies>
     <!-- `run` uses the launcher's build of this dependency, which is always current. -->

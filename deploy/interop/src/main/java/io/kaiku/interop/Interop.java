@@ -16,24 +16,20 @@ import picocli.CommandLine.Parameters;
 /** Runs the interop matrix: Kaiku against peers built on go-libp2p, rust-libp2p and js-libp2p. */
 @Command(name = "run")
 public final class Interop implements Callable<Integer> {
-  static final List<String> LANGUAGES = List.of("go", "rust", "js", "browser", "wasm", "go-0.36");
-
   /** The peers that have only the transports for browsers. */
   private static final List<String> CLIENTS = List.of("browser", "wasm", "go-0.36");
-
-  static final int MESSAGES = 1_000;
 
   @Option(names = "--json")
   private boolean json;
 
-  @Option(names = "--messages", defaultValue = "" + MESSAGES)
-  private int messages;
+  @Option(names = "--messages")
+  private int messages = 1_000;
 
   @Option(names = "--case")
   private List<String> names = List.of();
 
   @Parameters(arity = "0..6")
-  private List<String> languages = LANGUAGES;
+  private List<String> languages = List.of("go", "rust", "js", "browser", "wasm", "go-0.36");
 
   /** Exits with 0 if all cases pass. Stops all child processes on exit. */
   public static void main(String[] args) {
@@ -70,7 +66,7 @@ public final class Interop implements Callable<Integer> {
    * discovery, relays and NAT traversal. With several implementations, a mixed mesh and a mixed DHT
    * are added.
    */
-  static List<InteropCase> cases(List<String> peers, int messages) {
+  private static List<InteropCase> cases(List<String> peers, int messages) {
     List<String> languages = peers.stream().filter(peer -> !CLIENTS.contains(peer)).toList();
     var connectivity = new ConnectivityCases(PeerProcess.LOCAL, "noise");
     var gossip = new GossipCases(messages, PeerProcess.LOCAL, "noise");
