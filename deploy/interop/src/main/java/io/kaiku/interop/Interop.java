@@ -1,7 +1,5 @@
 package io.kaiku.interop;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -18,9 +16,6 @@ import picocli.CommandLine.Parameters;
 public final class Interop implements Callable<Integer> {
   /** The peers that have only the transports for browsers. */
   private static final List<String> CLIENTS = List.of("browser", "wasm", "go-0.36");
-
-  @Option(names = "--json")
-  private boolean json;
 
   @Option(names = "--messages")
   private int messages = 1_000;
@@ -41,7 +36,7 @@ public final class Interop implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws JsonProcessingException {
+  public Integer call() {
     var cases =
         cases(languages, messages).stream()
             .filter(next -> names.isEmpty() || names.contains(next.name()))
@@ -50,12 +45,11 @@ public final class Interop implements Callable<Integer> {
       System.err.println("run: there is no case " + String.join(", ", names));
       return 2;
     }
-    var mapper = new JsonMapper();
     boolean ok = true;
     for (var next : cases) {
       var row = next.execute();
       ok &= row.ok();
-      System.out.println(json ? mapper.writeValueAsString(row) : text(row));
+      System.out.println(text(row));
     }
     return ok ? 0 : 1;
   }

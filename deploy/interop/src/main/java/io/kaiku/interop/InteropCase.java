@@ -1,7 +1,5 @@
 package io.kaiku.interop;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -23,11 +21,10 @@ record InteropCase(String peer, String direction, String name, Supplier<String> 
    * @param skipped the reason why the case cannot run on this host
    * @param error the reason why the case failed
    */
-  @JsonInclude(JsonInclude.Include.NON_NULL)
   record Row(
       String peer,
       String direction,
-      @JsonProperty("case") String name,
+      String name,
       boolean ok,
       long millis,
       @Nullable String detail,
