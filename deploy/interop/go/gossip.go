@@ -54,7 +54,7 @@ func newGossip(ctx context.Context, h host.Host, o *options) (*gossip, error) {
 
 // messageID is from‖seqno for signed messages, or the SHA-256 of the data.
 func messageID(o *options) pubsub.MsgIdFunction {
-	if o.signed && !o.content {
+	if o.signed {
 		return func(m *pb.Message) string { return string(m.GetFrom()) + string(m.GetSeqno()) }
 	}
 	return func(m *pb.Message) string {

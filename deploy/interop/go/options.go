@@ -8,7 +8,7 @@ import (
 )
 
 const usage = `usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
-                   [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
+                   [--policy sign|nosign] [--dht server|client]
                    [--lan on|off] [--relay on|off] [--via ADDR] [--nat on|v1]
                    [--gossip 1.0|1.1|1.2|1.3] [--mesh on|off]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]
@@ -22,7 +22,6 @@ type options struct {
 	seeds    []string
 	topics   []string
 	signed   bool
-	content  bool
 	dht      string
 	lan      bool
 	relay    bool
@@ -52,7 +51,7 @@ func parse(args []string) (*options, error) {
 	case "bench":
 		allowed = append(allowed, "--listen")
 	case "listen":
-		allowed = append(allowed, "--listen", "--seed", "--topic", "--policy", "--msg-id", "--dht", "--lan", "--relay", "--via", "--nat", "--gossip", "--mesh")
+		allowed = append(allowed, "--listen", "--seed", "--topic", "--policy", "--dht", "--lan", "--relay", "--via", "--nat", "--gossip", "--mesh")
 	case "dial":
 		if len(args) < 2 {
 			return nil, errors.New("dial needs an address and one of ping, identify, echo")
@@ -98,8 +97,6 @@ func (o *options) set(name, value string) error {
 		o.topics = append(o.topics, value)
 	case "--policy":
 		o.signed, err = choice(name, value, "sign", "nosign")
-	case "--msg-id":
-		o.content, err = choice(name, value, "content", "default")
 	case "--dht":
 		o.dht = value
 		_, err = choice(name, value, "server", "client")

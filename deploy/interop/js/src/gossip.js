@@ -3,12 +3,12 @@ import { gossipsub, StrictNoSign, StrictSign } from '@libp2p/gossipsub'
 import { createTopicScoreParams } from '@libp2p/gossipsub/score'
 import { emit, printable } from './output.js'
 
-/** The gossipsub service for the given policy and message id. */
+/** The gossipsub service for the given policy. */
 export function createGossip (options) {
   const signed = options.policy === 'sign'
   const settings = {
     globalSignaturePolicy: signed ? StrictSign : StrictNoSign,
-    msgIdFn: signed && options.msgId === 'default' ? sourceAndSequence : contentHash
+    msgIdFn: signed ? sourceAndSequence : contentHash
   }
   return options.version == null ? gossipsub(settings) : strict(settings, options)
 }

@@ -1,5 +1,5 @@
 export const USAGE = `usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
-                   [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
+                   [--policy sign|nosign] [--dht server|client]
                    [--lan on|off] [--relay on|off] [--via ADDR] [--gossip 1.0|1.1|1.2] [--mesh on|off]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]
        peer bench [--listen MULTIADDR]...
@@ -8,7 +8,7 @@ all take [--key-seed N] [--security noise|tls] [--psk FILE]`
 /** The command line cannot be understood; the message says why. */
 export class UsageError extends Error {}
 
-const LISTEN_OPTIONS = ['--listen', '--seed', '--topic', '--policy', '--msg-id', '--dht', '--lan', '--relay', '--via', '--gossip', '--mesh']
+const LISTEN_OPTIONS = ['--listen', '--seed', '--topic', '--policy', '--dht', '--lan', '--relay', '--via', '--gossip', '--mesh']
 const PROBE_OPTIONS = new Map([
   ['ping', ['--count']],
   ['identify', []],
@@ -23,7 +23,6 @@ export function parse (args) {
     seeds: [],
     topics: [],
     policy: 'sign',
-    msgId: 'default',
     dht: null,
     lan: false,
     relay: false,
@@ -75,7 +74,6 @@ function set (options, name, value) {
     case '--seed': options.seeds.push(value); break
     case '--topic': options.topics.push(value); break
     case '--policy': options.policy = choice(name, value, ['sign', 'nosign']); break
-    case '--msg-id': options.msgId = choice(name, value, ['default', 'content']); break
     case '--security': options.security = choice(name, value, ['noise', 'tls']); break
     case '--dht': options.dht = choice(name, value, ['server', 'client']); break
     case '--lan': options.lan = choice(name, value, ['on', 'off']) === 'on'; break

@@ -34,7 +34,7 @@ pub fn behaviour(key: &Keypair, listen: &Listen) -> Result<Behaviour, Error> {
     } else {
         MessageAuthenticity::Signed(key.clone())
     };
-    if listen.unsigned || listen.content_ids {
+    if listen.unsigned {
         config.message_id_fn(content_hash);
     } else {
         config.message_id_fn(source_and_sequence);

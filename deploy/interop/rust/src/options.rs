@@ -4,7 +4,7 @@ use crate::Error;
 
 pub const USAGE: &str = "\
 usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--topic T]...
-                   [--policy sign|nosign] [--msg-id default|content] [--dht server|client]
+                   [--policy sign|nosign] [--dht server|client]
                    [--lan on|off] [--rendezvous server|client] [--relay on|off] [--via ADDR] [--nat on|off]
                    [--gossip 1.0|1.1|1.3] [--key-seed N] [--security noise|tls]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]   [--key-seed N] [--security noise|tls]
@@ -29,7 +29,6 @@ pub struct Listen {
     pub seeds: Vec<String>,
     pub topics: Vec<String>,
     pub unsigned: bool,
-    pub content_ids: bool,
     pub dht: Option<Mode>,
     pub lan: bool,
     pub rendezvous: Option<Rendezvous>,
@@ -91,9 +90,6 @@ impl Options {
             (Command::Listen(listen), "--topic") => listen.topics.push(value),
             (Command::Listen(listen), "--policy") => {
                 listen.unsigned = choice(name, &value, ["nosign", "sign"])?;
-            }
-            (Command::Listen(listen), "--msg-id") => {
-                listen.content_ids = choice(name, &value, ["content", "default"])?;
             }
             (Command::Listen(listen), "--dht") => {
                 let server = choice(name, &value, ["server", "client"])?;

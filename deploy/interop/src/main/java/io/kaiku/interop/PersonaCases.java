@@ -68,9 +68,7 @@ final class PersonaCases {
   }
 
   private static String overForeignTopic() {
-    try (var seed =
-            PeerProcess.foreignListener(
-                "go", "--topic", "calls", "--policy", "nosign", "--msg-id", "content");
+    try (var seed = PeerProcess.foreignListener("go", "--topic", "calls", "--policy", "nosign");
         Persona callee = start(Channel.topic("calls", seed.address()));
         Persona caller = start(Channel.topic("calls", seed.address()));
         Call call = caller.call(callee.card(), "weather").toCompletableFuture().join()) {
