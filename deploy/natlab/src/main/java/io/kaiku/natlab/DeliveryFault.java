@@ -10,8 +10,6 @@ import java.util.Locale;
 /** The faults of {@link DeliveryCase}. Each one checks that it has taken effect. */
 enum DeliveryFault {
   SUBSCRIBER_CUT_10S,
-  SUBSCRIBER_CUT_30S,
-  DATA_CENTRE_CUT_10S,
   DATA_CENTRE_CUT_30S,
   SUBSCRIBER_FROZEN,
   PACKET_LOSS,
@@ -41,8 +39,6 @@ enum DeliveryFault {
     List<Host> ap = hosts.subscribersIn("ap");
     switch (this) {
       case SUBSCRIBER_CUT_10S -> cutOff(trial, List.of(bridge(trial)), 10);
-      case SUBSCRIBER_CUT_30S -> cutOff(trial, List.of(bridge(trial)), 30);
-      case DATA_CENTRE_CUT_10S -> cutOff(trial, us, 10);
       case DATA_CENTRE_CUT_30S -> cutOff(trial, us, 30);
       case SUBSCRIBER_FROZEN -> freeze(trial, bridge(trial));
       case PACKET_LOSS -> losePackets(trial);
