@@ -22,18 +22,6 @@ final class BrowserCase implements Runnable {
   private static final int ECHO_BYTES = 1 << 20;
 
   @Option(
-      names = "--from",
-      paramLabel = "KIND",
-      description = "The dialer's NAT (default: ${DEFAULT-VALUE}).")
-  private String from = "port-restricted";
-
-  @Option(
-      names = "--to",
-      paramLabel = "KIND",
-      description = "The listener's NAT (default: ${DEFAULT-VALUE}).")
-  private String to = "port-restricted";
-
-  @Option(
       names = "--without-stun",
       description = "Turn the STUN service off, and expect that the browsers remain relayed.")
   private boolean withoutStun;
@@ -51,8 +39,8 @@ final class BrowserCase implements Runnable {
             "--listen",
             "/ip4/0.0.0.0/tcp/4001/ws",
             "/ip4/0.0.0.0/udp/4001/quic-v1");
-    String dialerHost = Lab.site(2, from);
-    String listenerHost = Lab.site(3, to);
+    String dialerHost = Lab.site(2, "port-restricted");
+    String listenerHost = Lab.site(3, "port-restricted");
     String relayAddress = "/ip4/" + RELAY_HOST + "/tcp/4001/ws/p2p/" + relay.peerId();
     try (PeerProcess dialer = browser(dialerHost, relayAddress);
         PeerProcess listener = browser(listenerHost, relayAddress)) {

@@ -25,6 +25,9 @@ final class DurableCase extends FaultCase {
   private static final int MAX_EVENT_BYTES = 65_536;
   private static final int UNSUPPORTED = 77;
 
+  /** The longest wait for each step of a fault. */
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
   @Option(
       names = "--layout",
       paramLabel = "LAYOUT",
@@ -38,14 +41,6 @@ final class DurableCase extends FaultCase {
       description =
           "Let the faults of one keeper strike a follower of the group. Default: its leader.")
   private boolean follower;
-
-  @Option(
-      names = "--max-pause",
-      paramLabel = "SECONDS",
-      description =
-          "Fail if a publisher with a healthy majority waits longer for an acknowledgement."
-              + " Default: only report the pause.")
-  private int maxPauseSeconds = Integer.MAX_VALUE;
 
   @Option(
       names = "--event-bytes",
@@ -73,12 +68,6 @@ final class DurableCase extends FaultCase {
       description = "The most events per second. Default: 70000.")
   private int rate = 70_000;
 
-  @Option(
-      names = "--timeout",
-      paramLabel = "SECONDS",
-      description = "The longest wait for each step of a fault. Default: 120.")
-  private int timeoutSeconds = 120;
-
   @Option(names = "--set", paramLabel = "HOCON", description = "Further settings of all services.")
   private String settings = "";
 
@@ -93,7 +82,6 @@ final class DurableCase extends FaultCase {
     requireOption(
         events >= 1_000 && events <= MAX_EVENTS, "--events must be 1000 to " + MAX_EVENTS);
     requireOption(rate >= 100 && rate <= MAX_RATE, "--rate must be 100 to " + MAX_RATE);
-    requireOption(timeoutSeconds > 0, "--timeout must be positive");
     requireOption(
         eventBytes >= Long.BYTES && eventBytes <= MAX_EVENT_BYTES,
         "--event-bytes must be 8 to " + MAX_EVENT_BYTES);
@@ -122,9 +110,8 @@ final class DurableCase extends FaultCase {
         "repeated",
         "fenced",
         "time");
-    Duration timeout = Duration.ofSeconds(timeoutSeconds);
     runUntilFailure(
-        files -> new DurableCluster(layout, eventBytes, files, timeout, settings), steps());
+        files -> new DurableCluster(layout, eventBytes, files, TIMEOUT, settings), steps());
     return summarise();
   }
 
@@ -176,7 +163,6 @@ final class DurableCase extends FaultCase {
     String pause = String.format(Locale.ROOT, trial.isOutage() ? "(%.1f s)" : "%.1f s", seconds);
     print(fault.toString(), verdict, trial.failed(), pause, startNanos);
     trial.check(verdict);
-    Lab.require(trial.isOutage() || seconds <= maxPauseSeconds, "publishing paused for " + pause);
   }
 
   private void runWithoutSync(DurableCluster cluster) throws IOException {

@@ -26,29 +26,17 @@ import picocli.CommandLine.Option;
 final class UplinkCase implements Runnable {
   private static final List<String> LANGUAGES = List.of("go", "js");
   private static final int STEPS = 10;
+  private static final int SUBSCRIBERS = 100;
   private static final String SHAPER = "root tbf rate 64kbit burst 1600 latency 2s";
 
-  @Option(names = "--subscribers", description = "Their number (default: ${DEFAULT-VALUE}).")
-  private int subscribers = 100;
+  /** The limit for the bytes on the device's link, with all headers, per signed byte. */
+  private static final double MAX_RATIO = 1.2;
 
   @Option(names = "--messages", description = "Their number (default: ${DEFAULT-VALUE}).")
   private int messages = 200;
 
   @Option(names = "--bytes", description = "The size of a payload (default: ${DEFAULT-VALUE}).")
   private int payloadBytes = 1_000;
-
-  @Option(
-      names = "--pause",
-      paramLabel = "MS",
-      description = "The time between messages (default: 0, which keeps the link busy).")
-  private int pauseMs;
-
-  @Option(
-      names = "--max-ratio",
-      description =
-          "The limit for the bytes on the device's link, with all headers, per signed byte"
-              + " (default: ${DEFAULT-VALUE}).")
-  private double maxRatio = 1.2;
 
   @Override
   public void run() {
@@ -57,7 +45,7 @@ final class UplinkCase implements Runnable {
     List<String> relays = List.of(address(1, 4001, relay), address(2, 4001, standby));
     String host = Lab.site(3, "private");
     List<String> arguments =
-        new ArrayList<>(List.of("subscribers", "" + (subscribers - LANGUAGES.size())));
+        new ArrayList<>(List.of("subscribers", "" + (SUBSCRIBERS - LANGUAGES.size())));
     arguments.addAll(relays);
     List<PeerProcess> foreign = new ArrayList<>();
     for (String language : LANGUAGES) {
@@ -87,8 +75,8 @@ final class UplinkCase implements Runnable {
                 UplinkProcess.class),
             arguments.toArray(String[]::new));
     Lab.step(
-        subscribers + " subscribers have joined",
-        () -> List.of(relay, standby).forEach(each -> await(each, "subscribers", subscribers)));
+        SUBSCRIBERS + " subscribers have joined",
+        () -> List.of(relay, standby).forEach(each -> await(each, "subscribers", SUBSCRIBERS)));
 
     String deviceHost = Lab.site(5, "port-restricted");
     Lab.sh(
@@ -109,7 +97,7 @@ final class UplinkCase implements Runnable {
           await(device, "confirmed", first);
           awaitDelivery(kaiku, foreign, first);
         });
-    long deliveredBytes = signedBytes * first * subscribers;
+    long deliveredBytes = signedBytes * first * SUBSCRIBERS;
     Lab.step(
         "the relay has accounted for the " + deliveredBytes + " bytes delivered",
         () -> requireEqual(await(relay, "accounted", deliveredBytes), "accounted", deliveredBytes));
@@ -140,15 +128,15 @@ final class UplinkCase implements Runnable {
         sentBytes,
         signedBytes * messages,
         ratio);
-    Lab.require(ratio <= maxRatio, "the ratio exceeds " + maxRatio);
+    Lab.require(ratio <= MAX_RATIO, "the ratio exceeds " + MAX_RATIO);
   }
 
   private void publish(PeerProcess device, int first, int count) {
-    device.command("publish " + first + " " + count + " " + payloadBytes + " " + pauseMs);
+    device.command("publish " + first + " " + count + " " + payloadBytes);
   }
 
   private void awaitDelivery(PeerProcess kaiku, List<PeerProcess> foreign, int count) {
-    long expected = (long) count * (subscribers - foreign.size());
+    long expected = (long) count * (SUBSCRIBERS - foreign.size());
     JsonNode state = await(kaiku, "delivered", expected);
     requireEqual(state, "delivered", expected);
     requireEqual(state, "duplicates", 0);

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -94,7 +93,7 @@ public final class UplinkProcess {
     Lab.handleCommands(words -> {});
   }
 
-  /** Serves the command {@code publish FIRST COUNT BYTES PAUSE_MS}. */
+  /** Serves the command {@code publish FIRST COUNT BYTES}. */
   private static void device(String[] relays) {
     Peer device = Peer.builder().listen().uplink(relays).startBlocking();
     EventTopic<String> topic = EventBus.of(device).topic(TOPIC, Codec.utf8());
@@ -110,7 +109,7 @@ public final class UplinkProcess {
                 confirmed.get(),
                 "failure",
                 failure.get()));
-    var timer = Executors.newSingleThreadScheduledExecutor();
+    var publisher = Executors.newSingleThreadExecutor();
     Lab.handleCommands(
         words -> {
           for (int i = 0; i < Integer.parseInt(words[2]); i++) {
@@ -130,8 +129,7 @@ public final class UplinkProcess {
                                 }
                               });
                 };
-            var unusedTask =
-                timer.schedule(publish, i * Long.parseLong(words[4]), TimeUnit.MILLISECONDS);
+            publisher.execute(publish);
           }
         });
   }

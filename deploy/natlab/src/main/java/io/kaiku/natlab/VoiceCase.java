@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 
 /**
  * Runs the example {@code Voice} between two NATs, with no relay. The callee starts after the
@@ -24,12 +23,7 @@ import picocli.CommandLine.Option;
         "Tests a hole punch through a durable topic, and a call of 50 datagrams a second.")
 final class VoiceCase implements Callable<Integer> {
   private static final int TRANSMISSIONS = 4;
-
-  @Option(
-      names = "--behind",
-      paramLabel = "KIND",
-      description = "The NAT type of both sides (default: ${DEFAULT-VALUE}).")
-  private String kind = "port-restricted";
+  private static final String NAT = "port-restricted";
 
   @Override
   public Integer call() throws IOException {
@@ -72,7 +66,7 @@ final class VoiceCase implements Callable<Integer> {
             .path("card")
             .asText();
 
-    PeerProcess caller = voice(Lab.site(4, kind), "call", card, seeds);
+    PeerProcess caller = voice(Lab.site(4, NAT), "call", card, seeds);
     Lab.step(
         "the request and its retransmissions are stored while the callee is offline",
         () -> {
@@ -91,7 +85,7 @@ final class VoiceCase implements Callable<Integer> {
                     event -> event.path("offset").asInt() == TRANSMISSIONS);
           }
         });
-    var unusedCallee = voice(Lab.site(5, kind), "answer", key, seeds);
+    var unusedCallee = voice(Lab.site(5, NAT), "answer", key, seeds);
     JsonNode result = caller.await("the end of the call", PeerProcess.is("call"));
 
     System.out.println(result);
