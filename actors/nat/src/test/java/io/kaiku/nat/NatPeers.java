@@ -73,7 +73,7 @@ public final class NatPeers implements AfterEachCallback {
 
     victim.tell(Kill.getInstance(), ActorRef.noSender());
 
-    eventually(() -> assertThat(awaitActor(peer, path)).isNotEqualTo(victim));
+    Wait.untilAsserted(() -> assertThat(awaitActor(peer, path)).isNotEqualTo(victim));
     assertThat(awaitActor(peer, siblingPath)).isEqualTo(sibling);
   }
 
@@ -82,17 +82,6 @@ public final class NatPeers implements AfterEachCallback {
         Adapter.toClassic(kit.system()).actorSelection("/system/kaiku-" + peer.id() + "-*/" + path);
     return kit.createTestProbe()
         .awaitAssert(TIMEOUT, () -> Wait.value(selection.resolveOne(Duration.ofSeconds(1))));
-  }
-
-  /** Repeats an assertion until it passes. */
-  public void eventually(Runnable assertion) {
-    kit.createTestProbe()
-        .awaitAssert(
-            TIMEOUT,
-            () -> {
-              assertion.run();
-              return true;
-            });
   }
 
   /** Returns the listen address of a peer, with its PeerId. */

@@ -14,18 +14,15 @@ import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.config.PekkoSettings;
 import io.kaiku.node.protocol.ProtocolModule;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.pekko.actor.ActorRef;
-import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /** Complete gossipsub peers in one actor system, connected by loopback TCP. */
 final class GossipsubCluster implements AutoCloseable {
-  private static final long TIMEOUT_SECONDS = 30;
 
   /**
    * The node settings. The peers do not run identify, so their protocols are probed after the
@@ -80,18 +77,6 @@ final class GossipsubCluster implements AutoCloseable {
     Adapter.toClassic(system)
         .actorSelection("/system/kaiku-" + peer.id() + "-*/gossipsub")
         .tell(message, ActorRef.noSender());
-  }
-
-  /** Returns as soon as the assertion holds. */
-  void eventually(Runnable assertion) {
-    TestProbe.create(system)
-        .awaitAssert(
-            Duration.ofSeconds(TIMEOUT_SECONDS),
-            Duration.ofMillis(10),
-            () -> {
-              assertion.run();
-              return "held";
-            });
   }
 
   @Override

@@ -82,9 +82,9 @@ class GossipsubModuleTest {
 
     assertThat(published.acknowledged()).containsExactly(pair[1].handle().id());
     assertThat(published.sent()).isEmpty();
-    peers.eventually(() -> assertThat(two.texts()).containsExactly("hello"));
-    peers.eventually(() -> assertThat(one.texts()).containsExactly("hello"));
-    peers.eventually(() -> assertThat(own.texts()).containsExactly("hello"));
+    Wait.untilAsserted(() -> assertThat(two.texts()).containsExactly("hello"));
+    Wait.untilAsserted(() -> assertThat(one.texts()).containsExactly("hello"));
+    Wait.untilAsserted(() -> assertThat(own.texts()).containsExactly("hello"));
     assertThat(other.messages()).isEmpty();
     Delivered message = one.messages().getFirst();
     assertThat(message.id()).isEqualTo(published.id());
@@ -114,7 +114,7 @@ class GossipsubModuleTest {
     for (var result : early) {
       assertThat(Wait.value(result).acknowledged()).containsExactly(bob.handle().id());
     }
-    peers.eventually(() -> assertThat(collector.texts()).hasSize(20));
+    Wait.untilAsserted(() -> assertThat(collector.texts()).hasSize(20));
     assertThat(collector.texts()).first().isEqualTo("early 0");
     assertThat(collector.texts()).last().isEqualTo("early 19");
   }
@@ -146,7 +146,7 @@ class GossipsubModuleTest {
     PublishResult published = publish(alone, "t", "x");
     assertThat(published.acknowledged()).isEmpty();
     assertThat(published.sent()).isEmpty();
-    peers.eventually(() -> assertThat(own.texts()).containsExactly("x"));
+    Wait.untilAsserted(() -> assertThat(own.texts()).containsExactly("x"));
     assertThatThrownBy(() -> Wait.value(alone.pubSub().ready("u", 1, 1)))
         .hasCauseInstanceOf(TimeoutException.class)
         .hasMessageContaining("not joined");
@@ -165,8 +165,8 @@ class GossipsubModuleTest {
 
     Wait.value(pair[0].pubSub().drain());
 
-    peers.eventually(() -> assertThat(atBob.texts()).hasSize(100));
-    peers.eventually(() -> assertThat(atAlice.isComplete()).isTrue());
+    Wait.untilAsserted(() -> assertThat(atBob.texts()).hasSize(100));
+    Wait.untilAsserted(() -> assertThat(atAlice.isComplete()).isTrue());
     assertThat(atAlice.texts()).hasSize(100);
     assertThat(publish(pair[0], "t", "an answer").acknowledged()).hasSize(1);
   }
@@ -184,8 +184,8 @@ class GossipsubModuleTest {
       publish(pair[1], "t", "b" + messages);
       messages++;
       int expected = messages;
-      peers.eventually(() -> assertThat(Set.copyOf(atAlice.texts())).hasSize(expected));
-      peers.eventually(() -> assertThat(Set.copyOf(atBob.texts())).hasSize(expected));
+      Wait.untilAsserted(() -> assertThat(Set.copyOf(atAlice.texts())).hasSize(expected));
+      Wait.untilAsserted(() -> assertThat(Set.copyOf(atBob.texts())).hasSize(expected));
       var during = new ArrayList<CompletableFuture<PublishResult>>();
       peers.sendToRouter(pair[0].handle(), poison);
       for (int i = 0; i < 20; i++) {
@@ -203,8 +203,8 @@ class GossipsubModuleTest {
     awaitMesh(pair[1], "t", 1);
     publish(pair[0], "t", "at last");
     publish(pair[1], "t", "at last too");
-    peers.eventually(() -> assertThat(atBob.texts()).contains("at last"));
-    peers.eventually(() -> assertThat(atAlice.texts()).contains("at last too"));
+    Wait.untilAsserted(() -> assertThat(atBob.texts()).contains("at last"));
+    Wait.untilAsserted(() -> assertThat(atAlice.texts()).contains("at last too"));
     assertThat(atAlice.texts()).doesNotHaveDuplicates();
     assertThat(atBob.texts()).doesNotHaveDuplicates();
     assertThat(ids(atBob)).isSorted().doesNotHaveDuplicates();
@@ -238,18 +238,18 @@ class GossipsubModuleTest {
     awaitMutualSubscriptions(alice, bob, topics);
 
     Wait.value(bob.handle().stop());
-    peers.eventually(() -> assertThat(alice.pubSub().state("many/9999").peers()).isEmpty());
+    Wait.untilAsserted(() -> assertThat(alice.pubSub().state("many/9999").peers()).isEmpty());
     Node again = peers.start(2, "timing.heartbeat = 1s");
     topics.forEach(topic -> again.pubSub().join(topic, null));
     GossipsubCluster.connect(alice.handle(), again.handle());
     awaitMutualSubscriptions(alice, again, topics);
     CollectingSink last = subscribe(again, "many/9999");
     publish(alice, "many/9999", "still here");
-    peers.eventually(() -> assertThat(last.texts()).containsExactly("still here"));
+    Wait.untilAsserted(() -> assertThat(last.texts()).containsExactly("still here"));
   }
 
   private void awaitMutualSubscriptions(Node one, Node two, List<String> topics) {
-    peers.eventually(
+    Wait.untilAsserted(
         () -> {
           assertThat(topics).filteredOn(topic -> !seesSubscription(one, two, topic)).isEmpty();
           assertThat(topics).filteredOn(topic -> !seesSubscription(two, one, topic)).isEmpty();
@@ -294,8 +294,8 @@ class GossipsubModuleTest {
     CollectingSink strict = subscribe(pair[1], "signed");
     publish(pair[0], "plain", "unsigned");
     publish(pair[0], "signed", "signed");
-    peers.eventually(() -> assertThat(atBob.texts()).containsExactly("unsigned"));
-    peers.eventually(() -> assertThat(strict.texts()).containsExactly("signed"));
+    Wait.untilAsserted(() -> assertThat(atBob.texts()).containsExactly("unsigned"));
+    Wait.untilAsserted(() -> assertThat(strict.texts()).containsExactly("signed"));
     assertThat(atBob.messages().getFirst().message().from()).isNull();
   }
 
@@ -307,7 +307,7 @@ class GossipsubModuleTest {
     CollectingSink control = subscribe(pair[1], "u");
     publish(pair[0], "t", "unsigned");
     publish(pair[0], "u", "after it");
-    peers.eventually(() -> assertThat(control.texts()).containsExactly("after it"));
+    Wait.untilAsserted(() -> assertThat(control.texts()).containsExactly("after it"));
     assertThat(atBob.messages()).isEmpty();
   }
 
@@ -334,15 +334,15 @@ class GossipsubModuleTest {
     for (String text : List.of("late", "REJECT", "IGNORE", "throw", "ACCEPT")) {
       publish(pair[0], "t", text);
     }
-    peers.eventually(() -> assertThat(validated).hasSize(5));
+    Wait.untilAsserted(() -> assertThat(validated).hasSize(5));
     assertThat(atBob.texts()).isEmpty();
     late.complete(ValidationResult.ACCEPT);
-    peers.eventually(() -> assertThat(atBob.texts()).containsExactly("late", "ACCEPT"));
+    Wait.untilAsserted(() -> assertThat(atBob.texts()).containsExactly("late", "ACCEPT"));
 
     assertThatThrownBy(() -> pair[1].pubSub().registerValidator("t", message -> late))
         .isInstanceOf(IllegalStateException.class);
     registration.close();
-    peers.eventually(
+    Wait.untilAsserted(
         () -> {
           publish(pair[0], "t", "REJECT");
           assertThat(atBob.texts()).contains("REJECT");
@@ -355,9 +355,9 @@ class GossipsubModuleTest {
     CollectingSink collector = CollectingSink.ofOthers();
     Registration subscription = pair[1].pubSub().join("t", collector);
     publish(pair[0], "t", "before");
-    peers.eventually(() -> assertThat(collector.texts()).containsExactly("before"));
+    Wait.untilAsserted(() -> assertThat(collector.texts()).containsExactly("before"));
     subscription.close();
-    peers.eventually(
+    Wait.untilAsserted(
         () -> assertThat(publish(pair[0], "t", "x")).matches(one -> one.acknowledged().isEmpty()));
   }
 
@@ -372,9 +372,9 @@ class GossipsubModuleTest {
     var neverReady = pair[0].pubSub().ready("t", 7, 20_000);
     Wait.value(pair[0].handle().stop());
     assertThat(Wait.value(last).acknowledged()).containsExactly(pair[1].handle().id());
-    peers.eventually(() -> assertThat(atBob.texts()).containsExactly("goodbye"));
-    peers.eventually(() -> assertThat(atAlice.isComplete()).isTrue());
-    peers.eventually(() -> assertThat(pair[1].pubSub().state("t").peers()).isEmpty());
+    Wait.untilAsserted(() -> assertThat(atBob.texts()).containsExactly("goodbye"));
+    Wait.untilAsserted(() -> assertThat(atAlice.isComplete()).isTrue());
+    Wait.untilAsserted(() -> assertThat(pair[1].pubSub().state("t").peers()).isEmpty());
     assertThatThrownBy(() -> publish(pair[0], "t", "too late"))
         .hasCauseInstanceOf(PublishException.Stopping.class);
     assertThatThrownBy(() -> Wait.value(neverReady))
@@ -382,7 +382,7 @@ class GossipsubModuleTest {
     assertThatThrownBy(() -> awaitMesh(pair[0], "t", 1))
         .hasCauseInstanceOf(CancellationException.class);
     CollectingSink tooLate = subscribe(pair[0], "t");
-    peers.eventually(() -> assertThat(tooLate.isComplete()).isTrue());
+    Wait.untilAsserted(() -> assertThat(tooLate.isComplete()).isTrue());
   }
 
   /** Stopping must not leave a back-off on either side. */
@@ -398,7 +398,7 @@ class GossipsubModuleTest {
     GossipsubCluster.connect(again.handle(), pair[0].handle());
     awaitMesh(again, "t", 1);
     publish(pair[0], "t", "after the restart");
-    peers.eventually(() -> assertThat(atAgain.texts()).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(atAgain.texts()).hasSize(1));
     assertThat(again.pubSub().state("t").meshPeers()).hasSize(1);
   }
 

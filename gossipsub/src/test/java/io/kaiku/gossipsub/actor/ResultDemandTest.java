@@ -65,7 +65,7 @@ class ResultDemandTest {
       bob.pubSub().join("t", CollectingSink.ofOthers());
       alice.pubSub().join("t", null);
       GossipsubCluster.connect(bob.handle(), alice.handle());
-      peers.eventually(() -> assertThat(alice.pubSub().state("t").peers()).hasSize(1));
+      Wait.untilAsserted(() -> assertThat(alice.pubSub().state("t").peers()).hasSize(1));
       BatchPublisher batches = alice.pubSub().batches();
       var codec = new RpcStreamCodec(alice.pubSub(), message -> false);
       Wait.value(batches.publish("t", EVENT, Bytes.EMPTY, 0, false));

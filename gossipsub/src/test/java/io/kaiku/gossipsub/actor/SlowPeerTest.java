@@ -47,7 +47,7 @@ class SlowPeerTest {
     GossipsubCluster.connect(mallory, alice.handle());
     subscribeOnly(mallory, alice.handle().id());
     Wait.value(unread);
-    peers.eventually(
+    Wait.untilAsserted(
         () ->
             assertThat(alice.pubSub().state("t").peers())
                 .containsExactlyInAnyOrder(bob.handle().id(), mallory.id()));
@@ -56,7 +56,7 @@ class SlowPeerTest {
     for (int i = 0; i < MESSAGES; i++) {
       int expected = i + 1;
       results.add(Wait.value(alice.pubSub().publish("t", Bytes.wrap(new byte[PAYLOAD]), 0)));
-      peers.eventually(() -> assertThat(atBob.messages()).hasSize(expected));
+      Wait.untilAsserted(() -> assertThat(atBob.messages()).hasSize(expected));
     }
 
     assertThat(results)

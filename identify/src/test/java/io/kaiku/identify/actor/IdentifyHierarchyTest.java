@@ -69,7 +69,7 @@ class IdentifyHierarchyTest {
     Wait.value(identify.identify(alice, bob.id()));
     var identifyActor = alice.protocol(identify).current();
     var pings = ping.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
-    peers.awaitAssert(() -> assertThat(results).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(results).hasSize(1));
 
     signal(alice.protocol(ping).current(), Kill.getInstance());
 

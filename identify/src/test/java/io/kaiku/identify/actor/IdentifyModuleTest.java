@@ -56,7 +56,7 @@ class IdentifyModuleTest {
         .contains(Identify.ID, Identify.PUSH);
     assertThat(peers.awaitPeer(bob, alice.id(), PeerState::identified).protocols())
         .contains(Identify.ID, Identify.PUSH);
-    peers.awaitAssert(
+    Wait.untilAsserted(
         () -> {
           assertThat(peerInfo(bob, alice).software().agentVersion()).matches(AGENT_VERSION);
           assertThat(peerInfo(bob, alice).software().protocolVersion()).isEqualTo("ipfs/0.1.0");

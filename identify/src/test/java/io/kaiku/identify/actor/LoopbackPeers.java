@@ -1,6 +1,5 @@
 package io.kaiku.identify.actor;
 
-import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -27,11 +26,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.assertj.core.api.Condition;
 
 /** Runs real peers over loopback TCP in one actor system. */
 final class LoopbackPeers implements AutoCloseable {
-  private static final long TIMEOUT_SECONDS = 20;
 
   private final ActorTestKit kit;
   private final NettyTransports netty =
@@ -71,25 +68,10 @@ final class LoopbackPeers implements AutoCloseable {
 
   /** Waits until {@code peer}'s view of {@code other} meets the condition. */
   PeerState awaitPeer(PeerHandle peer, PeerId other, Predicate<PeerState> condition) {
-    return kit.createTestProbe()
-        .awaitAssert(
-            Duration.ofSeconds(TIMEOUT_SECONDS),
-            () -> {
-              assertThat(peer.swarm().peer(other))
-                  .hasValueSatisfying(new Condition<>(condition, "the awaited state"));
-              return peer.swarm().peer(other).orElseThrow();
-            });
-  }
-
-  /** Polls until the assertion passes. */
-  void awaitAssert(Runnable assertion) {
-    kit.createTestProbe()
-        .awaitAssert(
-            Duration.ofSeconds(TIMEOUT_SECONDS),
-            () -> {
-              assertion.run();
-              return true;
-            });
+    return Wait.present(
+        "the awaited state of " + other,
+        Duration.ofMinutes(1),
+        () -> peer.swarm().peer(other).filter(condition));
   }
 
   ActorTestKit kit() {

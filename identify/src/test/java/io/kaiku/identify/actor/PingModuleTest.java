@@ -104,7 +104,7 @@ class PingModuleTest {
     assertThat(Wait.value(first.write(bytes(32)).readAtLeast(64)).size()).isEqualTo(64);
 
     Wait.value(first.closeWrite().readToEnd());
-    peers.awaitAssert(
+    Wait.untilAsserted(
         () -> assertThat(outcomeOfAnotherStream(connect(alice, bob))).isEqualTo("answered"));
   }
 
@@ -147,7 +147,7 @@ class PingModuleTest {
 
     assertThat(results).hasSize(3).allMatch(result -> result instanceof Result.Failed);
     assertThat(opened).hasValue(3);
-    peers.awaitAssert(
+    Wait.untilAsserted(
         () -> assertThat(reset).hasSize(3).containsOnly(ErrorCode.PROTOCOL_VIOLATION));
   }
 
@@ -245,7 +245,7 @@ class PingModuleTest {
     connect(alice, bob);
     var first = aliceModule.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
     var second = aliceModule.ping(alice, bob.id(), 1, Duration.ZERO, results::add);
-    peers.awaitAssert(() -> assertThat(results).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(results).hasSize(1));
 
     first.toCompletableFuture().cancel(true);
 
@@ -260,7 +260,7 @@ class PingModuleTest {
     connect(alice, bob);
     var first = aliceModule.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
     var second = aliceModule.ping(alice, bob.id(), 2, Duration.ofHours(1), results::add);
-    peers.awaitAssert(() -> assertThat(results).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(results).hasSize(1));
 
     Adapter.toClassic(alice.protocol(aliceModule).current())
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());

@@ -20,7 +20,6 @@ import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.TransportFactory;
 import java.security.SecureRandom;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.pekko.actor.PoisonPill;
@@ -31,7 +30,6 @@ import org.junit.jupiter.api.Test;
 
 /** Runs real peers without seeds on this machine's LAN. */
 class MdnsModuleTest {
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /** A unique name keeps other peers on the LAN out of the test. */
   private final String service = "_kaiku-" + Long.toHexString(System.nanoTime()) + "._udp.local";
@@ -68,16 +66,6 @@ class MdnsModuleTest {
     return peer;
   }
 
-  private void awaitAssert(Runnable assertion) {
-    kit.createTestProbe()
-        .awaitAssert(
-            TIMEOUT,
-            () -> {
-              assertion.run();
-              return true;
-            });
-  }
-
   @Test
   void peersDiscoverEachOtherWithoutASeed() {
     var module = new MdnsModule(new MdnsSettings(true, service));
@@ -87,7 +75,7 @@ class MdnsModuleTest {
     var bob = start(other);
     start(otherService);
 
-    awaitAssert(
+    Wait.untilAsserted(
         () -> {
           assertThat(alice.swarm().peer(bob.id())).isPresent();
           assertThat(module.peers()).containsExactly(bob.id());
@@ -101,9 +89,10 @@ class MdnsModuleTest {
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
     kit.createTestProbe().expectTerminated(killed);
     Wait.value(bob.stop());
-    awaitAssert(() -> assertThat(module.peers()).as("bob announced his departure").isEmpty());
+    Wait.untilAsserted(
+        () -> assertThat(module.peers()).as("bob announced his departure").isEmpty());
     var carol = start(new MdnsModule(new MdnsSettings(true, service)));
-    awaitAssert(() -> assertThat(alice.swarm().peer(carol.id())).isPresent());
+    Wait.untilAsserted(() -> assertThat(alice.swarm().peer(carol.id())).isPresent());
   }
 
   @Test

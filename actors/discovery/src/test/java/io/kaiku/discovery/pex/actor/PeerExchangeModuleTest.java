@@ -22,7 +22,6 @@ import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.TransportFactory;
 import io.kaiku.node.protocol.PeerState;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -38,7 +37,6 @@ import org.junit.jupiter.api.Test;
  * negotiation.
  */
 class PeerExchangeModuleTest {
-  private static final long TIMEOUT_SECONDS = 30;
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
@@ -89,16 +87,6 @@ class PeerExchangeModuleTest {
     Wait.value(from.peer().swarm().dial(address));
   }
 
-  private void awaitAssert(Runnable assertion) {
-    kit.createTestProbe()
-        .awaitAssert(
-            Duration.ofSeconds(TIMEOUT_SECONDS),
-            () -> {
-              assertion.run();
-              return true;
-            });
-  }
-
   @Test
   void peerThatRestartsWithAnEarlierClockRenumbersItsRecord() throws MalformedException {
     var seed = start(1, "acme", "eu");
@@ -107,13 +95,14 @@ class PeerExchangeModuleTest {
     ahead.peer().self().renumberAbove(0);
     long staleSeq = SignedRecord.seqOf(ahead.peer().self().signedRecord());
     connect(ahead, seed);
-    awaitAssert(() -> assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq >= staleSeq));
+    Wait.untilAsserted(
+        () -> assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq >= staleSeq));
     Wait.value(ahead.peer().stop());
 
     var restarted = start(2, "acme", "us");
     connect(restarted, seed);
 
-    awaitAssert(
+    Wait.untilAsserted(
         () -> {
           assertThat(seed.module().directory().dataCentre(restarted.id())).isEqualTo("us");
           assertThat(recordSeqs(seed)).singleElement().matches(seq -> seq > staleSeq);
@@ -134,8 +123,8 @@ class PeerExchangeModuleTest {
     connect(second, seed);
     connect(third, seed);
 
-    awaitAssert(() -> assertThat(second.connected()).contains(third.id()));
-    awaitAssert(
+    Wait.untilAsserted(() -> assertThat(second.connected()).contains(third.id()));
+    Wait.untilAsserted(
         () -> {
           assertThat(second.module().directory().dataCentre(third.id())).isEqualTo("ap");
           assertThat(third.module().directory().dataCentre(second.id())).isEqualTo("us");
@@ -143,7 +132,7 @@ class PeerExchangeModuleTest {
               .extracting(peer -> peer.metadata().dataCentre())
               .containsExactlyInAnyOrder("us", "ap");
         });
-    awaitAssert(
+    Wait.untilAsserted(
         () ->
             assertThat(
                     Wait.value(
@@ -157,14 +146,14 @@ class PeerExchangeModuleTest {
                 .isEqualTo("ap"));
 
     Wait.value(seed.peer().stop());
-    awaitAssert(
+    Wait.untilAsserted(
         () -> {
           assertThat(second.connected()).containsExactly(third.id());
           assertThat(third.connected()).containsExactly(second.id());
         });
     var fourth = start(4, "acme", "");
     connect(fourth, third);
-    awaitAssert(() -> assertThat(fourth.connected()).contains(second.id()));
+    Wait.untilAsserted(() -> assertThat(fourth.connected()).contains(second.id()));
   }
 
   /**
@@ -178,11 +167,12 @@ class PeerExchangeModuleTest {
     var first = start(3, "acme", "us");
     var second = start(4, "acme", "us");
     connect(other, seed);
-    awaitAssert(() -> assertThat(seed.module().directory().metadata(other.id())).isPresent());
+    Wait.untilAsserted(
+        () -> assertThat(seed.module().directory().metadata(other.id())).isPresent());
     connect(first, seed);
     connect(second, seed);
 
-    awaitAssert(() -> assertThat(first.connected()).containsOnly(seed.id(), second.id()));
+    Wait.untilAsserted(() -> assertThat(first.connected()).containsOnly(seed.id(), second.id()));
     assertThat(first.module().directory().metadata(other.id())).isEmpty();
     assertThat(other.connected()).containsExactly(seed.id());
   }
@@ -192,7 +182,7 @@ class PeerExchangeModuleTest {
     var seed = start(1, "acme", "eu");
     var second = start(2, "acme", "us");
     connect(second, seed);
-    awaitAssert(() -> assertThat(seed.module().directory().snapshot()).hasSize(1));
+    Wait.untilAsserted(() -> assertThat(seed.module().directory().snapshot()).hasSize(1));
     var killed = seed.peer().protocol(seed.module()).current();
     Adapter.toClassic(killed)
         .tell(PoisonPill.getInstance(), org.apache.pekko.actor.ActorRef.noSender());
@@ -202,7 +192,8 @@ class PeerExchangeModuleTest {
     assertThat(seed.connected()).containsExactly(second.id());
     var third = start(3, "acme", "ap");
     connect(third, seed);
-    awaitAssert(() -> assertThat(seed.module().directory().dataCentre(third.id())).isEqualTo("ap"));
+    Wait.untilAsserted(
+        () -> assertThat(seed.module().directory().dataCentre(third.id())).isEqualTo("ap"));
   }
 
   @Test

@@ -18,7 +18,6 @@ import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.TransportFactory;
 import java.security.SecureRandom;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.Test;
 
 /** Runs real peers over loopback TCP. */
 class RendezvousModuleTest {
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.load());
   private final NettyTransports netty =
@@ -64,13 +62,7 @@ class RendezvousModuleTest {
   }
 
   private void awaitConnected(PeerHandle one, PeerHandle other) {
-    kit.createTestProbe()
-        .awaitAssert(
-            TIMEOUT,
-            () -> {
-              assertThat(one.swarm().peer(other.id())).isPresent();
-              return other;
-            });
+    Wait.untilAsserted(() -> assertThat(one.swarm().peer(other.id())).isPresent());
   }
 
   @Test

@@ -51,7 +51,7 @@ class AutonatTest {
 
       Wait.value(client.swarm().dial(address(server)));
 
-      peers.eventually(() -> assertThat(client.self().advertisedAddresses()).isEmpty());
+      Wait.untilAsserted(() -> assertThat(client.self().advertisedAddresses()).isEmpty());
     }
   }
 
@@ -153,7 +153,7 @@ class AutonatTest {
 
   private void awaitReachable(PeerHandle client) {
     Multiaddr own = client.self().listenAddresses().getFirst();
-    peers.eventually(
+    Wait.untilAsserted(
         () -> assertThat(client.self().verdicts()).containsExactly(Map.entry(own, true)));
   }
 

@@ -159,7 +159,7 @@ class RelayTest {
 
     Wait.value(relay.stop());
 
-    peers.eventually(
+    Wait.untilAsserted(
         () -> assertThat(bob.self().advertisedAddresses()).noneMatch(RelayTest::isCircuit));
   }
 
@@ -209,7 +209,7 @@ class RelayTest {
   }
 
   private void awaitReservation(PeerHandle peer) {
-    peers.eventually(
+    Wait.untilAsserted(
         () -> assertThat(peer.self().advertisedAddresses()).anyMatch(RelayTest::isCircuit));
   }
 

@@ -78,7 +78,7 @@ class StunServiceTest {
   private void awaitOwnAddress(DatagramSocket client) {
     Multiaddr own = Multiaddr.of(client.getLocalAddress(), Protocol.UDP, client.getLocalPort());
     Bytes id = StunMessage.newId(random);
-    peers.eventually(
+    Wait.untilAsserted(
         () -> {
           try {
             send(client, id);
