@@ -14,23 +14,16 @@ END {
   up = (first - at["up"]) / 1e6
   inTime = up < 20 && whole["crash"] <= 3 && whole["heal"] <= 2
   ok = places == 2 && published >= 10000 && recovered && !missed && !twice && !reordered && (untimed || inTime)
-  if (json)
-    printf "{\"ok\":%s,\"published\":%d,\"delivered\":%d,\"missed\":%d,\"withoutPath\":%d,\"twice\":%d," \
-      "\"reordered\":%d,\"recovered\":%d,\"stored\":%d," \
-      "\"firstEventSeconds\":%.1f,\"wholeAfterCrashSeconds\":%.1f,\"wholeAfterHealSeconds\":%.1f}\n", \
-      ok ? "true" : "false", published, delivered, missed, apart, twice, reordered, recovered, stored, up, whole["crash"], whole["heal"]
-  else {
-    printf "%d events published in eu, %d deliveries in us and ap\n", published, delivered
-    printf "published while there was no path, and delivered: %d\n", recovered
-    printf "lost: %d, of which %d while there was no path\n", missed, apart
-    for (phase in missedIn) printf "  %d from %.1f to %.1f s after \"%s\"\n", missedIn[phase], from[phase], to[phase], phase
-    printf "duplicated: %d\nreordered: %d\n", twice, reordered
-    printf "stored, and read after the loss of a volume: %d\n", stored
-    printf "first event in both: %.1f s after the start (20 at most)\n", up
-    printf "all in time again: %.1f s after the crash (3 at most), %.1f s after the heal (2 at most)\n", \
-      whole["crash"], whole["heal"]
-    print ok ? "passed" : "FAILED"
-  }
+  printf "%d events published in eu, %d deliveries in us and ap\n", published, delivered
+  printf "published while there was no path, and delivered: %d\n", recovered
+  printf "lost: %d, of which %d while there was no path\n", missed, apart
+  for (phase in missedIn) printf "  %d from %.1f to %.1f s after \"%s\"\n", missedIn[phase], from[phase], to[phase], phase
+  printf "duplicated: %d\nreordered: %d\n", twice, reordered
+  printf "stored, and read after the loss of a volume: %d\n", stored
+  printf "first event in both: %.1f s after the start (20 at most)\n", up
+  printf "all in time again: %.1f s after the crash (3 at most), %.1f s after the heal (2 at most)\n", \
+    whole["crash"], whole["heal"]
+  print ok ? "passed" : "FAILED"
   exit !ok
 }
 
