@@ -37,23 +37,20 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests sites that are connected by border nodes, over TCP on the loopback interface. */
 class BorderNodesTest {
-  private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "borders");
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final String BORDER = "kaiku.border { enabled = on, allow-open-network = on }\n";
   private static final String ECHO = "/echo/1.0.0";
 
-  private final List<EventBus> started = new ArrayList<>();
   private final Map<PeerId, String> sites = new ConcurrentHashMap<>();
 
   /** Each dial of a peer by its ID, with the addresses that the dialer was given. */
@@ -63,12 +60,7 @@ class BorderNodesTest {
 
   @AfterEach
   void stopBuses() {
-    started.stream().map(EventBus::stop).toList().forEach(Wait::value);
-  }
-
-  @AfterAll
-  static void stopSystem() {
-    SYSTEM.terminate();
+    BUSES.stopAll();
   }
 
   @Test
@@ -355,7 +347,6 @@ class BorderNodesTest {
         List.of(seeds).stream().map(seed -> addressOf(seed).toString()).toArray(String[]::new));
     builder
         .peer()
-        .system(SYSTEM)
         .dialPolicy(
             new DialPolicy() {
               @Override
@@ -364,8 +355,7 @@ class BorderNodesTest {
                 return known;
               }
             });
-    EventBus bus = builder.startBlocking();
-    started.add(bus);
+    EventBus bus = BUSES.start(builder);
     sites.put(bus.peer().id(), site);
     if (seeds.length > 0) {
       Wait.value(bus.peer().seeded());
@@ -434,7 +424,7 @@ class BorderNodesTest {
                   assertThat(chunk.head()).isEqualTo((byte) (offset % 251));
                   return offset + chunk.size();
                 }),
-            SYSTEM)
+            BUSES.system())
         .thenApply(
             bytes -> {
               assertThat(bytes).isEqualTo((long) sent.get() * block.length);

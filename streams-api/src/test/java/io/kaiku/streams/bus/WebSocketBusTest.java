@@ -12,25 +12,12 @@ import io.kaiku.streams.testing.TestBuses;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** Event buses that connect over WebSocket, selected only by the address. */
 class WebSocketBusTest {
-  private static ActorSystem<Void> system;
-
-  @BeforeAll
-  static void start() {
-    system = ActorSystem.create(Behaviors.empty(), "web-sockets");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
-  }
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   /** The port also serves {@code host:port}, and both addresses are advertised. */
   @Test
@@ -38,9 +25,9 @@ class WebSocketBusTest {
     int port = FixedPorts.reserved();
     String tcp = "/ip4/127.0.0.1/tcp/" + port;
     BlockingQueue<Event<String>> received = new LinkedBlockingQueue<>();
-    try (EventBus server = bus(tcp, tcp + "/ws").startBlocking();
-        EventBus byWebSocket = bus().seeds(tcp + "/ws").startBlocking();
-        EventBus byTcp = bus().seeds("localhost:" + port).startBlocking();
+    try (EventBus server = BUSES.start(bus(tcp, tcp + "/ws"));
+        EventBus byWebSocket = BUSES.start(bus().seeds(tcp + "/ws"));
+        EventBus byTcp = BUSES.start(bus().seeds("localhost:" + port));
         var subscription = server.topic("orders", Codec.utf8()).subscribe(received::add)) {
       assertThat(server.peer().addresses())
           .extracting(Multiaddr::withoutPeerId)
@@ -61,7 +48,7 @@ class WebSocketBusTest {
 
   @Test
   void tlsListenerRequiresACertificate() {
-    assertThatThrownBy(() -> bus("/ip4/127.0.0.1/tcp/0/wss").startBlocking())
+    assertThatThrownBy(() -> BUSES.start(bus("/ip4/127.0.0.1/tcp/0/wss")))
         .isInstanceOfSatisfying(
             KaikuException.Misconfigured.class,
             e -> assertThat(e.setting()).isEqualTo("kaiku.netty.websocket.certificate-file"))
@@ -69,8 +56,10 @@ class WebSocketBusTest {
   }
 
   private static EventBusBuilder bus(String... listen) {
-    EventBusBuilder builder = EventBus.builder().network("test").dataCentre("eu").listen(listen);
-    builder.config(TestBuses.ACKNOWLEDGEMENTS).peer().system(system);
-    return builder;
+    return EventBus.builder()
+        .network("test")
+        .dataCentre("eu")
+        .listen(listen)
+        .config(TestBuses.ACKNOWLEDGEMENTS);
   }
 }

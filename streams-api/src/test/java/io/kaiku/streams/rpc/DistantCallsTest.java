@@ -9,6 +9,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.internal.spi.PeerAccess;
+import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -17,12 +18,10 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.DelayOverflowStrategy;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Tcp;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,14 +29,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Calls over a TCP connection whose responses are delayed. */
 class DistantCallsTest {
-  private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "distant");
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final int PERMITS = 128;
   private static final int CALLS = 400;
-
-  @AfterAll
-  static void close() {
-    SYSTEM.terminate();
-  }
 
   @Test
   void callsThatTheServerCannotQueueWaitAtTheCaller() {
@@ -125,18 +119,16 @@ class DistantCallsTest {
   }
 
   private static EventBus start(String settings) {
-    var builder =
+    return BUSES.start(
         EventBus.builder()
             .listen("/ip4/127.0.0.1/tcp/0")
-            .config("kaiku.services { " + settings + " }");
-    builder.peer().system(SYSTEM);
-    return builder.startBlocking();
+            .config("kaiku.services { " + settings + " }"));
   }
 
   /** Returns the address of a proxy that also holds back responses until a stage has completed. */
   private static Multiaddr delayed(EventBus server, Supplier<CompletionStage<?>> released) {
     int port = server.peer().addresses().getFirst().port(Protocol.TCP).orElseThrow();
-    Tcp tcp = Tcp.get(SYSTEM);
+    Tcp tcp = Tcp.get(BUSES.system());
     Tcp.ServerBinding proxy =
         Wait.value(
             tcp.bind("127.0.0.1", 0)
@@ -151,9 +143,9 @@ class DistantCallsTest {
                                           DelayOverflowStrategy.backpressure())
                                       .mapAsync(
                                           1, bytes -> released.get().thenApply(done -> bytes)),
-                                  SYSTEM);
+                                  BUSES.system());
                         }))
-                .run(SYSTEM));
+                .run(BUSES.system()));
     return Multiaddr.of(
         "/ip4/127.0.0.1/tcp/" + proxy.localAddress().getPort() + "/p2p/" + server.peer().id());
   }
