@@ -12,22 +12,13 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
-import io.kaiku.streams.testing.TestBuses;
-import io.kaiku.streams.testing.TestServices;
 import io.kaiku.uplink.actor.Destinations;
-import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Takes the right to each kind of claim away from a peer that announces it, and returns it. */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class ClaimsTest {
+class ClaimsTest extends PolicyFixture {
   /** Another service has each right, so that the name of the announcing one decides. */
   private static final String POLICY =
       """
@@ -35,27 +26,8 @@ class ClaimsTest {
       other may keep, serve, consume *
       """;
 
-  private final TestBuses buses = new TestBuses();
-  private TestServices network;
-  private Path directory;
-  private EventBus admin;
-
-  @BeforeEach
-  void start(@TempDir Path temporary) throws Exception {
-    directory = temporary;
-    network = new TestServices(buses, directory);
-    admin = network.start("admin", "");
-    apply(admin, POLICY);
-  }
-
-  @AfterEach
-  void stop() {
-    buses.stopAll();
-  }
-
-  @AfterAll
-  void close() {
-    buses.close();
+  ClaimsTest() {
+    super(POLICY);
   }
 
   /**

@@ -12,24 +12,15 @@ import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.TestBuses;
-import io.kaiku.streams.testing.TestServices;
 import io.kaiku.uplink.actor.Destinations;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Starts a service as the keeper of a topic to which it has no right. */
 @ResourceLock(CapturedLog.LOCK)
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class FalseKeeperTest {
+class FalseKeeperTest extends PolicyFixture {
   private static final String POLICY =
       """
       admin   may manage, publish, subscribe, call *
@@ -38,27 +29,8 @@ class FalseKeeperTest {
       reports may keep logs
       """;
 
-  private final TestBuses buses = new TestBuses();
-  private TestServices network;
-  private Path directory;
-  private EventBus admin;
-
-  @BeforeEach
-  void start(@TempDir Path temporary) throws Exception {
-    directory = temporary;
-    network = new TestServices(buses, directory);
-    admin = network.start("admin", "");
-    apply(admin, POLICY);
-  }
-
-  @AfterEach
-  void stop() {
-    buses.stopAll();
-  }
-
-  @AfterAll
-  void close() {
-    buses.close();
+  FalseKeeperTest() {
+    super(POLICY);
   }
 
   @Test

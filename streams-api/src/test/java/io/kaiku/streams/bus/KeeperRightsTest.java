@@ -14,8 +14,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.GroupReport;
 import io.kaiku.streams.internal.spi.KeeperGroups;
-import io.kaiku.streams.testing.TestBuses;
-import io.kaiku.streams.testing.TestServices;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -26,17 +24,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Keepers with certificates found a group, and one of them loses the right to a topic. */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class KeeperRightsTest {
+class KeeperRightsTest extends PolicyFixture {
   private static final String POLICY =
       """
       admin    may manage, publish, subscribe *
@@ -49,27 +41,8 @@ class KeeperRightsTest {
   private static final String REDUCED = POLICY.replace("keeper-0 may keep orders", "");
   private static final String MISSING = "the policy lacks 'keeper-0 may keep orders'";
 
-  private final TestBuses buses = new TestBuses();
-  private TestServices network;
-  private Path directory;
-  private EventBus admin;
-
-  @BeforeEach
-  void start(@TempDir Path temporary) throws Exception {
-    directory = temporary;
-    network = new TestServices(buses, directory);
-    admin = network.start("admin", "");
-    apply(admin, POLICY);
-  }
-
-  @AfterEach
-  void stop() {
-    buses.stopAll();
-  }
-
-  @AfterAll
-  void close() {
-    buses.close();
+  KeeperRightsTest() {
+    super(POLICY);
   }
 
   @Test
