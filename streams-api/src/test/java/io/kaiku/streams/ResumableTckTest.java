@@ -15,7 +15,7 @@ import java.util.concurrent.SubmissionPublisher;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
@@ -25,16 +25,11 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 /** The Reactive Streams TCK, on resumable substreams between two peers. */
 @Tag("long")
 class ResumableTckTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final String SETTINGS = "kaiku.node.shutdown.flush-timeout = 100ms";
   private static final EventBus SERVER = BUSES.start("", SETTINGS);
   private static final Peer CLIENT = BUSES.start("", SETTINGS, SERVER).peer();
   private static final AtomicInteger PROTOCOLS = new AtomicInteger();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @TestFactory
   Stream<DynamicTest> theInputIsAValidPublisher() {

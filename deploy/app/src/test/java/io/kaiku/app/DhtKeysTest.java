@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DhtKeysTest {
   private static final Identity OWNER = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
 
-  private static Peer server;
+  @AutoClose private static Peer server;
 
   @BeforeAll
   static void start() {
@@ -34,11 +34,6 @@ class DhtKeysTest {
             .dhtServer()
             .openNamespaces(List.of("ipns"))
             .startBlocking();
-  }
-
-  @AfterAll
-  static void stop() {
-    server.close();
   }
 
   @Test

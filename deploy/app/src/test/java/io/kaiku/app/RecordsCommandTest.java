@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RecordsCommandTest {
   @TempDir private static Path directory;
 
-  private static KaikuProcess server;
+  @AutoClose private static KaikuProcess server;
   private static String ownerId;
   private static String shopId;
 
@@ -31,11 +31,6 @@ class RecordsCommandTest {
             "node", "--json", "--listen", KaikuProcess.LOOPBACK, "--dht", "server", "--records");
     ownerId = Keys.plain(Path.of(file("owner.key"))).create(KeyType.ED25519).peerId().toString();
     shopId = Keys.plain(Path.of(file("shop.key"))).create(KeyType.ED25519).peerId().toString();
-  }
-
-  @AfterAll
-  static void stop() {
-    server.close();
   }
 
   private static String file(String name) {

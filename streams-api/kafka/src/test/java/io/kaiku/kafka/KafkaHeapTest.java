@@ -22,7 +22,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,7 +36,7 @@ class KafkaHeapTest {
   private static final int RECORD_BYTES = 400_000;
   private static final int PARTITIONS = 32;
 
-  private static KafkaBroker kafka;
+  @AutoClose private static KafkaBroker kafka;
 
   enum Reader {
     MEMBER,
@@ -75,11 +75,6 @@ class KafkaHeapTest {
             .forEach(Await::result);
       }
     }
-  }
-
-  @AfterAll
-  static void stopBroker() {
-    kafka.close();
   }
 
   @ParameterizedTest

@@ -23,8 +23,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -55,6 +55,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 @ExtendWith(KaikuExtension.class)
 class DataSourcesTest {
   private static final AtomicInteger SCHEMAS = new AtomicInteger();
+
+  @AutoClose("stop")
   private static PostgresServer server;
 
   private final List<Runnable> cleanups = new ArrayList<>();
@@ -87,11 +89,6 @@ class DataSourcesTest {
   @BeforeAll
   static void startServer(@TempDir Path data) throws Exception {
     server = new PostgresServer(data);
-  }
-
-  @AfterAll
-  static void stopServer() throws Exception {
-    server.stop();
   }
 
   @BeforeEach

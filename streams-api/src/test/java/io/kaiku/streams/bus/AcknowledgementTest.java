@@ -17,7 +17,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Explicit acknowledgement, and the clearing of blocked events, against a lone keeper. */
 class AcknowledgementTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final Duration HOUR = Duration.ofHours(1);
 
   @TempDir private static Path directory;
@@ -37,11 +37,6 @@ class AcknowledgementTest {
     keeper = BUSES.start("eu", Orders.keptIn(directory));
     Orders.publish(keeper, 1, 30);
     orders = Orders.of(keeper);
-  }
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
   }
 
   private static LogStatus.Subscription awaitStatus(

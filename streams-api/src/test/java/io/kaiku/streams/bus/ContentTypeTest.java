@@ -15,16 +15,11 @@ import java.net.URI;
 import java.time.Instant;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class ContentTypeTest {
-  private static final TestBuses BUSES = new TestBuses();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private final EventBus bus = BUSES.start("", "");
 

@@ -21,8 +21,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -33,16 +33,11 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock(CapturedLog.LOCK)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DurableAccessTest {
-  private final TestBuses buses = new TestBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
   private static final Codec<Integer> CODEC = Codec.json(Integer.class);
   private static final String FORWARDING = "durable.topic.forward-live = on\n";
 
   @TempDir private Path directory;
-
-  @AfterAll
-  void close() {
-    buses.close();
-  }
 
   @AfterEach
   void stop() {

@@ -21,8 +21,8 @@ import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.pattern.Patterns;
 import org.assertj.core.util.introspection.FieldSupport;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,14 +30,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** Kills each actor of durable topics while events are published. */
 @Tag("system")
 class DurableActorCrashTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @AfterEach
   void stop() {

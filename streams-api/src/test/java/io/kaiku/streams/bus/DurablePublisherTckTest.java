@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.UUID;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
@@ -18,14 +18,9 @@ import org.reactivestreams.tck.flow.FlowPublisherVerification;
 /** Runs the Reactive Streams TCK on named subscriptions. */
 @Tag("long")
 class DurablePublisherTckTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private static Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @TestFactory
   Stream<DynamicTest> aSubscription() {

@@ -27,21 +27,16 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Publishes to a lone keeper, and reads from it. */
 class DurableTopicTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @AfterEach
   void stop() {

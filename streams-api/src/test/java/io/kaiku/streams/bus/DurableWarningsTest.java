@@ -13,7 +13,7 @@ import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -21,14 +21,9 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Uses of durable topics that do not have the expected effect are logged. */
 @ResourceLock(CapturedLog.LOCK)
 class DurableWarningsTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS =
       BUSES.start("eu", "uplink.serve.enabled = on, durable.topics.readings.max-age = 1d");
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @Test
   void aValidatorThatStoredEventsBypass() {

@@ -11,7 +11,7 @@ import java.util.concurrent.Flow;
 import java.util.function.BiFunction;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
@@ -19,13 +19,8 @@ import org.reactivestreams.tck.flow.FlowPublisherVerification;
 
 /** Runs the Reactive Streams TCK on the publishers of a topic. */
 class EventPublisherTckTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final Buffer BUFFER = Buffer.of(Overflow.FAIL);
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @TestFactory
   Stream<DynamicTest> theMessagesOfAConsumer() {

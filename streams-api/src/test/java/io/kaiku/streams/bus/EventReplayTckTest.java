@@ -7,7 +7,7 @@ import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
@@ -18,14 +18,9 @@ import org.reactivestreams.tck.flow.FlowPublisherVerification;
 @Tag("long")
 class EventReplayTckTest {
   private static final int EVENTS = 200;
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private static Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @TestFactory
   Stream<DynamicTest> aReplay() {

@@ -26,8 +26,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,17 +37,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Changes groups of real peers with real logs, while two replicas publish in turn. */
 class KeeperGroupPeersTest {
 
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private final Map<PeerId, Path> volumes = new HashMap<>();
   private final Map<PeerId, EventBus> keepers = new HashMap<>();
 
   @TempDir private Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @AfterEach
   void stop() {

@@ -25,8 +25,8 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,14 +36,9 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @Tag("long")
 @ResourceLock(CapturedLog.LOCK)
 class LoneCatalogueTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @AfterEach
   void stop() {

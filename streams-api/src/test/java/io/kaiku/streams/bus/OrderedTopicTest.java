@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Uses ordered topics of one keeper. The tests share buses, and each declares a topic. */
 @ResourceLock(CapturedLog.LOCK)
 class OrderedTopicTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static EventBus keeper;
   private static EventBus shop;
 
@@ -36,11 +36,6 @@ class OrderedTopicTest {
   static void start(@TempDir Path directory) {
     keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.catalogue.enabled = on");
     shop = BUSES.start("eu", "", keeper);
-  }
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
   }
 
   private static DurableTopic<String> declare(String name) {

@@ -10,18 +10,13 @@ import io.kaiku.streams.topic.TopicRules;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** Each feature that needs numbered events names the rule that prevents them. */
 class PlainTopicRefusalTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS = BUSES.start("eu", "");
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @Test
   void theMessageNamesTheRule() {

@@ -20,8 +20,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -29,15 +29,10 @@ import org.junit.jupiter.api.io.TempDir;
 
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class PostboxTest {
-  private final TestBuses buses = new TestBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
 
   @TempDir private Path directory;
   private EventBus keeper;
-
-  @AfterAll
-  void close() {
-    buses.close();
-  }
 
   @BeforeEach
   void startKeeper() {

@@ -14,14 +14,14 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Members of one queue group that were started with different options. */
 @ResourceLock(CapturedLog.LOCK)
 class QueueGroupDisagreementTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final EventBus OLD = BUSES.start("eu", "");
   private static final EventBus NEW = BUSES.start("eu", "", OLD);
   private static final Codec<Integer> NUMBERS = Codec.json(Integer.class);
@@ -31,11 +31,6 @@ class QueueGroupDisagreementTest {
   private record Typed(String role) implements MessageHandler<Integer>, HandlerRole {
     @Override
     public void on(Message<Integer> message) {}
-  }
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
   }
 
   private void join(ConsumerBuilder<Integer> consumer) {

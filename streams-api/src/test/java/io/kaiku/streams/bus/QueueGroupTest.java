@@ -26,18 +26,13 @@ import java.util.stream.IntStream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.pattern.Patterns;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 class QueueGroupTest {
-  private static final TestBuses BUSES = new TestBuses();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private final EventBus shop = BUSES.start("eu", "");
   private final QueueGroupHistoryChecker checker = new QueueGroupHistoryChecker();

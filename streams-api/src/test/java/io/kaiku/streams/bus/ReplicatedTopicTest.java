@@ -15,8 +15,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,14 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs three keepers in three data centres. */
 @Tag("system")
 class ReplicatedTopicTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @AfterEach
   void stop() {

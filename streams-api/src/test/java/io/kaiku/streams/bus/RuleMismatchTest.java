@@ -9,24 +9,19 @@ import io.kaiku.streams.topic.TopicRules;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Checks that a peer reports the events and subscriptions that its rules make it ignore. */
 @ResourceLock(CapturedLog.LOCK)
 class RuleMismatchTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final EventBus STRICT = BUSES.start("eu", "");
   private static final EventBus LAX = BUSES.start("eu", "", STRICT);
 
   private final CapturedLog log = new CapturedLog();
-
-  @AfterAll
-  static void stop() {
-    BUSES.close();
-  }
 
   @AfterEach
   void closeLog() {

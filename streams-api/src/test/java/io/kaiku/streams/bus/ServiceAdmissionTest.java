@@ -18,8 +18,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ServiceAdmissionTest {
   private static final String OPEN = "*, @members may publish, subscribe *\n";
 
-  private final TestBuses buses = new TestBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
   private final List<Peer> peers = new ArrayList<>();
   private TestServices network;
   private Path directory;
@@ -49,11 +49,6 @@ class ServiceAdmissionTest {
     peers.forEach(Peer::close);
     peers.clear();
     buses.stopAll();
-  }
-
-  @AfterAll
-  void close() {
-    buses.close();
   }
 
   private Peer peer(String settings, String... listen) {

@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -37,7 +37,7 @@ class ServiceRightsTest {
       gateway may act-for orders
       """;
 
-  private final TestBuses buses = new TestBuses();
+  @AutoClose private final TestBuses buses = new TestBuses();
   private TestServices network;
   private Path data;
   private EventBus admin;
@@ -53,11 +53,6 @@ class ServiceRightsTest {
   @AfterEach
   void stop() {
     buses.stopAll();
-  }
-
-  @AfterAll
-  void close() {
-    buses.close();
   }
 
   private static EventTopic<String> live(EventBus bus) {

@@ -15,13 +15,13 @@ import java.util.Locale;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** Tests topics with few subscribers, in a network where most peers are not neighbours. */
 class SparseTopicsTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final String FEW_CONNECTIONS = "kaiku.peers.target-degree = 4\n";
   private static final List<String> SITES = List.of("eu", "us");
   private static final List<EventBus> SERVICES = new ArrayList<>();
@@ -32,11 +32,6 @@ class SparseTopicsTest {
     for (int i = 1; i < 16; i++) {
       SERVICES.add(BUSES.start(SITES.get(i % 2), FEW_CONNECTIONS, SERVICES.getLast()));
     }
-  }
-
-  @AfterAll
-  static void stopNetwork() {
-    BUSES.close();
   }
 
   @Test

@@ -16,15 +16,15 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A replicated topic through the API, with a lone keeper and a service in each of two sites. */
 class TopicSitesTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final TopicDefinition ORDERS = TopicDefinition.of("orders").withSites("us", "eu");
 
   private EventBus euKeeper;
@@ -61,11 +61,6 @@ class TopicSitesTest {
   @AfterEach
   void stop() {
     BUSES.stopAll();
-  }
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
   }
 
   private static DurableTopic<String> orders(EventBus bus) {

@@ -16,23 +16,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** Each failure of a codec names its own cause, and the side that can remove it. */
 class CodecFailureTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS = BUSES.start("eu", "");
   private static final Box LARGE = new Box("x".repeat(2_000));
   private static final Codec<Box> KRYO =
       Codec.kryo(Box.class).register(Box.class, ArrayList.class).maxBytes(1_000).build();
 
   record Box(Object content) {}
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   private static Throwable failureOf(CompletionStage<?> stage) {
     return ApiFutures.cause(Wait.value(stage.handle((value, failure) -> failure)));

@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.JavaFlowSupport;
 import org.apache.pekko.stream.javadsl.Source;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
@@ -22,16 +22,11 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 /** The Reactive Streams TCK, on datagrams between two peers whose transport loses none. */
 class DatagramsTckTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final String SETTINGS = "kaiku.node.shutdown.flush-timeout = 100ms";
   private static final EventBus SERVER = BUSES.start("", SETTINGS);
   private static final Peer CLIENT = BUSES.start("", SETTINGS, SERVER).peer();
   private static final AtomicInteger PROTOCOLS = new AtomicInteger();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
 
   @TestFactory
   Stream<DynamicTest> theInputIsAValidPublisher() {

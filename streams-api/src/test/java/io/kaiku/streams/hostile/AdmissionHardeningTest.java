@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,16 +31,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 class AdmissionHardeningTest {
   private static final Executor THREADS = task -> Thread.ofVirtual().start(task);
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture = HardeningFixture.start("kaiku.swarm.limits.prefix.exempt = []");
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /** Services behind one NAT gateway, which start together and start again together. */

@@ -17,7 +17,7 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,16 +42,11 @@ class ConnectionHardeningTest {
           }
           """;
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture = HardeningFixture.start(SETTINGS);
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /** The connections come from one address, and are reset before they send a byte. */

@@ -9,7 +9,7 @@ import io.kaiku.streams.hostile.harness.HostileStream;
 import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import java.io.IOException;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,18 +33,13 @@ class DhtHardeningTest {
   private static final int GET_PROVIDERS = 3;
   private static final int FIND_NODE = 4;
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.dht { mode = server, open-namespaces = [text] }");
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   private static RawProtobuf request(int type, String key) {

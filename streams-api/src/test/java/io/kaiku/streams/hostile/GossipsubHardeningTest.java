@@ -31,7 +31,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -51,16 +51,11 @@ class GossipsubHardeningTest {
   private static final long SLACK = 24L << 20;
   private static final byte[] DATA = {1, 2, 3};
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /** Returns frames that must be rejected before they are decoded. */

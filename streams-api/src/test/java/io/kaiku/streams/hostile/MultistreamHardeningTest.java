@@ -19,7 +19,7 @@ import java.net.ServerSocket;
 import java.util.Arrays;
 import java.util.HexFormat;
 import org.assertj.core.api.Assertions;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,16 +33,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MultistreamHardeningTest {
   private static final int NEGOTIATION = (int) ErrorCode.PROTOCOL_NEGOTIATION_FAILED.value();
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS + "kaiku.netty.prefer-tls = off");
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /**

@@ -30,7 +30,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -44,16 +44,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class NoiseHardeningTest {
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS + "kaiku.netty.prefer-tls = off");
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /** Creates the hostile peer's next handshake message. */

@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,18 +33,13 @@ class PingHardeningTest {
   private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int LIMIT = (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value();
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture =
         HardeningFixture.start(
             HardeningFixture.NO_TIMEOUTS + "kaiku.ping { timeout = 1s, serve.idle-timeout = 3m }");
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /** The attacker sends pings whose size is not a multiple of 32 bytes. */

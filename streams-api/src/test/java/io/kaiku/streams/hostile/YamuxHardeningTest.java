@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -41,16 +41,11 @@ class YamuxHardeningTest {
   /** The allowed growth in memory after a flood, which covers the JVM and the tests themselves. */
   private static final long SLACK = 24L << 20;
 
-  private static HardeningFixture fixture;
+  @AutoClose private static HardeningFixture fixture;
 
   @BeforeAll
   static void start() {
     fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
-  }
-
-  @AfterAll
-  static void stop() {
-    fixture.close();
   }
 
   /**

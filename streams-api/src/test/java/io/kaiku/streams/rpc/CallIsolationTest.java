@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,12 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A faulty handler or caller harms only its own calls. */
 class CallIsolationTest {
-  private static final TestBuses BUSES = new TestBuses();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private static final CallOptions LONG_TIMEOUT =
       CallOptions.defaults().withTimeout(Duration.ofMinutes(1));

@@ -25,19 +25,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RequestTopicTest {
-  private static final TestBuses BUSES = new TestBuses();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private static final CallOptions LONG_TIMEOUT =
       CallOptions.defaults().withTimeout(Duration.ofMinutes(1));

@@ -18,7 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
@@ -29,12 +29,7 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 /** The publishers and the subscriber that RPC gives to an application, over real calls. */
 class StreamTckTest {
-  private static final TestBuses BUSES = new TestBuses();
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
-  }
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private static final EventBus SERVER = BUSES.start("", "kaiku.streams.shutdown-timeout = 0s");
   private static final Numbers CLIENT = BUSES.start("", "", SERVER).rpc().client(Numbers.class);

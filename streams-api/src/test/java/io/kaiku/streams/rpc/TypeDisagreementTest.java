@@ -24,8 +24,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import org.reactivestreams.FlowAdapters;
@@ -33,7 +33,7 @@ import org.reactivestreams.FlowAdapters;
 /** Peers that declare different types under one name. */
 @ResourceLock(CapturedLog.LOCK)
 class TypeDisagreementTest {
-  private static final TestBuses BUSES = new TestBuses();
+  @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final CallOptions OPTIONS = CallOptions.defaults().withTimeout(TIMEOUT);
 
@@ -110,11 +110,6 @@ class TypeDisagreementTest {
   void stop() {
     log.close();
     BUSES.stopAll();
-  }
-
-  @AfterAll
-  static void close() {
-    BUSES.close();
   }
 
   /** Serves an interface whose methods all fail with its name, which shows who was called. */

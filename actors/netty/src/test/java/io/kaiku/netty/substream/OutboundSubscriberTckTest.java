@@ -5,7 +5,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.netty.testing.TckAdapter;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
@@ -13,16 +13,11 @@ import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
 class OutboundSubscriberTckTest {
-  private static TestSubstreamExecutor executor;
+  @AutoClose private static TestSubstreamExecutor executor;
 
   @BeforeAll
   static void start() {
     executor = new TestSubstreamExecutor();
-  }
-
-  @AfterAll
-  static void stop() {
-    executor.close();
   }
 
   @TestFactory

@@ -34,7 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the routes of durable topics on a lone keeper. Each test has a topic of its own. */
 class DurableApiTest {
-  private static KeeperNode node;
+  @AutoClose private static KeeperNode node;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
@@ -52,11 +52,6 @@ class DurableApiTest {
             "durable.keep = [\"orders/eu\", managed, acked, slow, dead, gone, silent, crash, stuck,"
                 + " paged, hooks, patient, letters, mislabelled, waiting]",
             () -> "");
-  }
-
-  @AfterAll
-  static void stop() {
-    node.close();
   }
 
   @Test

@@ -8,23 +8,18 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the routes of ordered topics against a lone keeper. */
 class ManagementApiTest {
-  private static KeeperNode node;
+  @AutoClose private static KeeperNode node;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
     node = new KeeperNode(directory, "durable { keep = [old], catalogue.enabled = on }", () -> "");
-  }
-
-  @AfterAll
-  static void stop() {
-    node.close();
   }
 
   @Test

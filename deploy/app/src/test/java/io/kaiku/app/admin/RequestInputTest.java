@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,17 +25,12 @@ class RequestInputTest {
   /** A topic that receives only requests that must have no effect. */
   private static final String UNTOUCHED = "/api/durable/untouched";
 
-  private static KeeperNode node;
+  @AutoClose private static KeeperNode node;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
     node = new KeeperNode(directory, "durable.keep = [orders, untouched, other]", () -> "");
     node.call("POST", ORDERS + "/events", "from=now");
-  }
-
-  @AfterAll
-  static void stop() {
-    node.close();
   }
 
   @ParameterizedTest

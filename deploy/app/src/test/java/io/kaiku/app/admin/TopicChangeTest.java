@@ -14,7 +14,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -51,7 +51,7 @@ class TopicChangeTest {
   private static final List<String> PARAMETERS =
       TopicFormat.PARAMETERS.stream().filter(name -> !name.equals("sites")).toList();
 
-  private static KeeperNode node;
+  @AutoClose private static KeeperNode node;
   private static Path token;
 
   /** A definition in which no property has its default. */
@@ -75,11 +75,6 @@ class TopicChangeTest {
             .withReaders(self)
             .withManagers(self);
     Wait.value(node.bus.catalogue().declare(original));
-  }
-
-  @AfterAll
-  static void stop() {
-    node.close();
   }
 
   @BeforeEach

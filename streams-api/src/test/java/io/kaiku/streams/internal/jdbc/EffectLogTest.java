@@ -27,8 +27,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Tag;
@@ -43,6 +43,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("system")
 class EffectLogTest {
   private static final long TIMEOUT_MS = 120_000;
+
+  @AutoClose("stop")
   private static PostgresServer server;
 
   private final TestDatabase database = new TestDatabase(server);
@@ -51,11 +53,6 @@ class EffectLogTest {
   @BeforeAll
   static void startServer(@TempDir Path directory) throws Exception {
     server = new PostgresServer(directory);
-  }
-
-  @AfterAll
-  static void stopServer() throws Exception {
-    server.stop();
   }
 
   @AfterEach

@@ -13,8 +13,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -25,6 +25,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class OutboxSessionTest {
   private static final int TIMEOUT_MS = 600_000;
+
+  @AutoClose("stop")
   private static PostgresServer server;
 
   private final TestDatabase database = new TestDatabase(server);
@@ -33,11 +35,6 @@ class OutboxSessionTest {
   @BeforeAll
   static void startServer(@TempDir Path directory) throws Exception {
     server = new PostgresServer(directory);
-  }
-
-  @AfterAll
-  static void stopServer() throws Exception {
-    server.stop();
   }
 
   @BeforeEach

@@ -22,8 +22,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import javax.sql.DataSource;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("system")
 @ResourceLock(CapturedLog.LOCK)
 class OutboxTableTest {
+  @AutoClose("stop")
   private static PostgresServer server;
 
   private final TestDatabase database = new TestDatabase(server);
@@ -45,11 +46,6 @@ class OutboxTableTest {
   @BeforeAll
   static void startServer(@TempDir Path directory) throws Exception {
     server = new PostgresServer(directory);
-  }
-
-  @AfterAll
-  static void stopServer() throws Exception {
-    server.stop();
   }
 
   @BeforeEach
