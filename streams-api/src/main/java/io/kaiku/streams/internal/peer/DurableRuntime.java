@@ -148,9 +148,12 @@ public final class DurableRuntime {
 
   /**
    * Returns a quick check for each ordinary publish, which warns once if the topic is known to have
-   * keepers.
+   * keepers. It does nothing on a device, whose uplink server stores such events.
    */
   public Runnable warningIfKept(String topic) {
+    if (pubSub.outlet().isPresent()) {
+      return () -> {};
+    }
     Claim keeper = DurableModule.keeperOf(topic);
     boolean isKeptHere = module.keptTopics().contains(topic);
     return () -> {
