@@ -2,6 +2,7 @@ package io.kaiku.architecture.pairs;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.TopicDefinition;
@@ -50,29 +51,32 @@ final class Fleet implements AutoCloseable {
   EventBusBuilder hub(String site) throws IOException {
     EventBusBuilder hub =
         peer("hub", site).listen("127.0.0.1:0").dataFolder(directory.resolve("data-" + site));
-    hub.peer()
-        .uplinkRelay(true)
-        .keepOrdered(
-            site.equals("eu")
-                ? new String[] {"durable-up", "durable-down"}
-                : new String[] {"other"});
+    hub.peer().uplinkRelay(true).config("kaiku.durable.catalogue { enabled = on, managers = all }");
+    if (site.equals("eu")) {
+      hub.peer().keepOrdered("durable-up", "durable-down");
+    }
     return hub;
   }
 
   /** Starts the border node of a site. */
   EventBus border(String site, String... seeds) throws IOException {
+    String address = "/ip4/127.0.0.1/tcp/" + FreePorts.next();
     return start(
         peer("border", site)
-            .listen("127.0.0.1:0")
+            .listen(address)
             .seeds(seeds)
-            .config("border { enabled = on, allow-open-network = on }"));
+            .config("kaiku.border { enabled = on, allow-open-network = on }")
+            .config("kaiku.node.announce = [\"" + address + "\"]"));
   }
 
   /** Returns a peer that does not listen, so that a hub cannot dial it in another way. */
   EventBusBuilder peer(String service, String site) throws IOException {
-    EventBusBuilder builder = EventBus.builder().listen().dataCentre(site);
-    return builder.config(
-        hasPolicy ? services.settingsOf(service) + policy : TestBuses.ACKNOWLEDGEMENTS);
+    String trust = hasPolicy ? services.settingsOf(service) + policy : "";
+    // The first publish to a topic waits this long for a site that has no subscriber.
+    return EventBus.builder()
+        .listen()
+        .dataCentre(site)
+        .config("kaiku {" + trust + "gossipsub.publish.min-ack-timeout = 3s }");
   }
 
   /** Creates the replicated topics. The other durable ones are in the settings of the hub of eu. */

@@ -4,11 +4,14 @@ import static io.kaiku.architecture.pairs.Fleet.addressOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Level;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.belief.Odds;
+import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.nats.NatsGateway;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
@@ -20,8 +23,6 @@ import io.kaiku.swarm.dial.DialPolicy;
 import io.nats.client.Nats;
 import io.nats.client.Options;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -86,22 +87,26 @@ class PairsTest {
 
   private static DynamicContainer cellsOf(Row row, Path directory) {
     List<DynamicTest> cells = new ArrayList<>();
-    try (var fleet = new Fleet(directory, row.hasPolicy)) {
+    try (var log = new CapturedLog(Level.WARN, "io.kaiku.streams.internal.peer");
+        var fleet = new Fleet(directory, row.hasPolicy)) {
       Ends ends = row.crossesBorders ? acrossBorders(row.way, fleet) : withinSite(row.way, fleet);
       for (Mode mode : Mode.values()) {
         for (boolean isUp : List.of(true, false)) {
-          var cell = new FutureTask<>(() -> check(row.way, mode, isUp, ends));
+          var cell = new FutureTask<>(() -> check(row, mode, isUp, ends));
           cell.run();
+
           cells.add(DynamicTest.dynamicTest(mode.topic(isUp) + " of " + row, cell::get));
         }
       }
+      assertThat(log.lines()).noneMatch(line -> line.contains("-up has keepers"));
     } catch (Exception e) {
       throw new AssertionError("the fleet of " + row + " has failed", e);
     }
     return DynamicContainer.dynamicContainer(row.toString(), cells);
   }
 
-  private static boolean check(Way way, Mode mode, boolean isUp, Ends ends) throws Exception {
+  private static boolean check(Row row, Mode mode, boolean isUp, Ends ends) throws Exception {
+    Way way = row.way;
     String topic = mode.topic(isUp);
     Party other = mode == Mode.REPLICATED ? ends.otherSite : ends.hub;
     Party receiver = isUp ? other : ends.client;
@@ -119,6 +124,11 @@ class PairsTest {
           .hasMessageContaining("a relay that limits time and bytes");
       return false;
     }
+    if (way == Way.UPLINK && row.crossesBorders && mode == Mode.REQUEST) {
+      // A device is not connected to the other site, so a new offer needs a moment to arrive.
+      Wait.untilAsserted(() -> sender.send(mode, topic, "probe"));
+      inbox.clear();
+    }
     for (String event : EVENTS) {
       sender.send(mode, topic, event);
       assertThat(inbox.poll(Fleet.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isEqualTo(event);
@@ -134,7 +144,7 @@ class PairsTest {
       builder
           .peer()
           .relay(true)
-          .config(way == Way.RELAY ? "relay.serve { max-duration = 0, max-bytes = 0 }" : "");
+          .config(way == Way.RELAY ? "kaiku.relay.serve { max-duration = 0, max-bytes = 0 }" : "");
       relay = fleet.start(builder);
       eu.peer().relays(addressOf(relay));
     }
@@ -172,7 +182,12 @@ class PairsTest {
     EventBusBuilder client = fleet.peer("client", site);
     switch (way) {
       case UPLINK -> client.peer().uplink(addressOf(hub));
-      case PROXY -> client.peer().proxy(startProxy(fleet)).seeds(addressOf(hub));
+      case PROXY ->
+          client
+              .peer()
+              .proxy(startProxy(fleet))
+              .config("kaiku.swarm.dial.dns.allow-private = on")
+              .seeds(addressOf(hub));
       default -> client.seeds(addressOf(hub));
     }
     return new BusParty(fleet.start(client), way == Way.UPLINK);
@@ -195,7 +210,7 @@ class PairsTest {
     builder
         .peer()
         .dialPolicy(onlyTheRelay)
-        .config("reach.hole-punching.enabled = off")
+        .config("kaiku.reach.hole-punching.enabled = off")
         .seeds(addressOf(relay) + "/p2p-circuit/p2p/" + hub.peer().id());
     EventBus client = fleet.start(builder);
     Swarm swarm = PeerAccess.handleOf(client.peer()).swarm();
@@ -227,10 +242,7 @@ class PairsTest {
   }
 
   private static String startProxy(Fleet fleet) throws IOException {
-    int port;
-    try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      port = free.getLocalPort();
-    }
+    int port = FreePorts.next();
     Process proxy =
         new ProcessBuilder("microsocks", "-i", "127.0.0.1", "-p", "" + port)
             .redirectError(ProcessBuilder.Redirect.DISCARD)

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The processes of {@code kaiku bench soak}. */
@@ -121,8 +122,7 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     }
     if (options.isOrdered || options.hasSites) {
       List<String> members =
-          withRole(WorkerRole.KEEPER).stream()
-              .filter(keeper -> !isLoneKeeper(keeper))
+          groupMembers().stream()
               .map(keeper -> keeper.dataCentre + "=" + servers.get(keeper))
               .toList();
       var unused =
@@ -145,6 +145,10 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
   /** Returns whether a node is the only keeper of its site. */
   boolean isLoneKeeper(Node node) {
     return options.hasSites && node.role() == WorkerRole.KEEPER && !node.dataCentre.equals("eu");
+  }
+
+  private List<Node> groupMembers() {
+    return withRole(WorkerRole.KEEPER).stream().filter(keeper -> !isLoneKeeper(keeper)).toList();
   }
 
   /** Starts all nodes, and waits until each does its work. Publishers are paused. */
@@ -239,8 +243,13 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     } else if (node.role() == WorkerRole.BORDER) {
       lines.add("kaiku.border { enabled = on, allow-open-network = on }");
     } else if (node.role() == WorkerRole.KEEPER) {
-      lines.add(
-          "kaiku.durable.catalogue { enabled = on, await-group = " + !isLoneKeeper(node) + " }");
+      lines.add("kaiku.durable.catalogue { enabled = on, managers = all }");
+      if (!isLoneKeeper(node)) {
+        lines.add(
+            groupMembers().stream()
+                .map(keeper -> ConfigUtil.quoteString(servers.get(keeper)))
+                .collect(Collectors.joining(",", "kaiku.durable.topic.keepers.eu = [", "]")));
+      }
     }
     lines.add("kaiku.streams.topics." + SoakWorker.PLAIN_TOPIC + ".ordered = off");
     lines.addAll(options.settings);
@@ -264,8 +273,9 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     return lines;
   }
 
+  /** An imported event takes more space, because few events share a record. */
   private long storeBytes() {
-    return STORE_BYTES_PER_RATE * options.rate;
+    return STORE_BYTES_PER_RATE * options.rate * (options.hasSites ? 2 : 1);
   }
 
   private String addressOf(Node node) {

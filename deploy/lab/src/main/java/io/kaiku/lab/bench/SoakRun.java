@@ -204,10 +204,11 @@ final class SoakRun {
         }
       }
       if (problems.isEmpty() && checker.isSettled()) {
-        if (cluster.execute(Node.PUBLISHER_A, "keepers").path("inSync").asBoolean()) {
+        String lagging = cluster.execute(Node.PUBLISHER_A, "keepers").path("lagging").asText();
+        if (lagging.isEmpty()) {
           break;
         }
-        problems.add("a keeper does not respond, or a keeper or a site lacks events");
+        problems.add("not all keepers respond and have all events: " + lagging);
       }
       Pause.of(POLL);
     }

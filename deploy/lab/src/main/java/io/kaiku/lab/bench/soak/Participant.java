@@ -28,6 +28,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.AsPublisher;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
@@ -204,20 +206,23 @@ final class Participant implements AutoCloseable {
     return CircuitCheck.carryAllRemoteTraffic(bus.peer());
   }
 
-  /** Returns whether every keeper responds and has all events, and so do all other sites. */
-  CompletionStage<Boolean> areKeepersInSync() {
+  /** Describes the keepers and the other sites that do not respond or lack events. */
+  CompletionStage<String> laggingKeepers() {
     return durable
         .status()
         .thenApply(
             status ->
-                status.otherSites().stream().allMatch(site -> site.lag() == 0)
-                    && status.keepers().stream()
-                        .allMatch(
-                            keeper ->
-                                keeper.problem().isEmpty()
-                                    && keeper.upToDate()
-                                    && keeper.behind() + keeper.unavailable() == 0))
-        .exceptionally(failure -> false);
+                Stream.concat(
+                        status.keepers().stream()
+                            .filter(
+                                keeper ->
+                                    !keeper.problem().isEmpty()
+                                        || !keeper.upToDate()
+                                        || keeper.behind() + keeper.unavailable() > 0),
+                        status.otherSites().stream().filter(site -> site.lag() > 0))
+                    .map(String::valueOf)
+                    .collect(Collectors.joining(", ")))
+        .exceptionally(Causes::describe);
   }
 
   /** Closes the bus without waiting for results first. */

@@ -85,7 +85,7 @@ public final class SoakWorker implements Workload {
         worker.put("open", participant().open());
       }
       case "visit" -> visits.visit(Integer.parseInt(arguments.getFirst()));
-      case "keepers" -> worker.put("inSync", await(participant().areKeepersInSync()));
+      case "keepers" -> worker.put("lagging", await(participant().laggingKeepers()));
       case "declare" ->
           worker.put(
               "declared",

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
  * Random combinations of faults. Outages that fit into the retention lose nothing, and longer ones
  * are reported exactly. {@code -Dkaiku.sim.seeds} sets the number of seeds of the long variants.
  */
-class OrderedDeliveryPropertyTest {
+class StreamDeliveryPropertyTest {
 
   private static final OrderingConfig SHORT_RETENTION = new OrderingConfig(4_000, 1 << 20, 100);
 

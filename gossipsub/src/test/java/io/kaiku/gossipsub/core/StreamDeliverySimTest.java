@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Event streams under the faults of an honest network. */
-class OrderedDeliverySimTest {
+class StreamDeliverySimTest {
 
   private static final int SEEDS = 2;
 
