@@ -17,7 +17,9 @@ import java.util.function.Supplier;
 
 /** Waits for results from other threads, with a timeout that only a broken test reaches. */
 public final class Wait {
-  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  /** It allows for the restart of a Kafka broker, and ends before the timeout of a test. */
+  public static final Duration TIMEOUT = Duration.ofSeconds(150);
+
   private static final long MAX_PAUSE_MS = 20;
   private static final long ASSERTION_PAUSE_MS = 250;
 
@@ -33,6 +35,11 @@ public final class Wait {
    */
   public static <T> T value(CompletionStage<T> future) {
     return value(future.toCompletableFuture(), TIMEOUT);
+  }
+
+  /** Like {@link #value}, for a future that is no {@link CompletionStage}. */
+  public static <T> T result(Future<T> future) {
+    return value(future, TIMEOUT);
   }
 
   /** Waits for a future that needs another timeout. */
@@ -75,9 +82,9 @@ public final class Wait {
   }
 
   /** Polls until a value is present, and returns it. */
-  public static <T> T present(String what, Duration timeout, Supplier<Optional<T>> poll) {
+  public static <T> T present(String what, Supplier<Optional<T>> poll) {
     var found = new ArrayList<T>();
-    until(what, timeout, () -> poll.get().map(found::add).orElse(false));
+    until(what, () -> poll.get().map(found::add).orElse(false));
     return found.getFirst();
   }
 

@@ -12,18 +12,13 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class AttachedActorTest {
-  private final PeerFixture peers = new PeerFixture("");
+  @AutoClose private final PeerFixture peers = new PeerFixture("");
   private final PeerHandle peer = peers.start(Keys.of(1));
   private final BlockingQueue<ActorRef<String>> starts = new LinkedBlockingQueue<>();
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void isRestartedAfterAFailureAndEndsOnRequestOrWithItsPeer() throws Exception {

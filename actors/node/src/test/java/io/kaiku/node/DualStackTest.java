@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -35,13 +34,8 @@ class DualStackTest {
   private static final String GLOBAL_6 = "/ip6/2a00::1/tcp/2";
   private static final String WARNING = "other hosts cannot dial this peer";
 
-  private final PeerFixture peers = new PeerFixture("");
+  @AutoClose private final PeerFixture peers = new PeerFixture("");
   @AutoClose private final CapturedLog log = CapturedLog.warningsOf(PeerSupervisor.class);
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void defaultListensOnIp4FirstAndThenOnIp6() {

@@ -16,7 +16,7 @@ import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -24,14 +24,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Supervision of modules that share a parent actor. */
 class ModuleGroupTest {
 
+  @AutoClose
   private final PeerFixture peers = new PeerFixture("kaiku.node.restart.min-backoff = 10ms");
+
   private final Member client = new Member("reservations", "relay/client");
   private final Member service = new Member("relay", "relay/service");
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void membersAcceptMessagesAsSoonAsThePeerHasStarted() throws InterruptedException {

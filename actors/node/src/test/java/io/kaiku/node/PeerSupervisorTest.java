@@ -34,7 +34,7 @@ import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -45,15 +45,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class PeerSupervisorTest {
 
+  @AutoClose
   private final PeerFixture peers =
       new PeerFixture("kaiku.node { identify-timeout = 50ms, restart.max-backoff = 1s }");
+
   private final ChatModule aliceChat = new ChatModule();
   private final ChatModule bobChat = new ChatModule();
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void twoPeersConnectAndOpenSubstreams() throws InterruptedException {

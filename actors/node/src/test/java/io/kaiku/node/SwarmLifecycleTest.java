@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
  */
 class SwarmLifecycleTest {
 
+  @AutoClose
   private final PeerFixture peers =
       new PeerFixture(
           """
@@ -35,11 +36,6 @@ class SwarmLifecycleTest {
           kaiku.swarm.connections { low = 3, high = 5, grace = 0s, prune-interval = 50ms }
           kaiku.swarm.limits.peer.connections.total = 2
           """);
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void deniedPeerIsNeitherDialedNorAccepted() {

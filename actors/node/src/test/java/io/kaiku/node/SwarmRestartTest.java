@@ -17,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -26,12 +26,8 @@ import org.junit.jupiter.api.Test;
  */
 class SwarmRestartTest {
 
+  @AutoClose
   private final PeerFixture peers = new PeerFixture("kaiku.node.restart.min-backoff = 10ms");
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   /**
    * The swarm actor's DNS lookup ids start at 1 again after a restart, so a late result of an old

@@ -10,20 +10,17 @@ import io.kaiku.streams.codec.Codec;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** {@code kaiku request}, {@code reply} and {@code sub --group} as processes. */
 @Tag("system")
 class RequestCommandTest {
+  @AutoClose
   private final EventBus bus = EventBus.builder().listen(KaikuProcess.LOOPBACK).startBlocking();
-  private final String seed = bus.peer().addresses().getFirst().toString();
 
-  @AfterEach
-  void close() {
-    bus.close();
-  }
+  private final String seed = bus.peer().addresses().getFirst().toString();
 
   @Test
   void requestFindsAReplyProcessThroughASeed() {

@@ -14,7 +14,6 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -96,8 +95,8 @@ class StreamRecipesTest {
 
   private void awaitCaughtUp(String subscription) {
     Wait.until(
-        subscription + " has caught up",
-        Duration.ofMinutes(3), // A dozen restarts take more than half a minute on an idle machine.
+        subscription
+            + " has caught up", // A dozen restarts take more than half a minute on an idle machine.
         () ->
             orders.status().toCompletableFuture().join().subscriptions().stream()
                 .anyMatch(each -> each.name().equals(subscription) && each.lag() == 0));

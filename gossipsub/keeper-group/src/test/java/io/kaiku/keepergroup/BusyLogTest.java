@@ -17,7 +17,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.JavaUtils;
 import org.apache.ratis.util.PureJavaCrc32C;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 class BusyLogTest {
   private static final int ENTRIES = 22;
 
-  private TestGroup group;
+  @AutoClose private TestGroup group;
   private Member member;
   private long last;
 
@@ -42,11 +42,6 @@ class BusyLogTest {
     for (int number = 0; number < ENTRIES; number++) {
       last = TestKeeper.commit(List.of(member), Bytes.utf8(number + "x".repeat(900 << 10)));
     }
-  }
-
-  @AfterEach
-  void stop() {
-    group.close();
   }
 
   private RaftLog log() throws ReflectiveOperationException {

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.FileUtils;
 import org.apache.ratis.util.LifeCycle;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -34,17 +34,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GroupLogTest {
   private static final Bytes TABLES = Bytes.utf8("tables".repeat(200_000));
 
-  private TestGroup group;
+  @AutoClose private TestGroup group;
 
   @BeforeEach
   void start(@TempDir Path root) {
     group = new TestGroup(root, TestGroup.FAST);
     group.start();
-  }
-
-  @AfterEach
-  void stop() {
-    group.close();
   }
 
   @Test

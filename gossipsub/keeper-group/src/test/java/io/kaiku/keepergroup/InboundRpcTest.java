@@ -20,7 +20,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,7 +33,7 @@ class InboundRpcTest {
   private static final Voter FIRST = new Voter(TestGroup.PEERS.get(1), 1);
   private static final Voter SECOND = new Voter(TestGroup.PEERS.get(2), 2);
 
-  private TestGroup group;
+  @AutoClose private TestGroup group;
   private TestGroup.Member follower;
   private RaftMessages first;
   private RaftMessages second;
@@ -49,11 +49,6 @@ class InboundRpcTest {
     Wait.until(
         "the follower responds",
         () -> follower.respond(FIRST.peer(), voters).at(0) == RaftFrames.REPLY);
-  }
-
-  @AfterEach
-  void stop() {
-    group.close();
   }
 
   @Test

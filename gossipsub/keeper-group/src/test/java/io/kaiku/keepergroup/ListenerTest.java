@@ -11,7 +11,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** One voter with two listeners, on real Ratis. */
 @Execution(ExecutionMode.CONCURRENT)
 class ListenerTest {
-  private TestGroup group;
+  @AutoClose private TestGroup group;
   private Member founder;
   private List<Member> listeners;
 
@@ -32,11 +32,6 @@ class ListenerTest {
     listeners = group.without(founder);
     group.members.forEach(member -> member.open(member.equals(founder)));
     TestKeeper.setVoters(group.members, List.of(founder), listeners);
-  }
-
-  @AfterEach
-  void stop() {
-    group.close();
   }
 
   @Test

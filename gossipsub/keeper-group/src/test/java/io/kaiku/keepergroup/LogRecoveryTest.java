@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.apache.ratis.util.FileUtils;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,7 +39,7 @@ class LogRecoveryTest {
           new Committed(2, Bytes.utf8("second")),
           new Committed(4, Bytes.utf8("third")));
 
-  private TestGroup group;
+  @AutoClose private TestGroup group;
   private TestGroup.Member member;
   private LogDirectory directory;
   private ReplicaIdentity identity;
@@ -57,11 +57,6 @@ class LogRecoveryTest {
     }
     identity = directory.identity();
     openSegment = directory.segments(identity).resolve("log_inprogress_3");
-  }
-
-  @AfterEach
-  void stop() {
-    group.close();
   }
 
   @Test

@@ -23,7 +23,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -41,18 +41,16 @@ class DeliveryPipelineTest {
   private final PubSub pubSub =
       new PubSub(
           GossipsubSettings.load(), AUTHOR, () -> Authorizer.LISTS_ONLY, tools, Runnable::run);
+
+  @AutoClose
   private final RouterMetrics metrics =
       new RouterMetrics(AUTHOR.peerId(), tools, pubSub.counters(), pubSub.duplicates);
+
   private final DeliveryPipeline pipeline =
       new DeliveryPipeline(pubSub, tools, metrics, tasks::add, this::onResult);
 
   private boolean creditReturned;
   private final Credit credit = new Credit(() -> creditReturned = true);
-
-  @AfterEach
-  void removeMetrics() {
-    metrics.close();
-  }
 
   private void onResult(ValidationResult result, long ticket) {
     if (ticket == THROWING_TICKET) {

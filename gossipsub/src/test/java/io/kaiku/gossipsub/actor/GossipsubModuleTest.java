@@ -22,18 +22,13 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
 import org.apache.pekko.actor.Kill;
 import org.apache.pekko.actor.PoisonPill;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class GossipsubModuleTest {
   private static final long MAX_BLOCK_MS = 20_000;
 
-  private final GossipsubCluster peers = new GossipsubCluster();
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
+  @AutoClose private final GossipsubCluster peers = new GossipsubCluster();
 
   private static CollectingSink subscribe(Node peer, String topic) {
     CollectingSink collector = CollectingSink.ofOthers();

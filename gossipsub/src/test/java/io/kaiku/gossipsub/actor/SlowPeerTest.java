@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -26,13 +26,8 @@ class SlowPeerTest {
   private static final int MESSAGES = 120;
   private static final int PAYLOAD = 60_000;
 
-  private final GossipsubCluster peers = new GossipsubCluster();
+  @AutoClose private final GossipsubCluster peers = new GossipsubCluster();
   private final CompletableFuture<Substream> unread = new CompletableFuture<>();
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void aStalledPeerDoesNotDelayOtherSubscribers() {

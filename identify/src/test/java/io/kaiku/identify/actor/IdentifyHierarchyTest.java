@@ -14,12 +14,12 @@ import org.apache.pekko.actor.Kill;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** Identify and ping are siblings under one supervisor, and each recovers without the other. */
 class IdentifyHierarchyTest {
-  private final LoopbackPeers peers = new LoopbackPeers();
+  @AutoClose private final LoopbackPeers peers = new LoopbackPeers();
   private final IdentifyModule identify = new IdentifyModule(IdentifySettings.load());
   private final PingModule ping = new PingModule(PingSettings.load());
   private final PeerHandle alice = peers.start(1, identify, ping);
@@ -27,11 +27,6 @@ class IdentifyHierarchyTest {
       peers.start(
           2, new IdentifyModule(IdentifySettings.load()), new PingModule(PingSettings.load()));
   private final Queue<PingModule.Result> results = new ConcurrentLinkedQueue<>();
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   @Test
   void bothRunUnderTheIdentifySupervisor() {

@@ -24,7 +24,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -32,14 +32,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 class IdentifyModuleTest {
   private static final String AGENT_VERSION = "kaiku/\\d+\\.\\d+\\.\\d+";
 
-  private final LoopbackPeers peers = new LoopbackPeers();
+  @AutoClose private final LoopbackPeers peers = new LoopbackPeers();
   private final IdentifyModule aliceModule = new IdentifyModule(IdentifySettings.load());
   private final IdentifyModule bobModule = new IdentifyModule(IdentifySettings.load());
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   private PeerInfo peerInfo(PeerHandle peer, PeerHandle other) {
     return Wait.value(peer.peerstore().ask((store, nowMs) -> store.info(other.id(), nowMs)))

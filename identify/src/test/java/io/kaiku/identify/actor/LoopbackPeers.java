@@ -1,6 +1,5 @@
 package io.kaiku.identify.actor;
 
-
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.harness.Wait;
@@ -21,7 +20,6 @@ import io.kaiku.node.TransportFactory;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolModule;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -69,9 +67,7 @@ final class LoopbackPeers implements AutoCloseable {
   /** Waits until {@code peer}'s view of {@code other} meets the condition. */
   PeerState awaitPeer(PeerHandle peer, PeerId other, Predicate<PeerState> condition) {
     return Wait.present(
-        "the awaited state of " + other,
-        Duration.ofMinutes(1),
-        () -> peer.swarm().peer(other).filter(condition));
+        "the awaited state of " + other, () -> peer.swarm().peer(other).filter(condition));
   }
 
   ActorTestKit kit() {

@@ -21,20 +21,15 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class PingModuleTest {
-  private final LoopbackPeers peers = new LoopbackPeers();
+  @AutoClose private final LoopbackPeers peers = new LoopbackPeers();
   private final PingSettings settings = PingSettings.load();
   private final PingModule aliceModule = new PingModule(settings);
   private final PingModule bobModule = new PingModule(settings);
   private final ConcurrentLinkedQueue<Result> results = new ConcurrentLinkedQueue<>();
-
-  @AfterEach
-  void stop() {
-    peers.close();
-  }
 
   private static Bytes bytes(int size) {
     var bytes = new byte[size];

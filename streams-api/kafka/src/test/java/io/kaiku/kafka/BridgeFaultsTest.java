@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.Message;
@@ -59,7 +60,7 @@ class BridgeFaultsTest extends BridgeFixture {
 
     kafka.kill();
     long before = count("from_kafka.failed");
-    Await.until(
+    Wait.until(
         "the outage has outlasted many timeouts", () -> count("from_kafka.failed") >= before + 5);
     kafka.restart();
 
@@ -116,7 +117,7 @@ class BridgeFaultsTest extends BridgeFixture {
 
     network.kill("keeper");
     sendNumbers(101, 1_000, PARTITIONS);
-    Await.until("the events have failed", () -> count("from_kafka.failed") >= 1);
+    Wait.until("the events have failed", () -> count("from_kafka.failed") >= 1);
     assertThat(kafka.committed(name)).isEqualTo(100);
     keeper = network.restart("keeper");
 
@@ -132,7 +133,7 @@ class BridgeFaultsTest extends BridgeFixture {
     sendNumbers(1, COUNT, PARTITIONS);
     restartKeeper("kaiku.durable.topic.max-bytes = 1MiB");
     closedAfterTest(fromKafka(network.bus("bridge")));
-    Await.until("the topic is full", () -> count("from_kafka.failed") >= 3 && !events().isEmpty());
+    Wait.until("the topic is full", () -> count("from_kafka.failed") >= 3 && !events().isEmpty());
     assertThat(kafka.committed(name)).isLessThanOrEqualTo(events().size()).isLessThan(COUNT);
 
     restartKeeper("");
@@ -186,7 +187,7 @@ class BridgeFaultsTest extends BridgeFixture {
   /** Keeps sending numbers until a condition holds, and returns the last one. */
   private int sendUntil(int last, BooleanSupplier condition) {
     var sent = new AtomicInteger(last);
-    Await.until(
+    Wait.until(
         "the bridge has copied enough",
         () -> {
           sendNumbers(sent.get() + 1, sent.addAndGet(200), PARTITIONS);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.harness.Wait;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableTopic;
@@ -27,8 +28,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.TestInfo;
@@ -41,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class BridgeFixture {
   static final int KEYS = 100;
 
-  static KafkaBroker kafka;
+  @AutoClose static KafkaBroker kafka;
 
   final TestNetwork network = new TestNetwork();
   private final List<KafkaBridge> bridges = new ArrayList<>();
@@ -54,11 +55,6 @@ abstract class BridgeFixture {
   @BeforeAll
   static void startBroker(@TempDir Path directory) throws IOException {
     kafka = new KafkaBroker(directory);
-  }
-
-  @AfterAll
-  static void stopBroker() {
-    kafka.close();
   }
 
   @BeforeEach
@@ -121,7 +117,7 @@ abstract class BridgeFixture {
   }
 
   void publish(String event, Meta meta) {
-    Await.result(topic().publish(event, meta).toCompletableFuture());
+    Wait.result(topic().publish(event, meta).toCompletableFuture());
   }
 
   void publishNumbers(int first, int last) {
@@ -129,7 +125,7 @@ abstract class BridgeFixture {
     numbers(first, last).stream()
         .map(number -> topic.publish(number, Meta.key("k" + Integer.parseInt(number) % KEYS)))
         .toList()
-        .forEach(stored -> Await.result(stored.toCompletableFuture()));
+        .forEach(stored -> Wait.result(stored.toCompletableFuture()));
   }
 
   void sendNumbers(int first, int last, int partitions) {
@@ -149,12 +145,12 @@ abstract class BridgeFixture {
   }
 
   List<Message<String>> awaitEvents(int count) {
-    Await.until(
+    Wait.until(
         count + " events are stored",
         () ->
-            Await.result(topic().status().toCompletableFuture()).keepers().getFirst().events()
+            Wait.result(topic().status().toCompletableFuture()).keepers().getFirst().events()
                 >= count);
-    Await.until(count + " events are stable", () -> events().size() >= count);
+    Wait.until(count + " events are stable", () -> events().size() >= count);
     return events();
   }
 
@@ -164,7 +160,7 @@ abstract class BridgeFixture {
 
   private static <T> List<Message<T>> replay(EventLog<T> log) {
     List<Message<T>> messages = new ArrayList<>();
-    Await.result(log.replay(Start.beginning()).forEach(messages::add).toCompletableFuture());
+    Wait.result(log.replay(Start.beginning()).forEach(messages::add).toCompletableFuture());
     return messages;
   }
 
@@ -173,7 +169,7 @@ abstract class BridgeFixture {
   }
 
   void awaitCommitted(long offsets) {
-    Await.until(offsets + " offsets are committed", () -> kafka.committed(name) == offsets);
+    Wait.until(offsets + " offsets are committed", () -> kafka.committed(name) == offsets);
   }
 
   static List<String> numbers(int first, int last) {

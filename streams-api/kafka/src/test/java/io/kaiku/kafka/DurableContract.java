@@ -449,7 +449,7 @@ abstract class DurableContract extends TopicFixture {
                             }))
             .run(bus.peer().system());
 
-    Await.until("it is a dead letter", () -> letters.size() > 0);
+    Wait.until("it is a dead letter", () -> letters.size() > 0);
     assertThat(letters.take().value().bytes().utf8()).isEqualTo("5");
     Wait.until("the others are handled", () -> handled.size() == 9);
   }
@@ -479,7 +479,7 @@ abstract class DurableContract extends TopicFixture {
         RestartSource.onFailuresWithBackoff(RestartSettings.create(QUICK, QUICK, 0), () -> export)
             .run(bus.peer().system());
 
-    Await.until("both are handled", () -> handled.size() == 2);
+    Wait.until("both are handled", () -> handled.size() == 2);
   }
 
   @Test
@@ -506,7 +506,7 @@ abstract class DurableContract extends TopicFixture {
 
     var unused = topic.publish("tea");
 
-    Await.until("both have ended", () -> threads.size() == 2);
+    Wait.until("both have ended", () -> threads.size() == 2);
     assertThat(threads).containsOnlyKeys("PUBLISH null", "PROCESS 7");
     assertThat(threads.values())
         .allMatch(it -> it.isVirtual() || it.equals(Thread.currentThread()));

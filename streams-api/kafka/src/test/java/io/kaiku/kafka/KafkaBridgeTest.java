@@ -8,6 +8,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.EventBus;
@@ -51,7 +52,7 @@ class KafkaBridgeTest extends BridgeFixture {
     assertThat(records)
         .extracting(record -> header(record, KafkaBridge.ORIGIN))
         .doesNotHaveDuplicates();
-    Await.result(first.ended().toCompletableFuture());
+    Wait.result(first.ended().toCompletableFuture());
   }
 
   @Test
@@ -61,7 +62,7 @@ class KafkaBridgeTest extends BridgeFixture {
     ChildProcess client = ImageRuntime.send(kafka.saslAddress, name, "1");
 
     try {
-      assertThat(Await.result(client.process().onExit()).exitValue()).isZero();
+      assertThat(Wait.result(client.process().onExit()).exitValue()).isZero();
     } finally {
       client.kill();
     }
@@ -79,7 +80,7 @@ class KafkaBridgeTest extends BridgeFixture {
     closedAfterTest(bridge(keeper).startToKafka());
 
     assertInOrder(awaitRecords(200).stream().map(BridgeFixture::valueOf).toList(), 200, KEYS);
-    Await.until("there are three dead letters", () -> deadLetters().size() >= 3);
+    Wait.until("there are three dead letters", () -> deadLetters().size() >= 3);
     assertThat(deadLetters())
         .extracting(DeadLetter::reason)
         .satisfiesExactlyInAnyOrder(
@@ -188,7 +189,7 @@ class KafkaBridgeTest extends BridgeFixture {
                 bus.config("kaiku.streams.topics." + name + ".publishers = [" + keeper.id() + "]"));
 
     try (KafkaBridge bridge = countedFromKafka(stranger, Map.of())) {
-      Await.until("it has tried again", () -> count("from_kafka.failed") >= 2);
+      Wait.until("it has tried again", () -> count("from_kafka.failed") >= 2);
       assertThat(bridge.ended().toCompletableFuture()).isNotDone();
     }
 
@@ -238,7 +239,7 @@ class KafkaBridgeTest extends BridgeFixture {
       producer.initTransactions();
       for (String value : List.of("1", "aborted", "2")) {
         producer.beginTransaction();
-        Await.result(producer.send(record(0, value)));
+        Wait.result(producer.send(record(0, value)));
         if (value.equals("aborted")) {
           producer.abortTransaction();
         } else {
@@ -247,7 +248,7 @@ class KafkaBridgeTest extends BridgeFixture {
       }
     }
     var mirrored = new OffsetAndMetadata(4, new Uuid(7, 7).toString());
-    Await.result(
+    Wait.result(
         kafka
             .admin
             .alterConsumerGroupOffsets(name, Map.of(new TopicPartition(name, 0), mirrored))
@@ -277,12 +278,12 @@ class KafkaBridgeTest extends BridgeFixture {
             .onRejected(
                 (record, reason) -> {
                   blocked.complete(null);
-                  Await.result(recreated);
+                  Wait.result(recreated);
                 })
             .startFromKafka());
-    Await.result(blocked);
+    Wait.result(blocked);
 
-    Await.result(kafka.admin.deleteTopics(List.of(name)).all());
+    Wait.result(kafka.admin.deleteTopics(List.of(name)).all());
     kafka.create(name, 1, Map.of());
     sendNumbers(4, 7, 1);
     recreated.complete(null);
@@ -297,12 +298,12 @@ class KafkaBridgeTest extends BridgeFixture {
     kafka.create(name, 1, Map.of());
     sendNumbers(1, 10, 1);
     var partition = new TopicPartition(name, 0);
-    Await.result(
+    Wait.result(
         kafka
             .admin
             .alterConsumerGroupOffsets(name, Map.of(partition, new OffsetAndMetadata(2)))
             .all());
-    Await.result(
+    Wait.result(
         kafka.admin.deleteRecords(Map.of(partition, RecordsToDelete.beforeOffset(7))).all());
     var missed = new AtomicLong();
 
@@ -318,7 +319,7 @@ class KafkaBridgeTest extends BridgeFixture {
     kafka.create(name, 1, Map.of());
     sendNumbers(1, 5, 1);
     var beyond = new OffsetAndMetadata(8, Optional.of(0), "");
-    Await.result(
+    Wait.result(
         kafka
             .admin
             .alterConsumerGroupOffsets(name, Map.of(new TopicPartition(name, 0), beyond))
@@ -398,6 +399,6 @@ class KafkaBridgeTest extends BridgeFixture {
   }
 
   private static Throwable failureOf(KafkaBridge bridge) {
-    return Await.result(bridge.ended().handle((done, failure) -> failure).toCompletableFuture());
+    return Wait.result(bridge.ended().handle((done, failure) -> failure).toCompletableFuture());
   }
 }

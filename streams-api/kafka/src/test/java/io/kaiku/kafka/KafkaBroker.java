@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Wait;
 import io.kaiku.trust.CertificateAuthority;
 import io.kaiku.trust.ServiceCertificate;
 import java.io.IOException;
@@ -154,7 +155,7 @@ final class KafkaBroker implements AutoCloseable {
     process = start();
     admin =
         Admin.create(
-            clientProperties(Map.of("default.api.timeout.ms", (int) Await.TIMEOUT.toMillis())));
+            clientProperties(Map.of("default.api.timeout.ms", (int) Wait.TIMEOUT.toMillis())));
   }
 
   static CertificateAuthority newAuthority() {
@@ -175,9 +176,9 @@ final class KafkaBroker implements AutoCloseable {
           new KafkaBroker(directory.resolve("broker-" + index), index, ports, jvmOptions, ""));
     }
     cluster.forEach(KafkaBroker::awaitListening);
-    Await.until(
+    Wait.until(
         "all brokers have joined",
-        () -> Await.result(cluster.getFirst().admin.describeCluster().nodes()).size() == brokers);
+        () -> Wait.result(cluster.getFirst().admin.describeCluster().nodes()).size() == brokers);
     return cluster;
   }
 
@@ -227,7 +228,7 @@ final class KafkaBroker implements AutoCloseable {
   }
 
   private void awaitListening() {
-    Await.until(
+    Wait.until(
         "the broker listens",
         () -> {
           assertThat(process.process().isAlive()).as("the broker runs").isTrue();
@@ -240,17 +241,17 @@ final class KafkaBroker implements AutoCloseable {
   }
 
   void create(String topic, int partitions, Map<String, String> config) {
-    Await.result(
+    Wait.result(
         admin
             .createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(config)))
             .all());
-    Await.until(topic + " exists", () -> Await.result(admin.listTopics().names()).contains(topic));
+    Wait.until(topic + " exists", () -> Wait.result(admin.listTopics().names()).contains(topic));
   }
 
   /** Returns the properties that are set for a topic, without the defaults of the broker. */
   Map<String, String> configOf(String topic) {
     var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
-    return Await.result(admin.describeConfigs(List.of(resource)).values().get(resource))
+    return Wait.result(admin.describeConfigs(List.of(resource)).values().get(resource))
         .entries()
         .stream()
         .filter(entry -> entry.source() == ConfigEntry.ConfigSource.DYNAMIC_TOPIC_CONFIG)
@@ -260,25 +261,25 @@ final class KafkaBroker implements AutoCloseable {
   void configure(String topic, String key, String value) {
     var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
     var change = new AlterConfigOp(new ConfigEntry(key, value), AlterConfigOp.OpType.SET);
-    Await.result(admin.incrementalAlterConfigs(Map.of(resource, List.of(change))).all());
-    Await.until("the change is visible", () -> value.equals(configOf(topic).get(key)));
+    Wait.result(admin.incrementalAlterConfigs(Map.of(resource, List.of(change))).all());
+    Wait.until("the change is visible", () -> value.equals(configOf(topic).get(key)));
   }
 
   /** Waits until each broker has applied a new change of the metadata, and so all earlier ones. */
   void awaitMetadata(int brokers) {
     var marker = new ConfigEntry("max.connections", Integer.toString(10_000 + ++markers));
     var change = List.of(new AlterConfigOp(marker, AlterConfigOp.OpType.SET));
-    Await.result(
+    Wait.result(
         admin
             .incrementalAlterConfigs(
                 Map.of(new ConfigResource(ConfigResource.Type.BROKER, ""), change))
             .all());
     for (int id = 1; id <= brokers; id++) {
       var broker = new ConfigResource(ConfigResource.Type.BROKER, Integer.toString(id));
-      Await.until(
+      Wait.until(
           "the broker has applied the change",
           () ->
-              Await.result(admin.describeConfigs(List.of(broker)).values().get(broker))
+              Wait.result(admin.describeConfigs(List.of(broker)).values().get(broker))
                   .get(marker.name())
                   .value()
                   .equals(marker.value()));
@@ -297,10 +298,10 @@ final class KafkaBroker implements AutoCloseable {
                     new AccessControlEntry("User:" + user, "*", right, AclPermissionType.ALLOW))
             .map(entry -> new AclBinding(pattern, entry))
             .toList();
-    Await.result(admin.createAcls(acls).all());
-    Await.until(
+    Wait.result(admin.createAcls(acls).all());
+    Wait.until(
         "the rights are known",
-        () -> !Await.result(admin.describeAcls(acls.getLast().toFilter()).values()).isEmpty());
+        () -> !Wait.result(admin.describeAcls(acls.getLast().toFilter()).values()).isEmpty());
   }
 
   /** Returns the properties with which a user logs in at {@link #saslAddress}. */
@@ -325,7 +326,7 @@ final class KafkaBroker implements AutoCloseable {
     // One request at a time: a new partition can refuse the first and take the second.
     try (var producer =
         producer(Map.of("max.in.flight.requests.per.connection", 1, "max.request.size", 4 << 20))) {
-      records.stream().map(producer::send).toList().forEach(Await::result);
+      records.stream().map(producer::send).toList().forEach(Wait::result);
     }
   }
 
@@ -338,12 +339,12 @@ final class KafkaBroker implements AutoCloseable {
             clientProperties(Map.of("auto.offset.reset", "earliest", "fetch.max.wait.ms", 20)),
             new ByteArrayDeserializer(),
             new ByteArrayDeserializer())) {
-      Await.until(topic + " exists", () -> !consumer.partitionsFor(topic).isEmpty());
+      Wait.until(topic + " exists", () -> !consumer.partitionsFor(topic).isEmpty());
       consumer.assign(
           consumer.partitionsFor(topic).stream()
               .map(info -> new TopicPartition(topic, info.partition()))
               .toList());
-      Await.until(
+      Wait.until(
           "the records of " + topic + " have arrived",
           () -> {
             consumer.poll(Duration.ofMillis(100)).forEach(records::add);
@@ -355,7 +356,7 @@ final class KafkaBroker implements AutoCloseable {
 
   /** Returns the sum of the offsets that a group has committed. */
   long committed(String group) {
-    return Await.result(admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata())
+    return Wait.result(admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata())
         .values()
         .stream()
         .filter(Objects::nonNull)

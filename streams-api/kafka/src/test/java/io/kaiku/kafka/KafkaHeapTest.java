@@ -72,7 +72,7 @@ class KafkaHeapTest {
                   return producer.send(record);
                 })
             .toList()
-            .forEach(Await::result);
+            .forEach(Wait::result);
       }
     }
   }
@@ -85,12 +85,12 @@ class KafkaHeapTest {
         ChildProcess.inBackground(
             Jvm.command(options, KafkaHeapTest.class, reader.name(), kafka.address))) {
       if (reader == Reader.BRIDGE) {
-        Await.until(
+        Wait.until(
             "the bridge has read all",
             () -> !child.process().isAlive() || kafka.committed("bridge") == RECORDS);
         child.closeInput();
       }
-      assertThat(Await.result(child.process().onExit()).exitValue()).isZero();
+      assertThat(Wait.result(child.process().onExit()).exitValue()).isZero();
     }
   }
 
@@ -134,14 +134,14 @@ class KafkaHeapTest {
     topic
         .consumer("billing")
         .concurrency(PARTITIONS)
-        .timeout(Await.TIMEOUT)
+        .timeout(Wait.TIMEOUT)
         .start(
             message -> {
               started.countDown();
               started.await();
               handled.add(message.key() + "/" + message.sequence());
             });
-    Await.until("all are handled", () -> handled.size() >= RECORDS);
+    Wait.until("all are handled", () -> handled.size() >= RECORDS);
     assertThat(handled).doesNotHaveDuplicates();
   }
 }

@@ -115,7 +115,7 @@ class KafkaTopicBenchmark extends TopicFixture {
     declare(bus);
     double rate = run.applyAsDouble(bus.topic(name, Codec.bytes()).durable());
     network.stop(name);
-    Await.result(brokers.getFirst().admin.deleteTopics(List.of(name)).all());
+    Wait.result(brokers.getFirst().admin.deleteTopics(List.of(name)).all());
     return rate;
   }
 
@@ -149,7 +149,7 @@ class KafkaTopicBenchmark extends TopicFixture {
             },
             task -> Thread.ofPlatform().daemon().start(task));
     try (var producer = brokers.getFirst().producer(PRODUCER)) {
-      Await.result(producer.send(recordOf(0)));
+      Wait.result(producer.send(recordOf(0)));
       meter.awaitFirst();
       send(producer, EVENTS);
     }
@@ -241,11 +241,11 @@ class KafkaTopicBenchmark extends TopicFixture {
     }
 
     void awaitFirst() {
-      Await.result(start);
+      Wait.result(start);
     }
 
     double rate() {
-      return events * 1e9 / (Await.result(end) - Await.result(start));
+      return events * 1e9 / (Wait.result(end) - Wait.result(start));
     }
   }
 }

@@ -121,7 +121,7 @@ class KafkaTopicsTest extends TopicFixture {
     container.start();
     try {
       Wait.value(orders.publish(new Order("from Kaiku"), Meta.key("k").subject("eu")));
-      Await.result(new KafkaTemplate<>(producers).send(name, "k", new Order("from Spring")));
+      Wait.result(new KafkaTemplate<>(producers).send(name, "k", new Order("from Spring")));
 
       Wait.until("Spring has both", () -> inSpring.size() == 2);
       assertThat(inSpring.stream().map(record -> record.value().id()))
@@ -170,7 +170,7 @@ class KafkaTopicsTest extends TopicFixture {
     topic.consumer("billing").start(inbox);
     inbox.takeValues(5);
 
-    Await.result(kafka.admin.createPartitions(Map.of(name, NewPartitions.increaseTo(2))).all());
+    Wait.result(kafka.admin.createPartitions(Map.of(name, NewPartitions.increaseTo(2))).all());
     kafka.read(name, all -> true);
     kafka.send(List.of(new ProducerRecord<>(name, 1, null, "6".getBytes(UTF_8))));
 
@@ -190,11 +190,11 @@ class KafkaTopicsTest extends TopicFixture {
                 new ConfigEntry("min.cleanable.dirty.ratio", "0"))
             .map(entry -> new AlterConfigOp(entry, AlterConfigOp.OpType.SET))
             .toList();
-    Await.result(kafka.admin.incrementalAlterConfigs(Map.of(config, soon)).all());
+    Wait.result(kafka.admin.incrementalAlterConfigs(Map.of(config, soon)).all());
     publishNumbers(topic, 1, 200);
     Wait.value(topic.publishTombstone(Meta.key("k0")));
     assertThat(Wait.failure(topic.publish("no key"))).hasMessageContaining("needs a key");
-    Await.until(
+    Wait.until(
         "the old values are gone",
         () -> {
           Wait.value(topic.publish("tick", Meta.key("tick")));
@@ -223,7 +223,7 @@ class KafkaTopicsTest extends TopicFixture {
       load.awaitMore();
       victim.kill();
       try {
-        Await.until(
+        Wait.until(
             "the status shows the loss",
             () ->
                 topic
@@ -327,7 +327,7 @@ class KafkaTopicsTest extends TopicFixture {
     topic
         .consumer("billing")
         .concurrency(64)
-        .timeout(Await.TIMEOUT)
+        .timeout(Wait.TIMEOUT)
         .start(message -> release.await());
     topic.consumer("billing").start(message -> handled.incrementAndGet());
     network.awaitSubscription(
@@ -379,7 +379,7 @@ class KafkaTopicsTest extends TopicFixture {
     publishNumbers(topic, 41, 60);
 
     // Kafka expires the offsets of an empty group by deleting the group.
-    Await.result(kafka.admin.deleteConsumerGroups(List.of(name + ":billing")).all());
+    Wait.result(kafka.admin.deleteConsumerGroups(List.of(name + ":billing")).all());
     topic.consumer("billing").start(inbox);
 
     network.awaitCaughtUp(topic, "billing");
@@ -393,7 +393,7 @@ class KafkaTopicsTest extends TopicFixture {
     Wait.value(topic.createSubscription("billing", Start.beginning()));
     publishNumbers(topic, 1, 10);
     var partition = new TopicPartition(name, 0);
-    Await.result(
+    Wait.result(
         kafka.admin.deleteRecords(Map.of(partition, RecordsToDelete.beforeOffset(7))).all());
     var missed = new AtomicLong();
     var inbox = new Inbox<String>();
@@ -404,7 +404,7 @@ class KafkaTopicsTest extends TopicFixture {
     first.close();
 
     var offsets = Map.of(partition, new OffsetAndMetadata(9));
-    Await.result(kafka.admin.alterConsumerGroupOffsets(name + ":billing", offsets).all());
+    Wait.result(kafka.admin.alterConsumerGroupOffsets(name + ":billing", offsets).all());
     topic.consumer("billing").start(inbox);
     assertThat(inbox.take().value()).isEqualTo("10");
   }
@@ -455,7 +455,7 @@ class KafkaTopicsTest extends TopicFixture {
     DurableTopic<String> topic = declare(start("shop", onKafka(kafka.address, "partitions = 1")));
     String control = name + ".kaiku-subscriptions";
     String id =
-        Await.result(kafka.admin.describeTopics(List.of(name)).topicNameValues().get(name))
+        Wait.result(kafka.admin.describeTopics(List.of(name)).topicNameValues().get(name))
             .topicId()
             .toString();
     String sample =
@@ -535,7 +535,7 @@ class KafkaTopicsTest extends TopicFixture {
   }
 
   private static KafkaBroker coordinatorOf(String group) {
-    var groups = Await.result(kafka.admin.describeConsumerGroups(List.of(group)).all());
+    var groups = Wait.result(kafka.admin.describeConsumerGroups(List.of(group)).all());
     return brokers.get(groups.get(group).coordinator().id() - 1);
   }
 
@@ -595,13 +595,13 @@ class KafkaTopicsTest extends TopicFixture {
 
     void awaitMore() {
       int wanted = acknowledged.get() + 1_000;
-      Await.until("events are acknowledged", () -> acknowledged.get() >= wanted);
+      Wait.until("events are acknowledged", () -> acknowledged.get() >= wanted);
     }
 
     @Override
     public void close() {
       timer.close();
-      Await.until("all events have a result", () -> open.get() == 0);
+      Wait.until("all events have a result", () -> open.get() == 0);
     }
   }
 }

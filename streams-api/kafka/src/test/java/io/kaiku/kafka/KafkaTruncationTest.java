@@ -101,7 +101,7 @@ class KafkaTruncationTest extends OneBrokerFixture {
       network.awaitCaughtUp(topic, subscription);
       consumer.close();
     }
-    Await.result(kafka.admin.deleteConsumerGroups(List.of(name + ":copied")).all());
+    Wait.result(kafka.admin.deleteConsumerGroups(List.of(name + ":copied")).all());
     DurableConsumer gaps =
         topic
             .consumer("gaps")
@@ -137,7 +137,7 @@ class KafkaTruncationTest extends OneBrokerFixture {
 
     DurableTopic<String> later = truncate();
     later.consumer("billing").startAcknowledging(calls::on);
-    Await.until("it has moved back", () -> commitOf("billing").offset() == 0);
+    Wait.until("it has moved back", () -> commitOf("billing").offset() == 0);
 
     retry(later, calls, giveUp(later, calls, "new"));
     Wait.value(later.retryDeadLetters(List.of(ofLostEvent)));
@@ -186,7 +186,7 @@ class KafkaTruncationTest extends OneBrokerFixture {
                 }
                 applied.add(it.value());
               });
-      Await.until("it has moved back", () -> commitOf("billing").offset() == 0);
+      Wait.until("it has moved back", () -> commitOf("billing").offset() == 0);
       Wait.value(later.publish("new"));
       for (int copy = 1; copy <= 3; copy++) {
         network.awaitCaughtUp(later, "billing");
@@ -233,7 +233,7 @@ class KafkaTruncationTest extends OneBrokerFixture {
     assertWarned("restored or replaced");
 
     EventBus keeper = network.start("keeper", builder -> builder.keep("copies"));
-    var description = Await.result(kafka.admin.describeTopics(List.of(name)).allTopicNames());
+    var description = Wait.result(kafka.admin.describeTopics(List.of(name)).allTopicNames());
     Map.of(
             "mirrored",
             "other",
@@ -260,7 +260,7 @@ class KafkaTruncationTest extends OneBrokerFixture {
   private void commitForeignEpoch(String group, String metadata) {
     var commit =
         Map.of(new TopicPartition(name, 0), new OffsetAndMetadata(1, Optional.of(99), metadata));
-    Await.result(kafka.admin.alterConsumerGroupOffsets(group, commit).all());
+    Wait.result(kafka.admin.alterConsumerGroupOffsets(group, commit).all());
   }
 
   private void checkpoint(String topic) throws IOException {

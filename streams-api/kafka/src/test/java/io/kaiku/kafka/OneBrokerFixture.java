@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,14 +15,13 @@ import java.util.List;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.resource.ResourceType;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A topic with one partition on one broker with {@link ManagedLimits}, and Kaiku's warnings. */
 abstract class OneBrokerFixture extends TopicFixture {
-  static KafkaBroker kafka;
+  @AutoClose static KafkaBroker kafka;
 
   @AutoClose final CapturedLog log = new CapturedLog(Level.WARN, "io.kaiku");
   @TempDir Path directory;
@@ -33,11 +33,6 @@ abstract class OneBrokerFixture extends TopicFixture {
             data,
             ManagedLimits.SETTINGS
                 + "log.retention.check.interval.ms=500\nlog.initial.task.delay.ms=0\n");
-  }
-
-  @AfterAll
-  static void stopBroker() {
-    kafka.close();
   }
 
   @Override
@@ -78,6 +73,6 @@ abstract class OneBrokerFixture extends TopicFixture {
 
   final OffsetAndMetadata commitOf(String subscription) {
     var commits = kafka.admin.listConsumerGroupOffsets(name + ":" + subscription);
-    return Await.result(commits.partitionsToOffsetAndMetadata()).get(new TopicPartition(name, 0));
+    return Wait.result(commits.partitionsToOffsetAndMetadata()).get(new TopicPartition(name, 0));
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
@@ -28,9 +29,9 @@ class OrderedBridgeTest extends BridgeFixture {
         KafkaBridge.builder(network.bus("other"), "other", name)
             .bootstrapServers(kafka.address)
             .startFromKafka());
-    Await.until(
+    Wait.until(
         "both have copied all",
-        () -> Await.result(topic().status().toCompletableFuture()).lastOffset() >= 600);
+        () -> Wait.result(topic().status().toCompletableFuture()).lastOffset() >= 600);
 
     assertInOrder(events().stream().map(Message::value).toList(), 300, 3);
   }

@@ -2,6 +2,7 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
@@ -38,7 +39,7 @@ class ToKafkaTest {
     }
 
     Sent await(int index) {
-      Await.until("record " + index + " is sent", () -> sent.size() > index);
+      Wait.until("record " + index + " is sent", () -> sent.size() > index);
       return sent.get(index);
     }
   }

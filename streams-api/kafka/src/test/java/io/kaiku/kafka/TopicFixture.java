@@ -17,7 +17,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.TestInfo;
 
@@ -25,17 +25,12 @@ import org.junit.jupiter.api.TestInfo;
 abstract class TopicFixture {
   static final int KEYS = 20;
 
-  final TestNetwork network = new TestNetwork();
+  @AutoClose final TestNetwork network = new TestNetwork();
   String name;
 
   @BeforeEach
   void chooseName(TestInfo test) {
     name = test.getTestMethod().orElseThrow().getName();
-  }
-
-  @AfterEach
-  void stopNetwork() {
-    network.close();
   }
 
   /** Returns the settings that every service has for the topic. */

@@ -25,7 +25,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,14 +38,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DeviceDeliveryTest {
   private static final String TOPIC = "readings";
 
-  private final Backend backend = new Backend();
+  @AutoClose private final Backend backend = new Backend();
   private final BlockingQueue<String> inbox = new LinkedBlockingQueue<>();
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    backend.close();
-  }
 
   private static EventTopic<String> topicAt(Peer peer) {
     return EventBus.of(peer).topic(TOPIC, Codec.utf8());

@@ -21,7 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -31,13 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 class LeafConfirmationTest {
   private static final String TOPIC = "readings";
 
-  private final Backend backend = new Backend();
+  @AutoClose private final Backend backend = new Backend();
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    backend.close();
-  }
 
   private static EventTopic<String> topicAt(Peer peer) {
     return EventBus.of(peer).topic(TOPIC, Codec.utf8());

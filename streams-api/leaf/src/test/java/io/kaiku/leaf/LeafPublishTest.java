@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,13 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
 class LeafPublishTest {
   private static final String TOPIC = "readings";
 
-  private final Backend backend = new Backend();
+  @AutoClose private final Backend backend = new Backend();
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    backend.close();
-  }
 
   @Test
   void eventsWaitForASubscriberAcrossARestartAndArriveInOrder() throws Exception {

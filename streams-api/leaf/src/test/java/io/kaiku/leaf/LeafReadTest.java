@@ -22,7 +22,7 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,14 +31,9 @@ import org.junit.jupiter.api.io.TempDir;
 class LeafReadTest {
   private static final String TOPIC = "commands";
 
-  private final Backend backend = new Backend();
+  @AutoClose private final Backend backend = new Backend();
   private final List<String> handled = new ArrayList<>();
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    backend.close();
-  }
 
   @Test
   void thePositionSurvivesARestartAndAFailedHandlerRepeatsOnlyItsEvent() throws IOException {

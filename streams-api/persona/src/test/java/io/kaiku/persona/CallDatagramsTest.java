@@ -10,19 +10,14 @@ import io.kaiku.streams.datagram.PeerDatagrams;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class CallDatagramsTest {
   private static final String VOICE = "/voice/1";
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
 
-  private final PersonaFixture fixture = new PersonaFixture();
-
-  @AfterEach
-  void stop() {
-    fixture.close();
-  }
+  @AutoClose private final PersonaFixture fixture = new PersonaFixture();
 
   private Persona start(PersonaBuilder builder, Disclose disclose) {
     Persona persona = fixture.start(builder, disclose);

@@ -20,20 +20,15 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DurableChannelTest {
   private static final String TOPIC = "requests";
 
-  private final PersonaFixture fixture = new PersonaFixture();
+  @AutoClose private final PersonaFixture fixture = new PersonaFixture();
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    fixture.close();
-  }
 
   private Peer keeper(String name) {
     return fixture.start(Peer.builder().dataFolder(directory.resolve(name)).keepOrdered(TOPIC));

@@ -36,19 +36,14 @@ import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests calls between real peers on loopback, and what the other peers learn from them. */
 class PersonaTest {
-  private final PersonaFixture fixture = new PersonaFixture();
+  @AutoClose private final PersonaFixture fixture = new PersonaFixture();
   private final MockLedger ledger = new MockLedger(Duration.ZERO);
-
-  @AfterEach
-  void stop() {
-    fixture.close();
-  }
 
   @Test
   void bothSidesOfACallKnowThePersonaAndOtherPeersAreReset() {

@@ -40,14 +40,14 @@ import java.util.stream.IntStream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests sites that are connected by border nodes, over TCP on the loopback interface. */
 class BorderNodesTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final String BORDER = "kaiku.border { enabled = on, allow-open-network = on }\n";
   private static final String ECHO = "/echo/1.0.0";
 
@@ -57,11 +57,6 @@ class BorderNodesTest {
   private final Queue<DialRecord> dials = new ConcurrentLinkedQueue<>();
 
   private record DialRecord(String fromSite, PeerId to, List<Multiaddr> addresses) {}
-
-  @AfterEach
-  void stopBuses() {
-    BUSES.stopAll();
-  }
 
   @Test
   void servicesOfTwoSitesUseEachOtherAndNeverDialEachOthersAddresses() {

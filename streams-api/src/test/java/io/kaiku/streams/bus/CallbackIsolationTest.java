@@ -17,18 +17,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.slf4j.MDC;
 
 /** User callbacks must not affect one another, and must not depend on the caller's thread. */
 class CallbackIsolationTest {
-  private final EventBus bus = EventBus.builder().listen("127.0.0.1:0").startBlocking();
-
-  @AfterEach
-  void stop() {
-    bus.close();
-  }
+  @AutoClose private final EventBus bus = EventBus.builder().listen("127.0.0.1:0").startBlocking();
 
   @Test
   void threadStateDoesNotPassToTheNextEvent() {

@@ -30,22 +30,17 @@ import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs named subscriptions against a lone keeper. */
 class DurableConsumerTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
-  }
 
   private final List<Integer> handled = new CopyOnWriteArrayList<>();
   private EventBus keeper;

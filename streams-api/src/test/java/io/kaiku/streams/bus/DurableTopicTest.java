@@ -27,21 +27,16 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Publishes to a lone keeper, and reads from it. */
 class DurableTopicTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
-  }
 
   private EventBus keeper(String settings, EventBus... neighbours) {
     return BUSES.start("eu", Orders.keptIn(directory) + settings, neighbours);

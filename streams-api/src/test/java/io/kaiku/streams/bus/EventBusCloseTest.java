@@ -28,7 +28,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -39,17 +39,12 @@ class EventBusCloseTest {
   private static final List<String> FIVE = IntStream.range(0, 5).mapToObj(i -> "e" + i).toList();
 
   private final BlockingQueue<String> received = new LinkedBlockingQueue<>();
-  private EventBus other;
+  @AutoClose private EventBus other;
 
   @BeforeEach
   void start() {
     other = builder().startBlocking();
     other.topic("t", Codec.utf8()).subscribe(event -> received.add(event.value()));
-  }
-
-  @AfterEach
-  void stop() {
-    other.close();
   }
 
   private static EventBusBuilder builder() {

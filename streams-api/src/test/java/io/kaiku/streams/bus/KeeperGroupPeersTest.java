@@ -26,10 +26,10 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -37,17 +37,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Changes groups of real peers with real logs, while two replicas publish in turn. */
 class KeeperGroupPeersTest {
 
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private final Map<PeerId, Path> volumes = new HashMap<>();
   private final Map<PeerId, EventBus> keepers = new HashMap<>();
 
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
-  }
 
   @Test
   @Tag("system")

@@ -25,10 +25,10 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
@@ -36,14 +36,9 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @Tag("long")
 @ResourceLock(CapturedLog.LOCK)
 class LoneCatalogueTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   @TempDir private Path directory;
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
-  }
 
   @Test
   void aTopicOutlastsARestartAndAFailureOfTheStore() throws IOException {

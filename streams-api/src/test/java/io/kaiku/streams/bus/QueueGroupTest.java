@@ -26,23 +26,18 @@ import java.util.stream.IntStream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.pattern.Patterns;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 class QueueGroupTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private final EventBus shop = BUSES.start("eu", "");
   private final QueueGroupHistoryChecker checker = new QueueGroupHistoryChecker();
   private final Map<String, Integer> handledBy = new ConcurrentHashMap<>();
   private int published;
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
-  }
 
   private static EventTopic<Integer> orders(EventBus bus) {
     return bus.topic("orders", Codec.json(Integer.class));

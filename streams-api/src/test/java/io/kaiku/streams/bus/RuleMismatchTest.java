@@ -9,7 +9,6 @@ import io.kaiku.streams.topic.TopicRules;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -21,12 +20,7 @@ class RuleMismatchTest {
   private static final EventBus STRICT = BUSES.start("eu", "");
   private static final EventBus LAX = BUSES.start("eu", "", STRICT);
 
-  private final CapturedLog log = new CapturedLog();
-
-  @AfterEach
-  void closeLog() {
-    log.close();
-  }
+  @AutoClose private final CapturedLog log = new CapturedLog();
 
   private static EventTopic<String> subscribedWith(String topic, TopicRules rules) {
     EventTopic<String> strict = STRICT.topic(topic, Codec.utf8(), rules);

@@ -16,15 +16,15 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A replicated topic through the API, with a lone keeper and a service in each of two sites. */
 class TopicSitesTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final TopicDefinition ORDERS = TopicDefinition.of("orders").withSites("us", "eu");
 
   private EventBus euKeeper;
@@ -56,11 +56,6 @@ class TopicSitesTest {
     return "kaiku.durable { catalogue { enabled = on, managers = all }, directory = "
         + ConfigUtil.quoteString(directory.toString())
         + " }";
-  }
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
   }
 
   private static DurableTopic<String> orders(EventBus bus) {

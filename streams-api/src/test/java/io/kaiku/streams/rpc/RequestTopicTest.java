@@ -25,25 +25,20 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RequestTopicTest {
-  @AutoClose private static final TestBuses BUSES = new TestBuses();
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
   private static final CallOptions LONG_TIMEOUT =
       CallOptions.defaults().withTimeout(Duration.ofMinutes(1));
 
   private final EventBus server = BUSES.start("eu", "");
   private final EventBus client = BUSES.start("eu", "", server);
-
-  @AfterEach
-  void stop() {
-    BUSES.stopAll();
-  }
 
   private static RequestTopic<String, String> prices(EventBus bus) {
     return prices(bus, ServiceRules.open());

@@ -11,9 +11,14 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
 
-/** The buses of a test or a test class, which share an actor system and stop together. */
-public final class TestBuses implements AutoCloseable {
+/**
+ * The buses of a test or a test class, which share an actor system and stop together. As a
+ * registered extension, it stops them after each test.
+ */
+public final class TestBuses implements AutoCloseable, AfterEachCallback {
   /**
    * Makes a publisher wait for acknowledgements, so that {@code received()} names every responsive
    * peer however slow the machine is.
@@ -90,6 +95,11 @@ public final class TestBuses implements AutoCloseable {
         .forEach(Wait::value);
     started.stream().map(EventBus::stop).toList().forEach(Wait::value);
     started.clear();
+  }
+
+  @Override
+  public void afterEach(ExtensionContext context) {
+    stopAll();
   }
 
   @Override

@@ -9,7 +9,7 @@ import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** What a peer retains of topics that are no longer in use. */
@@ -17,6 +17,7 @@ class TopicLifecycleTest {
   private static final int MAX_TOPICS = 5;
   private static final Buffer BUFFER = Buffer.spilling();
 
+  @AutoClose
   private final Peer peer =
       Peer.builder()
           .listen("127.0.0.1:0")
@@ -25,11 +26,6 @@ class TopicLifecycleTest {
                   + MAX_TOPICS
                   + ", timing { heartbeat = 50ms, fanout-ttl = 100ms } }")
           .startBlocking();
-
-  @AfterEach
-  void stop() {
-    peer.close();
-  }
 
   private static void subscribeAndClose(Topic topic) {
     Subscription subscription = topic.subscribe(BUFFER, ManualSubscriber.eager());

@@ -174,11 +174,7 @@ class TelemetryPeersTest {
               .start();
     }
 
-    assertThat(
-            Wait.present(
-                "a later period brings it",
-                Duration.ofMinutes(3),
-                () -> aggregator.problem(roundTrip)))
+    assertThat(Wait.present("a later period brings it", () -> aggregator.problem(roundTrip)))
         .contains("the helper");
     TelemetryAggregator helping = TelemetryAggregator.start(helper, tasks);
     TelemetryResult measured = awaitResult(aggregator, roundTrip, isAllIn("<= 60000"));
@@ -261,7 +257,6 @@ class TelemetryPeersTest {
       throws Exception {
     return Wait.present(
         "a later period brings it",
-        Duration.ofMinutes(3),
         () -> aggregator.results(task).stream().filter(condition).findFirst());
   }
 

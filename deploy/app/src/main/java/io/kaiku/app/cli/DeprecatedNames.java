@@ -28,12 +28,17 @@ public final class DeprecatedNames {
   /** Maps a package to the one that its classes, and thus its loggers, have moved to. */
   private static final Map<String, String> PACKAGES =
       Map.ofEntries(
+          Map.entry("io.kaiku.node.consumer", "io.kaiku.consumer"),
+          Map.entry("io.kaiku.node.resume", "io.kaiku.resume"),
+          Map.entry("io.kaiku.node.shaping", "io.kaiku.shaping"),
+          Map.entry("io.kaiku.node.trust", "io.kaiku.trust"),
           Map.entry("io.kaiku.peers", "io.kaiku.discovery"),
           Map.entry("io.kaiku.peers.actor", "io.kaiku.discovery.pex"),
           Map.entry("io.kaiku.peers.mdns", "io.kaiku.discovery.mdns"),
           Map.entry("io.kaiku.peers.rendezvous", "io.kaiku.discovery.rendezvous"),
           Map.entry("io.kaiku.reach", "io.kaiku.nat"),
           Map.entry("io.kaiku.streams.flow", "io.kaiku.streams.internal.flow"),
+          Map.entry("io.kaiku.streams.internal.json", "io.kaiku.json"),
           Map.entry("io.kaiku.streams.overlay", "io.kaiku.overlay"),
           Map.entry("io.kaiku.traversal", "io.kaiku.nat"),
           Map.entry("io.kaiku.traversal.address", "io.kaiku.nat.address"),

@@ -13,7 +13,7 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,7 +23,7 @@ class ObservedClientsTest {
   private static final String PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
   private final List<String> ended = new CopyOnWriteArrayList<>();
-  private KeeperNode node;
+  @AutoClose private KeeperNode node;
 
   @BeforeEach
   void start(@TempDir Path directory) throws IOException {
@@ -37,11 +37,6 @@ class ObservedClientsTest {
               }
             });
     node.bus.topic("news", Codec.bytes()).subscribe(event -> {});
-  }
-
-  @AfterEach
-  void stop() {
-    node.close();
   }
 
   @Test

@@ -11,7 +11,6 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -114,7 +113,6 @@ class SiteReportsTest {
   }
 
   private static <T> T await(String what, Supplier<List<T>> poll, Predicate<T> condition) {
-    return Wait.present(
-        what, Duration.ofMinutes(2), () -> poll.get().stream().filter(condition).findFirst());
+    return Wait.present(what, () -> poll.get().stream().filter(condition).findFirst());
   }
 }

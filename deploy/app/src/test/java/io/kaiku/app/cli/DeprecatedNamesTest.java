@@ -131,6 +131,7 @@ class DeprecatedNamesTest {
     "io.kaiku.streams,                     io.kaiku.overlay.A,             true",
     "io.kaiku.streams.overlay,             io.kaiku.overlay.A,             true",
     "io.kaiku.streams.topic,               io.kaiku.overlay.A,             false",
+    "io.kaiku.node.trust,                  io.kaiku.trust.A,               true",
     "io.kaiku.peerstore,                   io.kaiku.discovery.A,           false"
   })
   void anOldLoggerNameSetsTheLevelOfItsSuccessor(String oldName, String logger, boolean enabled) {

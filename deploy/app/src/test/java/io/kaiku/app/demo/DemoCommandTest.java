@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.harness.Wait;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -81,7 +80,6 @@ class DemoCommandTest {
     ProcessHandle process = demo.handle();
     Wait.until(
         "the demo has started its processes",
-        Duration.ofMinutes(3),
         () -> process.children().count() >= CHILDREN || !process.isAlive());
     var children = process.children().toList();
     assertThat(children).hasSizeGreaterThanOrEqualTo(CHILDREN); // the durable consumer follows

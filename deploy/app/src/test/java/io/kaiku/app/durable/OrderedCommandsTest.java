@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,16 +22,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class OrderedCommandsTest {
-  private Operator user;
+  @AutoClose private Operator user;
 
   @BeforeEach
   void prepare(@TempDir Path directory) throws IOException {
     user = new Operator(directory);
-  }
-
-  @AfterEach
-  void stop() {
-    user.close();
   }
 
   @Test

@@ -156,7 +156,6 @@ class ReplicaRestartTest {
     try {
       Wait.until(
           description,
-          Duration.ofMinutes(2),
           () -> {
             try {
               readLog();

@@ -27,7 +27,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Named;
@@ -47,17 +46,12 @@ class EffectLogTest {
   @AutoClose("stop")
   private static PostgresServer server;
 
-  private final TestDatabase database = new TestDatabase(server);
+  @AutoClose private final TestDatabase database = new TestDatabase(server);
   private final EffectLog member = member(TIMEOUT_MS);
 
   @BeforeAll
   static void startServer(@TempDir Path directory) throws Exception {
     server = new PostgresServer(directory);
-  }
-
-  @AfterEach
-  void closePool() throws SQLException {
-    database.close();
   }
 
   private EffectLog member(long timeoutMs) {

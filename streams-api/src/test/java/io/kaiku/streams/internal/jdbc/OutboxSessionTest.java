@@ -13,7 +13,6 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -29,7 +28,7 @@ class OutboxSessionTest {
   @AutoClose("stop")
   private static PostgresServer server;
 
-  private final TestDatabase database = new TestDatabase(server);
+  @AutoClose private final TestDatabase database = new TestDatabase(server);
   private OutboxTable table;
 
   @BeforeAll
@@ -40,11 +39,6 @@ class OutboxSessionTest {
   @BeforeEach
   void openTable() throws SQLException {
     table = OutboxTable.open(database.pool(), "orders");
-  }
-
-  @AfterEach
-  void closePool() throws SQLException {
-    database.close();
   }
 
   private static OutboxSession session(OutboxTable of, int timeoutMs) throws SQLException {

@@ -22,7 +22,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import javax.sql.DataSource;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -40,7 +39,7 @@ class OutboxTableTest {
   @AutoClose("stop")
   private static PostgresServer server;
 
-  private final TestDatabase database = new TestDatabase(server);
+  @AutoClose private final TestDatabase database = new TestDatabase(server);
   private OutboxTable table;
 
   @BeforeAll
@@ -51,11 +50,6 @@ class OutboxTableTest {
   @BeforeEach
   void openTable() throws SQLException {
     table = OutboxTable.open(database.direct(), "orders");
-  }
-
-  @AfterEach
-  void closePool() throws SQLException {
-    database.close();
   }
 
   @ParameterizedTest

@@ -52,7 +52,6 @@ class QueueDepthTest {
       TelemetryResult exact =
           Wait.present(
               "an exact result",
-              Duration.ofMinutes(3),
               () ->
                   aggregator.results(task).stream()
                       .filter(one -> one.counts().equals(truth))

@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,7 +40,7 @@ class SoakCheckerTest {
       """;
 
   @TempDir private Path directory;
-  private SoakChecker checker;
+  @AutoClose private SoakChecker checker;
   private int round;
 
   @BeforeEach
@@ -48,11 +48,6 @@ class SoakCheckerTest {
     checker = new SoakChecker(directory);
     append("subscriber-a JOINING; subscriber-a JOINED");
     round = checker.startRound();
-  }
-
-  @AfterEach
-  void close() throws IOException {
-    checker.close();
   }
 
   @Test

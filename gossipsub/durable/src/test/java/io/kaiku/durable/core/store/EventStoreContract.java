@@ -16,7 +16,7 @@ import static org.assertj.core.api.Assertions.entry;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -27,7 +27,7 @@ public abstract class EventStoreContract {
   protected static final StreamId B = stream(TOPIC, 2);
   protected static final Bytes KEY = Bytes.utf8("key");
 
-  protected EventStore store;
+  @AutoClose protected EventStore store;
   protected TopicStore topic;
 
   /** Opens the store of this test, which is empty at first. */
@@ -43,11 +43,6 @@ public abstract class EventStoreContract {
   protected void openTopic() throws Exception {
     store = open();
     topic = store.topic(TOPIC);
-  }
-
-  @AfterEach
-  protected void closeStore() {
-    store.close();
   }
 
   protected void reopen() throws Exception {
