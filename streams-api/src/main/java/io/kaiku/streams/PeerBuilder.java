@@ -127,7 +127,7 @@ public final class PeerBuilder {
   /**
    * Makes this peer a keeper of durable topics: it stores their events in its {@linkplain
    * #dataFolder data directory}. Unless {@code kaiku.durable} lists several keepers, it must be the
-   * only one. The topics are ordered by publisher, unless {@code kaiku.durable.topic.order} says
+   * only one. The topics have publisher order, unless {@code kaiku.durable.topic.order} says
    * otherwise; prefer {@link #keepOrdered} for new topics.
    */
   public PeerBuilder keep(String... topics) {
@@ -345,19 +345,20 @@ public final class PeerBuilder {
   }
 
   /**
-   * Makes the peer a device that sends each published message once, to a relay that passes it on to
-   * the subscribers. A publish completes when a neighbour of the relay has the message. If the
-   * relay fails, the unconfirmed messages go to the next one.
+   * Makes the peer a device that sends each published message once, to an uplink server that passes
+   * it on to the subscribers. A publish completes when a neighbour of the server has the message.
+   * If the server fails, the unconfirmed messages go to the next one.
    *
    * <p>A device joins no mesh, so it cannot subscribe. Its events reach queue groups too, and on a
-   * durable topic the relay confirms them when they are stored.
+   * durable topic the server confirms them when they are stored.
    *
-   * @param relays the relay and its standbys, as multiaddrs or {@code host:port}. They need {@link
-   *     #uplinkRelay}.
+   * @param relays the uplink server and its standbys, as multiaddrs or {@code host:port}. They need
+   *     {@link #uplinkRelay}.
    */
   public PeerBuilder uplink(String... relays) {
     if (relays.length == 0) {
-      throw new KaikuException.Misconfigured("uplink", "no relay is given", "name at least one");
+      throw new KaikuException.Misconfigured(
+          "uplink", "no uplink server is given", "name at least one");
     }
     for (String relay : relays) {
       var unused = AddressParser.parse("uplink", relay);
@@ -396,7 +397,7 @@ public final class PeerBuilder {
   }
 
   /**
-   * Sets whether the peer requests port mappings from the gateway with PCP, NAT-PMP or UPnP. This
+   * Sets whether the peer requests port mappings from the router with PCP, NAT-PMP or UPnP. This
    * exposes its listen ports to the internet.
    */
   public PeerBuilder portMapping(boolean enabled) {

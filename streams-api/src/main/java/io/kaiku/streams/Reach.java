@@ -87,7 +87,7 @@ public final class Reach {
     return nat.relayLoad();
   }
 
-  /** Returns the gateway's latest response to a port mapping request, if there is one. */
+  /** Returns the router's latest response to a port mapping request, if there is one. */
   public Optional<PortMappings.Mapped> mapped() {
     return nat.portMapping();
   }

@@ -274,7 +274,7 @@ class UplinkTest {
     assertFails(
         start(device).topic(TOPIC).publish(DATA),
         KaikuException.Unanswered.class,
-        "no relay has confirmed it");
+        "no uplink server has confirmed it");
   }
 
   @Test
@@ -505,7 +505,7 @@ class UplinkTest {
     Peer subscriber = start(peer().seeds(addresses(relays)));
     List<Received> inbox = subscribe(subscriber.topic(TOPIC));
     Wait.until(
-        "the relays know the subscriber",
+        "the uplink servers know the subscriber",
         () ->
             Stream.of(relays)
                 .allMatch(relay -> relay.topic(TOPIC).peers().peers().contains(subscriber.id())));

@@ -21,7 +21,7 @@ public interface CertificateModule {
   /** Returns whether the section {@code kaiku.trust} names any file. */
   static boolean isConfigured(Config trust) {
     return Stream.of("directory", "certificate-file", "key-file", "ca-file", "policy-file")
-        .anyMatch(key -> trust.hasPath(key) && !trust.getString(key).isEmpty());
+        .anyMatch(key -> !trust.getString(key).isEmpty());
   }
 
   /** Returns the files that the peer rereads together with its member list. */
@@ -42,6 +42,6 @@ public interface CertificateModule {
    */
   void refresh(Set<PeerId> members, boolean throwsProblems);
 
-  /** Removes the module's metrics after the peer has stopped. */
+  /** Removes the module's metrics after the peer has stopped, or has failed to start. */
   void stop();
 }

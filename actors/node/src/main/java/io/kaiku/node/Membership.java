@@ -70,7 +70,7 @@ public final class Membership {
             MEMBERS,
             Membership::parseMembers,
             "write the PeerId of each member into it, one per line"),
-        all.hasPath("kaiku.trust") && CertificateModule.isConfigured(all.getConfig("kaiku.trust")));
+        CertificateModule.isConfigured(all.getConfig("kaiku.trust")));
   }
 
   private static <V> Optional<WatchedFile<V>> source(

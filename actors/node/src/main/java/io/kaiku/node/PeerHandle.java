@@ -19,7 +19,6 @@ import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.storage.DataDirectory;
 import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.node.storage.WatchedFile;
-import io.kaiku.node.swarm.Authenticator;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Peerbook;
@@ -90,21 +89,30 @@ public final class PeerHandle {
             SteppedAlarm.on((delayMs, task) -> schedule(system, delayMs, task)),
             new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), clock),
             datastoreOf("swarm"));
-    Optional<Authenticator> authenticator = certificates.map(this::startAuthenticator);
     this.swarmActor = new Slot<>(system.deadLetters());
     this.peerstoreActor = new Slot<>(system.deadLetters());
     Peerbook peerstore = new Peerbook(peerstoreActor::tell, tools.alarms());
-    this.swarmState =
-        new SwarmState(
-            SwarmWiring.settings(settings),
-            authenticator.orElse(null),
-            tools,
-            peerstore,
-            swarmActor::tell);
-    tools.log().setNames(peer -> Authorizers.of(swarm()).serviceOf(peer));
-    for (ProtocolModule<?> module : settings.modules()) {
-      modules.put(module, new Slot<>(system.deadLetters()));
-      module.transport(context(module)).ifPresent(swarmState::addTransport);
+    try {
+      this.swarmState =
+          new SwarmState(
+              SwarmWiring.settings(settings),
+              certificates
+                  .map(
+                      module ->
+                          module.start(
+                              settings.identity(), settings.config(), membership().listed(), tools))
+                  .orElse(null),
+              tools,
+              peerstore,
+              swarmActor::tell);
+      tools.log().setNames(peer -> Authorizers.of(swarm()).serviceOf(peer));
+      for (ProtocolModule<?> module : settings.modules()) {
+        modules.put(module, new Slot<>(system.deadLetters()));
+        module.transport(context(module)).ifPresent(swarmState::addTransport);
+      }
+    } catch (RuntimeException e) {
+      release();
+      throw e;
     }
     this.metricRemovers = registerMetrics(swarmState, settings.config(), peerTag);
   }
@@ -124,14 +132,10 @@ public final class PeerHandle {
     return module;
   }
 
-  private Authenticator startAuthenticator(CertificateModule module) {
-    try {
-      return module.start(settings.identity(), settings.config(), membership().listed(), tools);
-    } catch (UnusableFileException e) {
-      counters.values().forEach(Counters::remove);
-      dataDirectory.ifPresent(Notes.Book::close);
-      throw e;
-    }
+  private void release() {
+    certificates.ifPresent(CertificateModule::stop);
+    counters.values().forEach(Counters::remove);
+    dataDirectory.ifPresent(Notes.Book::close);
   }
 
   private static List<Runnable> registerMetrics(SwarmState swarm, PeerConfig config, String peer) {
@@ -372,9 +376,7 @@ public final class PeerHandle {
     modules.values().forEach(Slot::close);
     swarmState.onStopped();
     metricRemovers.forEach(Runnable::run);
-    certificates.ifPresent(CertificateModule::stop);
-    counters.values().forEach(Counters::remove);
-    dataDirectory.ifPresent(Notes.Book::close);
+    release();
     if (requested) {
       stopped.complete(Done.getInstance());
     } else {

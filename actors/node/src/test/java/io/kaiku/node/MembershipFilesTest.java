@@ -78,6 +78,7 @@ class MembershipFilesTest {
   private static Membership read(String keyFile, String membersFile) {
     return Membership.read(
         ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile))
-            .atPath("kaiku.node"));
+            .atPath("kaiku.node")
+            .withFallback(ConfigFactory.defaultReference()));
   }
 }

@@ -136,7 +136,8 @@ class MembershipTest {
   private static Membership read(String keyFile, String membersFile) {
     return Membership.read(
         ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile))
-            .atPath("kaiku.node"));
+            .atPath("kaiku.node")
+            .withFallback(ConfigFactory.defaultReference()));
   }
 
   private String write(String name, String text) throws IOException {

@@ -158,7 +158,7 @@ final class ArchitectureRules {
             "harness",
             "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams", "kernel"));
-    allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
+    allowed.put("app.perf.dialer", List.of("app", "identify", "trust", "node", "kernel"));
     allowed.put(
         "lab",
         List.of(

@@ -132,6 +132,7 @@ public final class Compat {
             release,
             "mixed keepers, groups and calls with a policy",
             MixedFleet.faults(current, release.build(), true));
+        report(release, "client of a replicated topic", MixedSites.faults(current, release));
         report(
             release,
             "mixed keepers and consumers with failing events",

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 public final class Thermostat {
   private Thermostat() {}
 
-  /** Takes the leaf's directory and the address of its gateway. */
+  /** Takes the leaf's directory and the address of its uplink server. */
   public static void main(String[] arguments) throws IOException {
     Path directory = Path.of(arguments[0]);
     String gateway = arguments[1];

@@ -6,7 +6,7 @@ import io.kaiku.streams.codec.Codec;
 import java.nio.file.Path;
 import java.util.function.Consumer;
 
-/** A service that is the gateway of its {@link Thermostat}s. */
+/** A service that is the uplink server of its {@link Thermostat}s. */
 final class ThermostatService {
   private ThermostatService() {}
 

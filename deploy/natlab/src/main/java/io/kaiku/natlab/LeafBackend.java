@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 public final class LeafBackend {
   private LeafBackend() {}
 
-  /** Takes the gateway's address, and serves the command {@code store PEERID NUMBER}. */
+  /** Takes the uplink server's address, and serves the command {@code store PEERID NUMBER}. */
   public static void main(String[] arguments) {
     EventBus bus = EventBus.builder().listen().seeds(arguments[0]).startBlocking();
     EventTopic<String> readings = bus.topic(LeafDevice.READINGS, Codec.utf8());

@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Cases against software other than libp2p: coturn as a STUN server and miniupnpd as a gateway. */
+/** Cases against software other than libp2p: coturn as a STUN server and miniupnpd as a router. */
 final class ThirdPartyCases {
   private ThirdPartyCases() {}
 

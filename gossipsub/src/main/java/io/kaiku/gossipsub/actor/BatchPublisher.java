@@ -110,7 +110,7 @@ public final class BatchPublisher {
       return pubSub.publishQueue.publish(
           event.attributes().isEmpty()
               ? pubSub.createMessage(topic, event.payload(), trace)
-              : author.createForRelay(
+              : author.createForServer(
                   topic,
                   EventAttributes.decode(
                       withOptional(config.withOrdered(true), event, optional).attributes()),

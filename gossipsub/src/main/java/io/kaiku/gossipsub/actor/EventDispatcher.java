@@ -130,7 +130,7 @@ final class EventDispatcher {
     return all;
   }
 
-  /** The router has checked only the author of the batch, which may be a relay. */
+  /** The router has checked only the author of the batch, which may be an uplink server. */
   private Deliver withoutUnlistedDevices(TopicTable.Entry entry, Deliver events) {
     TopicConfig config = entry.config;
     Set<PeerId> listed = config == null ? null : config.access().publishers();
@@ -153,8 +153,8 @@ final class EventDispatcher {
             "device.unlisted",
             events.batch().stream().author(),
             () ->
-                "this relay has carried an event of a device that is not among the publishers of"
-                    + " topic "
+                "this uplink server has carried an event of a device that is not among the"
+                    + " publishers of topic "
                     + events.batch().stream().topic()
                     + "; give it the same list");
     return new Deliver(events.batch(), events.cached(), included, events.from(), events.repeated());

@@ -231,7 +231,10 @@ public final class PubSub {
     return settings;
   }
 
-  /** Returns the current policy and service names. A device leaves the decisions to its relay. */
+  /**
+   * Returns the current policy and service names. A device leaves the decisions to its uplink
+   * server.
+   */
   public Authorizer authorizer() {
     return outlet == null ? authorizer.get() : Authorizer.LISTS_ONLY;
   }

@@ -153,16 +153,19 @@ public final class Rebroadcaster {
         : result;
   }
 
-  /** What the router rejects depends on this peer's state, so another relay may still accept it. */
+  /**
+   * What the router rejects depends on this peer's state, so another uplink server may still accept
+   * it.
+   */
   private CompletionStage<PublishResult> enqueue(Supplier<CompletionStage<PublishResult>> publish) {
     Semaphore permits = pubSub.rebroadcasts.queuePermits;
     try {
       if (!permits.tryAcquire(TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
-        return unconfirmed("the relay's publish queue is full");
+        return unconfirmed("the uplink server's publish queue is full");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return unconfirmed("the relay was interrupted");
+      return unconfirmed("the uplink server was interrupted");
     }
     return publish
         .get()
@@ -193,8 +196,8 @@ public final class Rebroadcaster {
   }
 
   /**
-   * Returns null if the validator has failed or timed out. Another relay may then still accept the
-   * message.
+   * Returns null if the validator has failed or timed out. Another uplink server may then still
+   * accept the message.
    */
   private @Nullable ValidationResult validate(Bytes id, GossipMessage message) {
     PubSub.TopicValidator validator = pubSub.topics.get(message.topic()).validator;

@@ -38,7 +38,7 @@ public sealed interface GossipsubEvent {
    */
   record Delivered(Bytes id, GossipMessage message, PeerId from) implements GossipsubEvent {}
 
-  /** An output of ordered delivery, such as the next batch of a stream. */
+  /** An output of the delivery of event streams, such as the next batch of a stream. */
   record Ordering(OrderingEvent event) implements GossipsubEvent {}
 
   /**

@@ -304,7 +304,7 @@ final class MessageForwarder {
     context.reportDrop(from.id, DropReason.IDONTWANT_FLOOD, ids.size() - allowed, "");
   }
 
-  /** Relays a {@code Reached} towards the publisher, once per message and data centre. */
+  /** Forwards a {@code Reached} towards the publisher, once per message and data centre. */
   void handleReached(Neighbour from, Extension.Reached reached) {
     Entry entry = context.cache.get(reached.id());
     if (entry == null) {

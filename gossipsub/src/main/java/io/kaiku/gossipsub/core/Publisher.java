@@ -122,7 +122,8 @@ final class Publisher {
     for (GossipMessage message : command.messages()) {
       if (isForeign(message) && exceedsTopicLimit(message.topic())) {
         context.out.emit(
-            new GossipsubEvent.PublishRejected(token++, "too many topics are in use at the relay"));
+            new GossipsubEvent.PublishRejected(
+                token++, "too many topics are in use at the uplink server"));
       } else {
         tracker.add(token++, message);
       }

@@ -29,7 +29,10 @@ public final class LeafEvent {
     this.payload = entry.payload().compact();
   }
 
-  /** Returns the peer that has published it. For the event of a device, that is not its relay. */
+  /**
+   * Returns the peer that has published it. For the event of a device, that is not its uplink
+   * server.
+   */
   public PeerId from() {
     return Objects.requireNonNullElse(
         DeviceEvents.authorOf(stream.topic(), attributes, payload), stream.author());
@@ -67,7 +70,7 @@ public final class LeafEvent {
 
   /**
    * Returns its position in an ordered topic or mailbox, from 1, or 0 if it was stored while the
-   * topic was ordered by publisher.
+   * topic had publisher order.
    */
   public long offset() {
     return offset;

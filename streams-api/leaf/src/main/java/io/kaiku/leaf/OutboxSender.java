@@ -144,7 +144,7 @@ final class OutboxSender {
 
   private Bytes sign(OutboxStore.Entry event) {
     var attributes = new EventAttributes(event.key(), "", Map.of());
-    return context.author.createForRelay(event.topic(), attributes, event.payload()).encoded();
+    return context.author.createForServer(event.topic(), attributes, event.payload()).encoded();
   }
 
   private UplinkFrame signAgain(long number, UplinkFrame frame) {

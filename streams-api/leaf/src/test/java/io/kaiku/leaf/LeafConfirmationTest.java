@@ -85,7 +85,7 @@ class LeafConfirmationTest {
     var unused = topicAt(server).consumer().group("workers").start(message -> {});
     Wait.value(server.topic(TOPIC).ready(0, Backend.MINUTE));
 
-    assertEventStays(server, "the relay may not publish it");
+    assertEventStays(server, "the uplink server may not publish it");
   }
 
   @Test
@@ -97,7 +97,7 @@ class LeafConfirmationTest {
             .catalogue()
             .declare(TopicDefinition.of(TOPIC).withPublishers(Set.of(server.id()))));
 
-    assertEventStays(server, "the relay does not list");
+    assertEventStays(server, "the uplink server does not list");
 
     try (Leaf leaf = leaf(directory.resolve("leaf"), server).open()) {
       Wait.value(
@@ -116,6 +116,6 @@ class LeafConfirmationTest {
     var unused =
         keeper.topic(TOPIC, TopicRules.signed().withPublishers(Set.of(server.id()))).join();
 
-    assertEventStays(server, "the relay does not list");
+    assertEventStays(server, "the uplink server does not list");
   }
 }

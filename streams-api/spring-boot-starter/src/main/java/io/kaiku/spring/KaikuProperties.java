@@ -230,7 +230,10 @@ public class KaikuProperties {
      */
     private Map<String, List<String>> keepers = new LinkedHashMap<>();
 
-    /** Durable topics to which KaikuOutbox publishes. This service runs a relay for each. */
+    /**
+     * Durable topics to which KaikuOutbox publishes. This service runs an outbox publisher for
+     * each.
+     */
     private List<String> outbox = new ArrayList<>();
 
     public List<String> getKeep() {

@@ -231,7 +231,7 @@ class DataSourcesTest {
           routed.add(Thread.currentThread());
 
           assertThatThrownBy(() -> inTransaction(manager, () -> add("tea")))
-              .hasMessageContaining("its relay reads");
+              .hasMessageContaining("its outbox publisher reads");
         });
   }
 

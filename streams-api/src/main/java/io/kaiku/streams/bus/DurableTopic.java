@@ -89,8 +89,8 @@ public final class DurableTopic<T> extends EventLog<T> {
       throw new KaikuException.TopicRefused(
           name(),
           "this peer has an uplink, so it cannot reach the keepers itself",
-          "publish without durable(): the relay stores the events of a durable topic before it"
-              + " confirms them");
+          "publish without durable(): the uplink server stores the events of a durable topic before"
+              + " it confirms them");
     }
     String objection = runtime.module().objectionToLists(name());
     if (objection != null) {

@@ -109,7 +109,7 @@ public final class EventBusBuilder {
   /**
    * Makes this service a keeper of {@linkplain DurableTopic durable topics}: it stores their events
    * in its {@linkplain #dataFolder data directory}. Unless {@code kaiku.durable} lists several
-   * keepers, it must be the only one. The topics are ordered by publisher, unless {@code
+   * keepers, it must be the only one. The topics have publisher order, unless {@code
    * kaiku.durable.topic.order} says otherwise; prefer {@link #keepOrdered} for new topics.
    */
   public EventBusBuilder keep(String... topics) {

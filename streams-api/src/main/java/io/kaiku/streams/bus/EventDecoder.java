@@ -150,7 +150,10 @@ final class EventDecoder<T> {
     return decodePayload(authorOf(event), event.payload(), event.attributes());
   }
 
-  /** Returns the device whose event a relay has carried, and otherwise the author of the batch. */
+  /**
+   * Returns the device whose event an uplink server has carried, and otherwise the author of the
+   * batch.
+   */
   private Publisher authorOf(NumberedEvent event) {
     PeerId device =
         DeviceEvents.mayBeCarried(event.attributes())
@@ -220,11 +223,11 @@ final class EventDecoder<T> {
     String actingFor = attributes.headers().get(Authorizer.ACTING_FOR_HEADER);
     String service =
         authorizer.attribute(publisher, actingFor, new Permission(Right.PUBLISH, topic));
-    // The event of a device must not pass for one of its relay.
-    boolean isRelay =
+    // The event of a device must not pass for one of its uplink server.
+    boolean isServer =
         from.equals(attributes.headers().get(DeviceEvents.DEVICE_HEADER))
             && !Objects.equals(service, actingFor);
-    return service == null || isRelay ? "" : service;
+    return service == null || isServer ? "" : service;
   }
 
   EventAttributes attributesOf(Element element) {

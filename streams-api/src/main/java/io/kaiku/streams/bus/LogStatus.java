@@ -147,8 +147,8 @@ public final class LogStatus {
   }
 
   /**
-   * Returns whether it is an {@linkplain DurableTopic ordered topic}, and not ordered by publisher.
-   * A topic on Kafka is ordered if it has one partition.
+   * Returns whether it is an {@linkplain DurableTopic ordered topic}, and not one with publisher
+   * order. A topic on Kafka is ordered if it has one partition.
    */
   public boolean ordered() {
     return rules.isOrdered;
@@ -156,7 +156,7 @@ public final class LogStatus {
 
   /**
    * Returns the peer ID of the keeper that orders new events. There is none while no majority of
-   * the keepers has elected one, or if the topic is ordered by publisher.
+   * the keepers has elected one, or if the topic has publisher order.
    */
   public Optional<String> leader() {
     return Optional.ofNullable(leader).map(PeerId::toString);

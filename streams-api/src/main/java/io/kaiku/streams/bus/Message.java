@@ -107,19 +107,19 @@ public interface Message<T> {
 
   /**
    * Returns the epoch of the event's stream as 32 hexadecimal digits, or an empty string if it is
-   * not ordered. A publisher has a new epoch for each topic each time it starts. On Kafka, each
+   * not numbered. A publisher has a new epoch for each topic each time it starts. On Kafka, each
    * partition has an epoch, which ends in its index.
    */
   String epoch();
 
-  /** Returns the number of the event within its {@link #epoch}, from 1; 0 if it is not ordered. */
+  /** Returns the number of the event within its {@link #epoch}, from 1; 0 if it is not numbered. */
   long sequence();
 
   /**
    * Returns the position of a stored event in an {@linkplain DurableTopic ordered topic}, from 1.
    * Offsets rise in the topic's order, but can have gaps. It is 0 for a live event, and for one
-   * that was stored while its topic was ordered by publisher. On Kafka, it is Kafka's offset plus
-   * one if the topic has one partition, and otherwise 0.
+   * that was stored while its topic had publisher order. On Kafka, it is Kafka's offset plus one if
+   * the topic has one partition, and otherwise 0.
    *
    * @see Start#atOffset
    */
@@ -128,7 +128,7 @@ public interface Message<T> {
   }
 
   /**
-   * Returns when the event was sent, if it is ordered. That is the publisher's time for a live
+   * Returns when the event was sent, if it is numbered. That is the publisher's time for a live
    * event, and its estimate of the keepers' time for a stored one. An event with an {@link #offset}
    * has the time at which the keepers accepted it. In a replicated topic, those are the keepers of
    * its {@link #site}.

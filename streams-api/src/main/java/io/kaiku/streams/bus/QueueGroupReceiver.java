@@ -203,8 +203,8 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
           .addKeyValue("topic", topic)
           .log(
               "the group {} has ignored {} plain events of topic {}, because they have no position;"
-                  + " they come from another implementation, a raw topic or a relay that cannot"
-                  + " carry them, and need a subscriber outside a group",
+                  + " they come from another implementation, a raw topic or an uplink server that"
+                  + " cannot carry them, and need a subscriber outside a group",
               name,
               count,
               topic);

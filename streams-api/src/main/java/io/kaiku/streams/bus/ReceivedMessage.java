@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  * The implementation of {@link Message}.
  *
  * @param event the part that {@link EventTopic#subscribe} delivers
- * @param position the event in its stream; null if it is not ordered
- * @param plainId the ID of an event that is not ordered
+ * @param position the event in its stream; null if it is not numbered
+ * @param plainId the ID of an event that is not numbered
  * @param turn null for a first attempt without a fencing token
  * @param operation has the context of the trace
  */

@@ -47,7 +47,7 @@ public final class Start {
   /**
    * Returns the start before the event with an {@linkplain Message#offset offset}. It can be at
    * most one more than the topic's last offset. The keepers refuse a higher one, and any offset in
-   * a topic that is ordered by publisher.
+   * a topic that has publisher order.
    *
    * @throws KaikuException.Misconfigured if the offset is less than 1
    */

@@ -35,9 +35,8 @@ public final class Stored {
   }
 
   /**
-   * Returns what consumers see as {@link Message#offset}, or 0 if the topic is ordered by
-   * publisher. A {@link #duplicate} has an offset of its own, which is higher than that of the
-   * first copy.
+   * Returns what consumers see as {@link Message#offset}, or 0 if the topic has publisher order. A
+   * {@link #duplicate} has an offset of its own, which is higher than that of the first copy.
    */
   public long offset() {
     return offset;

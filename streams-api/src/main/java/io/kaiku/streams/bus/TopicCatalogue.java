@@ -67,8 +67,8 @@ public final class TopicCatalogue {
    *
    * <p>It never changes an existing topic, so a restart or a rollback of an old release cannot
    * shorten the retention or undo a change of access. It logs a warning if a stated property
-   * differs, or if the topic is ordered by publisher. To apply a definition, call {@code
-   * change(name, topic -> definition)}.
+   * differs, or if the topic has publisher order. To apply a definition, call {@code change(name,
+   * topic -> definition)}.
    *
    * @return a stage that completes when the topic can be used. It fails with {@link
    *     DurableException.Refused} if the definition has an access list that the existing topic
@@ -163,7 +163,7 @@ public final class TopicCatalogue {
 
   /**
    * Returns the definition of a topic, if the topic exists. The stage fails with {@link
-   * DurableException.Refused} if it is ordered by publisher.
+   * DurableException.Refused} if it has publisher order.
    */
   public CompletionStage<Optional<TopicDefinition>> find(String name) {
     TopicDefinition.checkName(name);
@@ -250,14 +250,14 @@ public final class TopicCatalogue {
       throw new DurableException.Refused(
           "the declared access lists cannot apply to the topic "
               + name
-              + ", which is ordered by publisher",
+              + ", which has publisher order",
           "move them to the settings of its keepers, or convert it with kaiku topics convert",
           false);
     }
     LOG.atWarn()
         .addKeyValue("topic", name)
         .log(
-            "the declared topic {} exists and is ordered by publisher, so it has no offsets or"
+            "the declared topic {} exists and has publisher order, so it has no offsets or"
                 + " deduplication, and the settings of its keepers apply; convert it with kaiku"
                 + " topics convert",
             name);
@@ -265,7 +265,7 @@ public final class TopicCatalogue {
 
   private static DurableException needsTopicOrder(String name) {
     return new DurableException.Refused(
-        "the topic " + name + " is ordered by publisher, and so is not in the catalogue",
+        "the topic " + name + " has publisher order, and so is not in the catalogue",
         "see the settings of its keepers, or convert it with kaiku topics convert",
         false);
   }

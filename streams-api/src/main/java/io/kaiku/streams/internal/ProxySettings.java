@@ -30,7 +30,7 @@ public final class ProxySettings {
   private static final List<Excluded> EXCLUDED =
       List.of(
           off("mdns.enabled", "mDNS announces this host on its local network"),
-          off("reach.port-mapping", "port mapping contacts the gateway directly"),
+          off("reach.port-mapping", "port mapping contacts the router directly"),
           off("reach.hole-punching.enabled", "hole punching needs direct connections"),
           off("autonat.client.enabled", "AutoNAT needs direct connections"),
           off("autonat.serve.enabled", "AutoNAT needs direct connections"),

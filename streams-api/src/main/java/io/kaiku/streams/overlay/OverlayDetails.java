@@ -88,7 +88,7 @@ public final class OverlayDetails {
   }
 
   /**
-   * Returns the metadata of a traced event. It is absent if the event is not ordered, or was not
+   * Returns the metadata of a traced event. It is absent if the event is not numbered, or was not
    * among the 20 newest in its publisher's report.
    */
   public Optional<Metadata> metadata(Overlay.Event event) {

@@ -96,8 +96,8 @@ public final class Topic {
    *     KaikuException.Stopped} or {@link KaikuException.BacklogFull}. The last also reports a
    *     message that was dropped from the send queue of every remote peer; local subscribers have
    *     received it in that case. With an {@linkplain io.kaiku.streams.PeerBuilder#uplink uplink},
-   *     the only recipient is the relay that has confirmed the message, and the stage fails with
-   *     {@link KaikuException.Unanswered} if none does.
+   *     the only recipient is the uplink server that has confirmed the message, and the stage fails
+   *     with {@link KaikuException.Unanswered} if none does.
    */
   public CompletionStage<Handed> publish(Bytes data) {
     return publish(() -> pubSub.publish(name, data, maxBlockMs));
@@ -246,7 +246,7 @@ public final class Topic {
   /**
    * Waits until at least this many connected peers subscribe to the topic. If this peer has joined
    * the topic, it also waits until that many are in its mesh, up to the mesh's lower bound. On a
-   * peer with an uplink, the relays that have accepted it count as the subscribers.
+   * peer with an uplink, the uplink servers that have accepted it count as the subscribers.
    *
    * @return a stage that fails with {@link KaikuException.NotReady} after the timeout, or with
    *     {@link KaikuException.Stopped} if the peer stops first
@@ -286,7 +286,8 @@ public final class Topic {
   private KaikuException notReady(Duration timeout, TimeoutException expired) {
     long waitedMs = TimeUnit.MILLISECONDS.convert(timeout);
     return pubSub.outlet().isPresent()
-        ? new KaikuException.NotReady(name, waitedMs, expired, "check the relays, or wait longer")
+        ? new KaikuException.NotReady(
+            name, waitedMs, expired, "check the uplink servers, or wait longer")
         : new KaikuException.NotReady(name, waitedMs, expired);
   }
 

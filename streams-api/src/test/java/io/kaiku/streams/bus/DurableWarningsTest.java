@@ -90,7 +90,7 @@ class DurableWarningsTest {
       assertThat(Orders.failureOf(device.topic("readings", Codec.utf8()).publish("21.5")))
           .isInstanceOf(KaikuException.PublishRefused.class);
 
-      log.awaitLine(device.id(), "on topic readings", "by the relay's settings");
+      log.awaitLine(device.id(), "on topic readings", "by the uplink server's settings");
     }
   }
 }

@@ -76,7 +76,8 @@ class FalseKeeperTest extends PolicyFixture {
     EventBus restarted = network.start("admin", settings);
     assertThat(routeAt(restarted)).isEqualTo(Destinations.Way.PLAIN);
     apply(restarted, POLICY + "reports may keep orders");
-    Wait.until("the relay declines", () -> routeAt(restarted) instanceof Destinations.Declined);
+    Wait.until(
+        "the uplink server declines", () -> routeAt(restarted) instanceof Destinations.Declined);
     apply(restarted, POLICY);
     assertThat(routeAt(restarted)).isEqualTo(Destinations.Way.PLAIN);
   }

@@ -218,7 +218,7 @@ class LoneCatalogueTest {
     EventBus relay = BUSES.start("eu", "uplink.serve.enabled = on", keeper);
     // A relay waits only a second for an offer, and then confirms the event.
     Wait.until(
-        "the relay has the keeper's offer",
+        "the uplink server has the keeper's offer",
         PeerAccess.durableOf(relay.peer()).catalogue()::knowsCatalogue);
     relay.topic("orders", Codec.utf8()).subscribe(event -> {});
     EventBus device =

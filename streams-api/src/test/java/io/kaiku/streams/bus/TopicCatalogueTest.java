@@ -238,7 +238,7 @@ class TopicCatalogueTest {
             catalogue.find("unordered"),
             catalogue.change("unordered", same -> same),
             catalogue.delete("unordered"))
-        .forEach(stage -> assertRefused(stage, false, "ordered by publisher"));
+        .forEach(stage -> assertRefused(stage, false, "publisher order"));
   }
 
   @Test

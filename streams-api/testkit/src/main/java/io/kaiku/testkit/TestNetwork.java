@@ -176,8 +176,8 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   /**
-   * Starts the keepers of some durable topics that are ordered by publisher. They are buses like
-   * any other, and their stores are deleted with the network. If there are several, an event is
+   * Starts the keepers of some durable topics that have publisher order. They are buses like any
+   * other, and their stores are deleted with the network. If there are several, an event is
    * acknowledged once two have it.
    *
    * @param count 1 to 9

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
  * A connection before its upgrade: a channel and what is known about it. The channel may be a
  * socket, a WebSocket, a relayed substream or a QUIC connection.
  *
- * @param channel carries an event stream of {@link io.netty.buffer.ByteBuf}s, or QUIC streams
+ * @param channel carries an ordered stream of {@link io.netty.buffer.ByteBuf}s, or QUIC streams
  * @param context the context of the channel's event loop
  * @param transport the transport name
  * @param direction whether the connection was dialed or accepted

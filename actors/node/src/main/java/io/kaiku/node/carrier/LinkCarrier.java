@@ -70,7 +70,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   static final long CLOSE_TIMEOUT_MS = 2_000;
 
   private static final String SLOW_PEER_WARNING =
-      "the send queue to this peer is full, so messages are being dropped, which only ordered"
+      "the send queue to this peer is full, so messages are being dropped, which only event"
           + " streams recover; check the load on that"
           + " peer and its network";
 

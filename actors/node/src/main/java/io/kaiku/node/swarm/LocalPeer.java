@@ -325,7 +325,7 @@ public final class LocalPeer {
     notifyChanged();
   }
 
-  /** Replaces the addresses that the gateway forwards to this peer because of a port mapping. */
+  /** Replaces the addresses that the router forwards to this peer because of a port mapping. */
   public void mapped(List<Multiaddr> addresses) {
     synchronized (this) {
       mapped = addresses;

@@ -13,7 +13,7 @@ import java.time.Duration;
 final class NatChecks {
   /**
    * How long a check waits for its result, in seconds. It exceeds the 5 s timeout of a dial that a
-   * NAT drops, and of a request to an unresponsive gateway.
+   * NAT drops, and of a request to an unresponsive router.
    */
   private static final long SETTLE_S = 9;
 
@@ -88,7 +88,7 @@ final class NatChecks {
       report.add(
           Status.NOTE,
           "mapping",
-          "skipped; use --port-mapping to request port forwarding from the gateway");
+          "skipped; use --port-mapping to request port forwarding from the router");
       return;
     }
     DoctorReport.await(SETTLE_S, () -> peer.reach().mapped().isPresent());
@@ -106,7 +106,7 @@ final class NatChecks {
                 report.add(
                     Status.NOTE,
                     "mapping",
-                    "no result: this peer does not listen on a private IPv4 address, or the gateway"
+                    "no result: this peer does not listen on a private IPv4 address, or the router"
                         + " is slow"));
   }
 

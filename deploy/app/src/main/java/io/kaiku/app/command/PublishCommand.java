@@ -158,8 +158,8 @@ public final class PublishCommand implements Callable<Integer> {
     if (uplink.isSet() && durable) {
       throw new CommandException(
           ExitCode.USAGE,
-          "remove --durable: with --uplink, the relay stores the events of a durable topic before"
-              + " it confirms them");
+          "remove --durable: with --uplink, the uplink server stores the events of a durable topic"
+              + " before it confirms them");
     }
     if (durable) {
       KeeperClientCommand.requireSeed(options);
@@ -301,7 +301,9 @@ public final class PublishCommand implements Callable<Integer> {
       lastFailure =
           new CommandException(
               ExitCode.FAILED,
-              "no peer subscribes to " + topic + (uplink.isSet() ? " at the relay" : " any more"));
+              "no peer subscribes to "
+                  + topic
+                  + (uplink.isSet() ? " at the uplink server" : " any more"));
     } else {
       accepted++;
       recipients.addAll(result.received());

@@ -175,7 +175,7 @@ final class CatalogueCommands {
   @Command(
       name = "convert",
       description =
-          "Give one order to a topic that is ordered by publisher, keeping its events, positions"
+          "Give one order to a topic that has publisher order, keeping its events, positions"
               + " and dead letters. It cannot be undone. A lone keeper needs --keeper. Several need"
               + " kaiku.durable.catalogue.enabled = on, and then `kaiku group found`.")
   static final class Convert extends OnTopic {

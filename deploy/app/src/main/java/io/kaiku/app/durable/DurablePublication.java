@@ -100,7 +100,7 @@ public final class DurablePublication {
       return text + "; it already had " + Output.count(duplicates, "event") + " with the same ID";
     }
     return stored > 0 && lastOffset == 0 && !eventId.isEmpty()
-        ? text + "; it is ordered by publisher, and so does not deduplicate"
+        ? text + "; it has publisher order, and so does not deduplicate"
         : text;
   }
 

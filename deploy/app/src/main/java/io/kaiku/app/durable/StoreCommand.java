@@ -231,7 +231,7 @@ public final class StoreCommand extends ParentCommand {
   @Command(
       name = "remove",
       description =
-          "Delete a topic that is ordered by publisher from the store of a stopped keeper. Remove"
+          "Delete a topic that has publisher order from the store of a stopped keeper. Remove"
               + " it from the keeper's settings too.")
   static final class Remove implements Runnable {
     @Parameters(

@@ -184,7 +184,7 @@ public final class PeerOptions {
   @Option(
       names = "--port-mapping",
       description =
-          "Request port forwarding for the listen ports from the gateway (PCP, NAT-PMP, UPnP).")
+          "Request port forwarding for the listen ports from the router (PCP, NAT-PMP, UPnP).")
   private boolean portMapping;
 
   @Option(

@@ -13,8 +13,8 @@ public final class UplinkOptions {
       arity = "1..*",
       parameterConsumer = AddressListConsumer.class,
       description =
-          "Send each event once to the first of these relays, which publishes it; the others are"
-              + " standbys. The peer then cannot subscribe.")
+          "Send each event once to the first of these uplink servers, which publishes it; the"
+              + " others are standbys. The peer then cannot subscribe.")
   private List<String> relays = new ArrayList<>();
 
   /** Returns whether {@code --uplink} is given. */

@@ -14,6 +14,7 @@ import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
@@ -42,6 +43,8 @@ import java.util.stream.IntStream;
  *       has been converted.
  *   <li>{@code convert IS_FORCED} converts the topic, and prints {@code progress TEXT}.
  *   <li>{@code replay} prints {@code replayed NUMBER@OFFSET} for each event.
+ *   <li>{@code replicate SITE…} creates the topic in these sites, and {@code await COUNT} waits
+ *       until it has so many events.
  *   <li>{@code retry} retries all dead letters.
  * </ul>
  */
@@ -89,6 +92,9 @@ public final class ConvertingMember {
       case "convert" ->
           new KeeperOperations(bus).convert(TOPIC, Boolean.parseBoolean(rest.getFirst()));
       case "replay" -> Probes.valuesAndOffsets(orders).forEach(event -> print("replayed", event));
+      case "replicate" -> awaitUntil(() -> isDeclared(rest));
+      case "await" ->
+          awaitUntil(() -> Probes.replay(orders).size() == Integer.parseInt(rest.getFirst()));
       case "retry" -> await(orders.retryDeadLetters(Probes.replay(orders.deadLetters())));
       default -> throw new IllegalArgumentException("unknown command: " + words);
     }
@@ -123,6 +129,12 @@ public final class ConvertingMember {
         PeerAccess.durableOf(bus.peer())
             .catalogue()
             .found(bus.peer().id(), new GroupPlan(keepers, ""), text -> print("founding", text)));
+  }
+
+  /** The declaration fails until the keepers know each other. */
+  private boolean isDeclared(List<String> sites) {
+    var topic = TopicDefinition.of(TOPIC).withSites(sites.toArray(String[]::new));
+    return await(bus.catalogue().declare(topic).handle((declared, failure) -> failure == null));
   }
 
   private static boolean isSettled(EventLog<?> topic) {

@@ -14,7 +14,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.CountDownLatch;
 
-/** A leaf that has sent one of three readings and handled one of two commands, and its gateway. */
+/**
+ * A leaf that has sent one of three readings and handled one of two commands, and its uplink
+ * server.
+ */
 record LeafSample(Path directory) implements Samples.Sample {
 
   @Override

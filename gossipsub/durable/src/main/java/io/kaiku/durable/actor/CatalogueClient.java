@@ -54,7 +54,7 @@ public final class CatalogueClient {
   }
 
   /**
-   * Creates a topic unless it exists. The result is empty if it is ordered by publisher.
+   * Creates a topic unless it exists. The result is empty if it has publisher order.
    *
    * @param definition is applied to the defaults of the keepers, with the access lists of this peer
    * @param sites empty unless the topic is replicated
@@ -71,7 +71,7 @@ public final class CatalogueClient {
         entry -> module.known.add(name));
   }
 
-  /** Finds a topic. The result is empty if it is ordered by publisher. */
+  /** Finds a topic. The result is empty if it has publisher order. */
   public CompletableFuture<Optional<TopicEntry>> find(String name) {
     return run(name, CatalogueOperations.find(), entry -> module.known.add(name));
   }

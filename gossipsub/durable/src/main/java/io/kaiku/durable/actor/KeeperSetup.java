@@ -57,7 +57,7 @@ final class KeeperSetup {
 
   /**
    * Returns the configurations of the topics in the settings and of their dead-letter topics. A
-   * configuration applies only if its topic is ordered by publisher.
+   * configuration applies only if its topic has publisher order.
    */
   List<Keeper.Config> topics() {
     return kept.stream()

@@ -266,8 +266,8 @@ public final class TopicLists {
 
   /**
    * Returns whether a reader may pass the stored event of a device to the application. If all
-   * keepers have a publisher list, the relay has already checked the device, so the event is
-   * accepted even if the device has since been removed from the list.
+   * keepers have a publisher list, the uplink server has already checked the device, so the event
+   * is accepted even if the device has since been removed from the list.
    */
   public boolean admitsDevice(String topic, Batch.Entry event) {
     Collection<PeerId> listed =

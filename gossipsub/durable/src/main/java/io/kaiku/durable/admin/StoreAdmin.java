@@ -108,7 +108,7 @@ public final class StoreAdmin {
   }
 
   /**
-   * Deletes a topic that is ordered by publisher, and its dead letters, from the store of a stopped
+   * Deletes a topic that has publisher order, and its dead letters, from the store of a stopped
    * keeper.
    *
    * @return the names of what it has deleted

@@ -57,7 +57,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScriptedKeeper implements AutoCloseable {
   public static final PeerId SELF = SimPeer.numbered(0);
 
-  /** A topic in the settings, which is ordered by publisher until it is converted. */
+  /** A topic in the settings, which has publisher order until it is converted. */
   public static final String LEGACY = "legacy";
 
   static final long START_MS = 1_700_000_000_000L;

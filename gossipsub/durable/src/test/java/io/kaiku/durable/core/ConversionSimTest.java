@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Topics that are ordered by publisher become ordered topics. */
+/** Topics that have publisher order become ordered topics. */
 class ConversionSimTest {
   private static final CatalogueRequest CONVERT = CatalogueRequest.convert(TOPIC, false);
 

@@ -75,7 +75,7 @@ final class DurableWorld {
 
   long leaseDelayMs = DurableMessage.Leases.DURATION_MS;
 
-  /** Whether keepers also keep the dead letters of a topic that is ordered by publisher. */
+  /** Whether keepers also keep the dead letters of a topic that has publisher order. */
   boolean keepsDeadLetters;
 
   /** Whether the logs lose, delay and repeat some proposals. */
@@ -101,7 +101,7 @@ final class DurableWorld {
     net.latency((from, to, own) -> latencyMs(processes.get(from), processes.get(to), own));
   }
 
-  /** Starts the keepers of a topic that is ordered by publisher. */
+  /** Starts the keepers of a topic that has publisher order. */
   DurableWorld(long seed, int keeperCount, Manifest.Retention retention, Manifest.Access access) {
     this(seed);
     startKeepers(keeperCount, SimKeeper.Order.PUBLISHER, retention, access);

@@ -119,7 +119,7 @@ class OrderedFaultsSimTest {
     void check() {
       publishFor(random.nextInt(3_000));
       for (int i = 0; i < 14; i++) {
-        // Events that are ordered by publisher depend on the clock of a lone keeper.
+        // Events that have publisher order depend on the clock of a lone keeper.
         faults.movesKeeperClock = isOrdered || story.keepers > 1;
         isRedundant |= story.keepers > 1 && hasReachedPlan();
         if (isRedundant && random.nextInt(5) == 0) {

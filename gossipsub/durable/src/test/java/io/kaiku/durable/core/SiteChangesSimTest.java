@@ -331,7 +331,7 @@ class SiteChangesSimTest {
             lone.operator()
                 .ask(CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, both, true))
                 .text())
-        .contains("ordered by publisher");
+        .contains("publisher order");
     assertThat(
             lone.operator()
                 .ask(CatalogueRequest.replicate("a.postbox", 0, DurableWorld.SPEC, both, true))

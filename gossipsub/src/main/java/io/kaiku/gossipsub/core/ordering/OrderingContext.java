@@ -4,7 +4,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Map;
 
-/** The state that the components of ordered delivery share. */
+/** The state that the components of {@link StreamDelivery} share. */
 final class OrderingContext {
 
   final PeerId self;

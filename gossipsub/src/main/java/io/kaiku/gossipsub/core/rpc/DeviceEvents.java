@@ -16,9 +16,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts between the signed message of a device and the event in which a relay carries it. Only
- * an event has a position, so only an event can be stored or reach a queue group. Its headers keep
- * the device's signature, from which every reader can tell the real author.
+ * Converts between the signed message of a device and the event in which an uplink server carries
+ * it. Only an event has a position, so only an event can be stored or reach a queue group. Its
+ * headers keep the device's signature, from which every reader can tell the real author.
  *
  * <p>A device's key, subject and headers are one more field of its message, which the ordinary
  * signature covers.
@@ -36,7 +36,7 @@ public final class DeviceEvents {
   /** Marks an event that was published again from its dead letter. */
   public static final String REPUBLISHED_HEADER = "kaiku-republished";
 
-  /** The most headers of a device, which leaves room for those of the relay. */
+  /** The most headers of a device, which leaves room for those of the uplink server. */
   public static final int MAX_HEADERS = EventAttributes.MAX_HEADERS - 8;
 
   /** The most bytes of a device's attributes, which leaves room for an RSA key and signature. */
@@ -78,7 +78,7 @@ public final class DeviceEvents {
     return headers.keySet().stream()
         .filter(ADDED::contains)
         .findFirst()
-        .map(name -> "the header " + name + " is reserved for relays: remove it")
+        .map(name -> "the header " + name + " is reserved for uplink servers: remove it")
         .orElse(null);
   }
 
@@ -139,7 +139,7 @@ public final class DeviceEvents {
     Bytes attributes = new EventAttributes(own.key(), own.subject(), headers).encode();
     EventAttributes.check(attributes);
     if (!device.equals(authorOf(message.topic(), attributes, message.data()))) {
-      // The event would otherwise pass for one of the relay.
+      // The event would otherwise pass for one of the uplink server.
       throw new MalformedException(
           "its message has unknown fields or lacks one, so readers could not verify its signature");
     }

@@ -81,7 +81,8 @@ public sealed interface Extension
   }
 
   /**
-   * Reports that a message has entered a data centre. It is relayed back along the message's path.
+   * Reports that a message has entered a data centre. It is forwarded back along the message's
+   * path.
    */
   record Reached(Bytes id, String dataCentre) implements Extension {}
 

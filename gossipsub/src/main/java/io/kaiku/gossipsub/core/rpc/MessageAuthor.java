@@ -73,10 +73,10 @@ public final class MessageAuthor {
   }
 
   /**
-   * Creates the signed message of a {@linkplain DeviceEvents device's event}, which only a relay
-   * may receive.
+   * Creates the signed message of a {@linkplain DeviceEvents device's event}, which only an uplink
+   * server may receive.
    */
-  public GossipMessage createForRelay(String topic, EventAttributes attributes, Bytes data) {
+  public GossipMessage createForServer(String topic, EventAttributes attributes, Bytes data) {
     return sign(
         GossipMessage.authored(from, nextSeqno(false, 0), topic, data)
             .withUnknown(DeviceEvents.fieldOf(attributes)));

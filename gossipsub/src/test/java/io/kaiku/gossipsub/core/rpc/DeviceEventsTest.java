@@ -25,7 +25,7 @@ class DeviceEventsTest {
   private static GossipMessage sent(Identity device, EventAttributes attributes, long seqno)
       throws MalformedException {
     return GossipMessage.decode(
-        MessageAuthor.of(device, seqno).createForRelay("t", attributes, DATA).encoded());
+        MessageAuthor.of(device, seqno).createForServer("t", attributes, DATA).encoded());
   }
 
   private static Batch.Entry carried(Identity device, EventAttributes attributes)

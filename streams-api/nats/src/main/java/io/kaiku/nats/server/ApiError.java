@@ -61,8 +61,8 @@ final class ApiError extends RuntimeException {
     return invalid(
         "the topic "
             + topic
-            + " has no single order at keepers, so it cannot be a stream; if it is"
-            + " ordered by publisher, convert it with kaiku topics convert");
+            + " has no single order at keepers, so it cannot be a stream; if it has publisher"
+            + " order, convert it with kaiku topics convert");
   }
 
   /** Returns the response for any failure of the bus. */

@@ -143,8 +143,10 @@ public final class DirectoryDestinations implements Destinations {
     }
     return new Declined(
         "the topic is durable ("
-            + (former == null ? "by the relay's settings" : "kept until recently by " + former)
-            + "), but no keeper is online; start one, or list the topic in the relay's"
+            + (former == null
+                ? "by the uplink server's settings"
+                : "kept until recently by " + former)
+            + "), but no keeper is online; start one, or list the topic in the uplink server's"
             + " kaiku.uplink.serve.live-topics");
   }
 
@@ -152,12 +154,12 @@ public final class DirectoryDestinations implements Destinations {
   private @Nullable String obstacleTo(Running local, String topic) {
     TopicConfig rules = local.pubSub.publishConfig(topic);
     if (!rules.publishesBatches()) {
-      return rules.whyNoBatches() + " at the relay; remove that rule";
+      return rules.whyNoBatches() + " at the uplink server; remove that rule";
     }
     String refusal = rules.refusalOf(local.pubSub.authorizer(), topic, local.peer.id(), 0);
     return refusal == null
         ? durable.objectionToLists(topic)
-        : "the relay may not publish it for the device: " + refusal;
+        : "the uplink server may not publish it for the device: " + refusal;
   }
 
   private boolean isIgnoredBySome(PubSub pubSub, String topic) {
@@ -191,7 +193,7 @@ public final class DirectoryDestinations implements Destinations {
         .thenCompose(done -> catalogued.refresh());
   }
 
-  /** A relay that has just started knows nothing until it has reached its seeds. */
+  /** An uplink server that has just started knows nothing until it has reached its seeds. */
   private static CompletionStage<?> awaitSeeds(Running local, long waitMs) {
     if (waitMs <= 0 || !local.pubSub.isExpectingPeers()) {
       return CompletableFuture.completedFuture(true);

@@ -106,7 +106,7 @@ public final class PortMappingModule
             gateway.unmap();
           } catch (IOException | MalformedException e) {
             LOG.warn(
-                "the port mappings could not be removed from the gateway: {}", Causes.describe(e));
+                "the port mappings could not be removed from the router: {}", Causes.describe(e));
           } finally {
             flushed.run();
           }

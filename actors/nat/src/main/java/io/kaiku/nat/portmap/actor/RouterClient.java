@@ -135,7 +135,7 @@ final class RouterClient {
         if (permanent && !hasRemovedStale) {
           hasRemovedStale = true;
           LOG.warn(
-              "the gateway supports only permanent port mappings; if this process is killed, they"
+              "the router supports only permanent port mappings; if this process is killed, they"
                   + " stay open until a peer on this host maps its ports again");
           removeStale();
         }
@@ -146,7 +146,7 @@ final class RouterClient {
     }
     return new PortMapper.MappingResult(
         leases,
-        "the gateway did not map any port "
+        "the router did not map any port "
             + failures
             + "; enable one of these protocols on it, or forward a port manually and set"
             + " kaiku.node.announce");
@@ -173,7 +173,7 @@ final class RouterClient {
         }
       }
     } catch (IOException e) {
-      LOG.warn("stale port mappings could not be removed from the gateway: {}", Causes.describe(e));
+      LOG.warn("stale port mappings could not be removed from the router: {}", Causes.describe(e));
     }
   }
 
@@ -256,7 +256,7 @@ final class RouterClient {
         lease = 0;
         isPermanent = true;
       } else {
-        throw new MalformedException("the gateway refused with error code " + error);
+        throw new MalformedException("the router refused with error code " + error);
       }
     }
   }
@@ -270,7 +270,7 @@ final class RouterClient {
         return candidate;
       }
     }
-    throw new IOException("the gateway has no WAN connection with an external address");
+    throw new IOException("the router has no WAN connection with an external address");
   }
 
   private static String externalAddressOf(Upnp service) throws IOException {

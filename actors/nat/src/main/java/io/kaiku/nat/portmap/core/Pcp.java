@@ -74,8 +74,7 @@ public final class Pcp {
   private static void checkHeader(Bytes request, Bytes response, int minSize)
       throws MalformedException {
     if (response.size() >= 4 && response.at(3) != 0) {
-      throw new MalformedException(
-          "the gateway refused with result code " + response.unsignedAt(3));
+      throw new MalformedException("the router refused with result code " + response.unsignedAt(3));
     }
     if (response.size() < minSize || response.beU16(0) != request.beU16(0) + RESPONSE_BIT) {
       throw new MalformedException("the response is truncated or does not match the request");

@@ -104,7 +104,7 @@ public final class PortMapper
         List<Component> parts = listener.components();
         addresses.add(lease.external.encapsulate(Multiaddr.of(parts.subList(2, parts.size()))));
       } else if (lease != null) {
-        status = "the gateway has no public address, so it is behind a second NAT; use a relay";
+        status = "the router has no public address, so it is behind a second NAT; use a relay";
       }
     }
     Mapped mapped = new Mapped(List.copyOf(addresses), status);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests the removal of stale mappings with a UPnP gateway that rejects leases with error 725. */
+/** Tests the removal of stale mappings with a UPnP router that rejects leases with error 725. */
 class PermanentMappingTest {
   private static final InetAddress HOST = InetAddress.getLoopbackAddress();
 

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Tests when mappings are requested and what is published, with a simulated gateway. */
+/** Tests when mappings are requested and what is published, with a simulated router. */
 class PortMapperTest {
   private static final Inside PORT = new Inside(Protocol.UDP, 4001);
 

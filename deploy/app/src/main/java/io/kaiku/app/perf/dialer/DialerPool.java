@@ -1,6 +1,7 @@
 package io.kaiku.app.perf.dialer;
 
 import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.identify.actor.IdentifyModule;
 import io.kaiku.identify.actor.IdentifySettings;
@@ -16,7 +17,11 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.config.PekkoSettings;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.trust.TrustFiles;
+import io.kaiku.trust.TrustModule;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -103,11 +108,14 @@ public final class DialerPool {
   }
 
   private PeerSettings settings() {
+    List<ProtocolModule<?>> modules = new ArrayList<>();
+    TrustFiles.read(ConfigFactory.load().getConfig("kaiku.trust"))
+        .map(TrustModule::new)
+        .ifPresent(modules::add);
+    modules.add(new IdentifyModule(IdentifySettings.load()));
+    modules.add(new PingModule(PingSettings.load()));
     return new PeerSettings(
-        Identity.generate(KeyType.ED25519, random),
-        config,
-        transports,
-        List.of(new IdentifyModule(IdentifySettings.load()), new PingModule(PingSettings.load())));
+        Identity.generate(KeyType.ED25519, random), config, transports, modules);
   }
 
   /**

@@ -9,7 +9,7 @@ import io.kaiku.streams.codec.Codec;
 import java.util.List;
 import org.eclipse.jetty.server.Handler;
 
-/** An {@link EventBus} with default settings, under which events are signed and ordered. */
+/** An {@link EventBus} with default settings, under which events are signed and numbered. */
 final class KaikuClient implements BusClient {
   private final EventBus bus;
   private final List<EventTopic<Bytes>> topics;

@@ -45,7 +45,7 @@ final class MemberPosition {
   private long tracked;
 
   /** The stream of an ordered topic that was read last. */
-  private @Nullable StreamId lastNumberedStream;
+  private @Nullable StreamId lastOrderedStream;
 
   /** The buckets that have been released since the last {@link #takeChanges}. */
   private long released;
@@ -80,7 +80,7 @@ final class MemberPosition {
   void reset(Map<StreamId, Long> newStart) {
     start = newStart;
     tracked = 0;
-    lastNumberedStream = null;
+    lastOrderedStream = null;
     finished.clear();
     cursors.clear();
     unreported.clear();
@@ -237,10 +237,10 @@ final class MemberPosition {
   }
 
   private Cursor cursorOf(StreamId stream) {
-    if (!stream.equals(lastNumberedStream) && LogStream.termOf(stream) > 0) {
+    if (!stream.equals(lastOrderedStream) && LogStream.termOf(stream) > 0) {
       // A keeper can begin a stream because its store has gone back to an older copy. The term then
       // follows those in that copy, so it need not be the highest that this member has read.
-      lastNumberedStream = stream;
+      lastOrderedStream = stream;
       reportAll();
     }
     return cursors.computeIfAbsent(

@@ -191,7 +191,7 @@ final class Applier implements Sequencer.Output {
       context.stop(
           "its group has the ordered topic "
               + clash
-              + ", under whose name its store has other events that are ordered by publisher; back"
+              + ", under whose name its store has other events that have publisher order; back"
               + " them up, and remove that topic from the stopped store");
       return;
     }

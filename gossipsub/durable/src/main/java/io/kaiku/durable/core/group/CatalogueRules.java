@@ -109,7 +109,7 @@ final class CatalogueRules {
     return Decision.done(page);
   }
 
-  /** Returns whether a member has a topic of this name that is ordered by publisher. */
+  /** Returns whether a member has a topic of this name that has publisher order. */
   boolean hasPublisherOrder(String name) {
     return context.host.takenNames().contains(name)
         || context.contacts.entrySet().stream()
@@ -125,7 +125,7 @@ final class CatalogueRules {
             CatalogueReply.Outcome.UNORDERED,
             "the topic "
                 + name
-                + " is ordered by publisher, and so is managed in the settings of its keepers")
+                + " has publisher order, and so is managed in the settings of its keepers")
         : Decision.of(CatalogueReply.Outcome.NOT_FOUND, "the topic " + name + " does not exist");
   }
 

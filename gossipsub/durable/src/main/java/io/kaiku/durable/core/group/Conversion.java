@@ -18,7 +18,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts topics that are ordered by publisher. An entry in the catalogue makes each keeper stop
+ * Converts topics that have publisher order. An entry in the catalogue makes each keeper stop
  * acknowledging. When all have stored that entry and exchanged their batches, the leader closes
  * each stream where it ends without a gap. Each leader continues from the catalogue alone, so a
  * conversion can be interrupted at any point.

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * Sends the log of a replicated topic to the leaders of the other sites. Any member can do so.
  *
  * <p>A session follows the log in its order. It sends the records of this site and of the origins
- * that it is asked to relay. For the others that the importer may lack, it sends only their ends,
+ * that it is asked to forward. For the others that the importer may lack, it sends only their ends,
  * as needs before the next record. The importer thus has everything that preceded a record here
  * before it takes that record, which is the causal order between the sites.
  */

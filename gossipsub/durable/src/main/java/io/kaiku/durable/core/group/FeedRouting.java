@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides where the records of a replicated topic come from when their own site does not send them:
- * which site relays them, or that they are given up.
+ * which site forwards them, or that they are given up.
  */
 final class FeedRouting {
   /** How long an origin may make no progress before another site is asked for it. */
@@ -44,7 +44,10 @@ final class FeedRouting {
     this.progress = progress;
   }
 
-  /** Adds and removes relays. Normally there are none, and one copy of a record enters the site. */
+  /**
+   * Adds and removes forwarding sites. Normally there are none, and one copy of a record enters the
+   * site.
+   */
   void tick(long nowMs) {
     Map<Long, OriginEnd> offered = new TreeMap<>();
     for (SiteFeed feed : feeds.values()) {
@@ -87,8 +90,8 @@ final class FeedRouting {
   }
 
   /**
-   * Asks one more site for an origin. If another already relays it, only a site whose feed waits
-   * for it is asked, because two relays can otherwise wait for each other.
+   * Asks one more site for an origin. If another already forwards it, only a site whose feed waits
+   * for it is asked, because two forwarding sites can otherwise wait for each other.
    */
   private void addRelay(OriginEnd end, long last) {
     long origin = end.origin();

@@ -74,7 +74,7 @@ final class GroupContext implements GroupView {
   private final Map<String, Long> warnedMs = new HashMap<>();
   private KeeperRole role = new KeeperRole.Waiting();
 
-  /** The last pulse of another keeper, and the topics that it has said are ordered by publisher. */
+  /** The last pulse of another keeper, and the topics that it has said have publisher order. */
   record Contact(Pulse pulse, long heardMs, List<String> byPublisher) {}
 
   /**
@@ -143,7 +143,7 @@ final class GroupContext implements GroupView {
     if (isStored) {
       warn(
           name,
-          "it stays ordered by publisher, as it is stored, although the settings have order ="
+          "it keeps publisher order, as it is stored, although the settings have order ="
               + " topic; convert it with kaiku topics convert");
     }
     return isStored;

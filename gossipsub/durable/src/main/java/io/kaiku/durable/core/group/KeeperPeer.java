@@ -44,8 +44,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that a peer does as a keeper: its ordered topics, its topics that are ordered by publisher,
- * its catalogue, and its role in a group.
+ * All that a peer does as a keeper: its ordered topics, its topics that have publisher order, its
+ * catalogue, and its role in a group.
  *
  * <p>It works in <em>rounds</em>. A lone keeper applies the commands that have arrived as one
  * entry, syncs its store and acknowledges. A member applies what its log has committed,
@@ -102,7 +102,7 @@ public final class KeeperPeer
    * {@link #close} or {@link #abort} must follow.
    *
    * @param topics the configurations of the topics in the settings and of their dead-letter topics;
-   *     each applies only if its topic is ordered by publisher
+   *     each applies only if its topic has publisher order
    * @throws IllegalArgumentException if a manifest cannot follow the stored one, or a member has no
    *     logs
    * @throws StoreException if the store fails

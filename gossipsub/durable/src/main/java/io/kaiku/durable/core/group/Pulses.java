@@ -265,7 +265,7 @@ final class Pulses {
             name,
             "it does not keep the topic, because the keeper "
                 + from
-                + " has it ordered by publisher; set order = publisher until the topic is"
+                + " has it in publisher order; set order = publisher until the topic is"
                 + " converted");
       }
     }

@@ -30,7 +30,7 @@ final class SiteFeed {
   /** What that time can grow to on a slow link, and how long it is remembered. */
   private static final long MAX_PATIENCE_MS = 96_000;
 
-  /** How long the whole site may be silent before other sites relay its records. */
+  /** How long the whole site may be silent before other sites forward its records. */
   private static final long SILENCE_MS = 5_000;
 
   /** How long it may send nothing of what it has announced, and how often its leader is tried. */
@@ -150,7 +150,7 @@ final class SiteFeed {
     return queue.head() != null || context.nowMs - deliveredMs < STALL_MS;
   }
 
-  /** Returns whether the site may send or relay the event that follows a number. */
+  /** Returns whether the site may send or forward the event that follows a number. */
   boolean mayContinue(long origin, long last) {
     return isLive() && held().lastOf(origin) > last && queue.goneUpTo(origin) <= last;
   }

@@ -84,7 +84,7 @@ final class SiteRules {
       return "it is a postbox, whose recipients each read from one place";
     }
     if (entry == null ? rules.hasPublisherOrder(name) : !entry.isOrdered()) {
-      return "it is ordered by publisher; convert it first";
+      return "it has publisher order; convert it first";
     }
     Roster roster = sequencer.roster();
     if (home.isEmpty() || !home.equals(TopicSite.of(roster.members()))) {

@@ -32,8 +32,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the {@link Keeper}s of all topics in a store, which only one thread may use. A topic that is
- * ordered by publisher has a timer of its own. The ordered topics can be thousands, so {@link
+ * Runs the {@link Keeper}s of all topics in a store, which only one thread may use. A topic that
+ * has publisher order has a timer of its own. The ordered topics can be thousands, so {@link
  * OrderedTopics} chooses which of them to tick.
  */
 public final class KeeperHost {
@@ -83,7 +83,7 @@ public final class KeeperHost {
   public record Event(String topic, KeeperEvent event) {}
 
   /**
-   * Opens the topics that are ordered by publisher.
+   * Opens the topics that have publisher order.
    *
    * @throws IllegalArgumentException if a manifest cannot follow the stored one
    */
@@ -219,7 +219,7 @@ public final class KeeperHost {
     return keeperOf(topic).manifest();
   }
 
-  /** Returns the topics that are ordered by publisher, including those of their dead letters. */
+  /** Returns the topics that have publisher order, including those of their dead letters. */
   public Set<String> publisherTopics() {
     return Collections.unmodifiableSet(byPublisher.keySet());
   }

@@ -80,7 +80,7 @@ public final class StoredCatalogue {
 
   /**
    * Returns the name of a topic in the sequencer's catalogue that conflicts with stored events that
-   * are ordered by publisher, or null if there is none.
+   * have publisher order, or null if there is none.
    */
   public @Nullable String clashWith(Sequencer sequencer) {
     for (String name : host.takenNames()) {

@@ -34,7 +34,7 @@ public final class CatalogueOperations {
   private CatalogueOperations() {}
 
   /**
-   * Creates the topic unless it exists. The result is empty if it is ordered by publisher.
+   * Creates the topic unless it exists. The result is empty if it has publisher order.
    *
    * @param spec computes the topic's properties from the keepers' defaults
    */
@@ -80,7 +80,7 @@ public final class CatalogueOperations {
     }
   }
 
-  /** Finds the topic. The result is empty if it is ordered by publisher. */
+  /** Finds the topic. The result is empty if it has publisher order. */
   public static Operation<Optional<TopicEntry>> find() {
     return session -> locate(session, (member, found) -> completeWithAny(session, found));
   }
@@ -273,7 +273,7 @@ public final class CatalogueOperations {
                     Outcome.UNORDERED,
                     "the topic "
                         + session.topic
-                        + " is ordered by publisher, and so is managed in the settings of its"
+                        + " has publisher order, and so is managed in the settings of its"
                         + " keepers"));
           } else {
             search(session, Stream.ofNullable(holder).toList(), ifFound, searchAll);

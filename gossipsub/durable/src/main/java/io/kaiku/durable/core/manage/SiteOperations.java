@@ -119,7 +119,7 @@ public final class SiteOperations {
         Outcome.REFUSED,
         "the topic "
             + session.topic
-            + " cannot have sites, because it is ordered by publisher; convert it first");
+            + " cannot have sites, because it has publisher order; convert it first");
   }
 
   /**

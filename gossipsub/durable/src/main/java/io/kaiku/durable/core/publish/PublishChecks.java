@@ -37,8 +37,8 @@ final class PublishChecks {
 
   /**
    * Returns why this peer must not publish the event of a device, or null. The keepers check only
-   * the author of a batch, and keep their lists to themselves. Where they have one, the relay
-   * therefore needs one too.
+   * the author of a batch, and keep their lists to themselves. Where they have one, the uplink
+   * server therefore needs one too.
    */
   static @Nullable String objectionToDevice(KeeperView view, Batch.Entry event) {
     if (!DeviceEvents.mayBeCarried(event.attributes())
@@ -54,8 +54,8 @@ final class PublishChecks {
             : DeviceEvents.authorOf(view.config.topic(), attributes, event.payload());
     return device == null || view.config.trust().listsPublisher(device)
         ? null
-        : "a keeper restricts the topic's publishers, or runs release 1.0, and the relay does not"
-            + " list "
+        : "a keeper restricts the topic's publishers, or runs release 1.0, and the uplink server"
+            + " does not list "
             + device
             + "; add it to the topic's publishers there too";
   }

@@ -25,7 +25,7 @@ public record CatalogueReply(
     /** The request cannot be decided now, and should be repeated, possibly at another keeper. */
     UNAVAILABLE,
     NOT_FOUND,
-    /** The name belongs to a topic that is ordered by publisher, and so is not in the catalogue. */
+    /** The name belongs to a topic that has publisher order, and so is not in the catalogue. */
     UNORDERED,
     /** Another change has come first. */
     CONFLICT,

@@ -99,7 +99,7 @@ public record CatalogueRequest(
   }
 
   /**
-   * Begins to convert a topic that is ordered by publisher, and reports how far that has come.
+   * Begins to convert a topic that has publisher order, and reports how far that has come.
    *
    * @param isForced whether to convert even if peers of release 1.0 still use the topic, events are
    *     missing at all keepers, or a majority does not meet the topic's acknowledgement rule

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param copies the number of different stores that must have synced an event before it is
  *     acknowledged
  * @param dataCentres the number of data centres that those stores must be in
- * @param topicId the {@link TopicEntry#id} of an ordered topic, or 0 if the topic is ordered by
- *     publisher
+ * @param topicId the {@link TopicEntry#id} of an ordered topic, or 0 if the topic has publisher
+ *     order
  */
 public record Manifest(
     long version,
@@ -136,7 +136,7 @@ public record Manifest(
     retired = List.copyOf(retired);
   }
 
-  /** Creates the manifest of a topic that is ordered by publisher. */
+  /** Creates the manifest of a topic that has publisher order. */
   public Manifest(
       long version,
       SequencedMap<PeerId, String> keepers,

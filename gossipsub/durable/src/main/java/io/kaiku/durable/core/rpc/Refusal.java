@@ -46,7 +46,7 @@ public enum Refusal {
   RULE_UNMET(
       30,
       "a majority of its group no longer has the copies or data centres that the topic requires"),
-  NO_OFFSETS(31, "the topic is ordered by publisher, so its events have no offsets"),
+  NO_OFFSETS(31, "the topic has publisher order, so its events have no offsets"),
   BEYOND_END(32, "the offset lies beyond the end of the topic"),
   TOO_LATE(33, "the batch is so old that it no longer knows whether it has stored it"),
   RECIPIENT_LIMIT(34, "the postbox has too many recipients with recent messages"),

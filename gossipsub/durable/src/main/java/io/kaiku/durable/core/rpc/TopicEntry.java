@@ -25,7 +25,7 @@ public record TopicEntry(
    */
   public enum Origin {
     CREATED,
-    /** It is still ordered by publisher, and its keepers no longer acknowledge events. */
+    /** It still has publisher order, and its keepers no longer acknowledge events. */
     CONVERTING,
     CONVERTED
   }
