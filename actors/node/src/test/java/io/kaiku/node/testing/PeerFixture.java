@@ -13,7 +13,6 @@ import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.TransportFactory;
 import io.kaiku.node.config.PekkoSettings;
 import io.kaiku.node.protocol.ProtocolModule;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -22,8 +21,6 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /** Real peers in one ActorSystem, over the in-memory transport with real handshakes. */
 public final class PeerFixture implements AutoCloseable {
-
-  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   public final ActorSystem<Void> system =
       ActorSystem.create(Behaviors.empty(), "peers", PekkoSettings.config());

@@ -91,7 +91,8 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     }
 
     boolean isResident() {
-      return ordinal() == 0 || values()[ordinal() - 1].role() != role();
+      return Stream.of(values()).filter(node -> node.role() == role()).findFirst().orElseThrow()
+          == this;
     }
 
     WorkerRole role() {

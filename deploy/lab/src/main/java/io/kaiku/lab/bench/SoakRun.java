@@ -75,6 +75,9 @@ final class SoakRun {
   /** Runs rounds until the time is over, or there are too many violations. */
   void run() throws IOException {
     cluster.startAll();
+    sample()
+        .forEach(
+            (process, idle) -> samples.setIdleHeap(process, idle.getOrDefault(Resource.HEAP, 0L)));
     startNanos = System.nanoTime();
     while (!isOver() && violations.size() < MAX_VIOLATIONS) {
       runRound();

@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.soak;
 import io.kaiku.app.cli.JsonFields;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -18,9 +19,15 @@ public final class ResourceSamples {
 
   private final Map<String, Map<Resource, List<Double>>> series = new LinkedHashMap<>();
   private final List<Double> loads = new ArrayList<>();
+  private final Map<String, Long> idleHeaps = new HashMap<>();
   private long visitors;
 
   private record Row(String process, Resource resource, Trend trend, String verdict) {}
+
+  /** Records the heap of a process before any traffic. That part cannot grow with the load. */
+  public void setIdleHeap(String process, long bytes) {
+    idleHeaps.put(process, bytes);
+  }
 
   /**
    * Adds the samples of a round.
@@ -109,20 +116,23 @@ public final class ResourceSamples {
                 (resource, samples) -> {
                   if (resource.isJudged() || samples.getLast() > 0) {
                     Trend trend = Trend.of(samples);
-                    rows.add(new Row(process, resource, trend, verdictOn(resource, trend)));
+                    rows.add(
+                        new Row(process, resource, trend, verdictOn(process, resource, trend)));
                   }
                 }));
     return rows;
   }
 
-  private String verdictOn(Resource resource, Trend trend) {
+  private String verdictOn(String process, Resource resource, Trend trend) {
     if (!areJudged() || !resource.isJudged()) {
       return "";
     }
     boolean grows =
         resource == Resource.HEAP
-            ? trend.grows(
-                resource.tolerance + (double) visitors * BYTES_PER_VISITOR / 3, Trend.of(loads))
+            ? trend
+                .above(idleHeaps.getOrDefault(process, 0L))
+                .grows(
+                    resource.tolerance + (double) visitors * BYTES_PER_VISITOR / 3, Trend.of(loads))
             : trend.grows(resource.tolerance);
     return grows ? "grows" : "flat";
   }

@@ -27,6 +27,11 @@ record Trend(double first, double second, double third) {
         median(samples.subList(size - window, size)));
   }
 
+  /** Returns the part of each level that exceeds a base. */
+  Trend above(double base) {
+    return new Trend(first - base, second - base, third - base);
+  }
+
   /** Returns whether the resource grows, if it does not depend on the load. */
   boolean grows(double tolerance) {
     return grows(tolerance, new Trend(1, 1, 1));

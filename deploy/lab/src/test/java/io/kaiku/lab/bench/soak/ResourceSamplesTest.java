@@ -72,6 +72,19 @@ class ResourceSamplesTest {
   }
 
   @Test
+  void aSlightlyHigherLoadDoesNotExcuseALeak() {
+    ResourceSamples samples =
+        samples(
+            Resource.HEAP,
+            ROUNDS,
+            round -> 30 * MIB + round * MIB / 64,
+            round -> 100 + round / 10.0);
+    samples.setIdleHeap("keeper", 28 * MIB);
+
+    assertThat(samples.leaks()).hasSize(1);
+  }
+
+  @Test
   void aDepartedPeerMayLeaveAKibibyteAndNoMore() {
     visitors = 100;
 
