@@ -28,8 +28,10 @@ final class MixedSites {
       }
       List<String> causes =
           client.execute(release.hasGroups() ? "try read" : "try publish 0 1", "refused");
-      System.out.println(causes + " " + client.execute("try consume 1", "refused")); // TMP
-      return causes.isEmpty() ? List.of("the client was not refused") : List.of();
+      // These releases know no other cause of a refusal.
+      return causes.stream().anyMatch(cause -> cause.contains("access list"))
+          ? List.of()
+          : List.of("the client was not refused: " + causes);
     }
   }
 }
