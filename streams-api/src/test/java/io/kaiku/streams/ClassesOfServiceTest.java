@@ -23,7 +23,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +33,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ClassesOfServiceTest {
   private static final String ECHO = "/test/echo";
   private static final int BYTES = 300_000;
+
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   private final List<Usage> reports = new CopyOnWriteArrayList<>();
@@ -40,11 +42,6 @@ class ClassesOfServiceTest {
   @BeforeAll
   static void startSystem() {
     system = ActorSystem.create(Behaviors.empty(), "classes");
-  }
-
-  @AfterAll
-  static void stopSystem() {
-    system.terminate();
   }
 
   @ParameterizedTest

@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DataDirectoryRestartTest {
   private static final int SEEDS = 3;
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @TempDir private Path directory;
@@ -38,11 +39,6 @@ class DataDirectoryRestartTest {
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "restart");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @Test

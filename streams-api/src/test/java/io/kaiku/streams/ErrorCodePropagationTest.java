@@ -16,7 +16,7 @@ import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,16 +29,12 @@ class ErrorCodePropagationTest {
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
   private static final ErrorCode APPLICATION_CODE = new ErrorCode(0x1_0007);
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "reasons");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   private static Peer peer(String address) {

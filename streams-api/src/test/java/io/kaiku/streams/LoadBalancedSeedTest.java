@@ -8,17 +8,13 @@ import java.io.IOException;
 import java.util.List;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** Several peers behind one seed address. */
 class LoadBalancedSeedTest {
+  @AutoClose("terminate")
   private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "balanced");
-
-  @AfterEach
-  void stop() {
-    system.terminate();
-  }
 
   @Test
   void clustersThatFormedSeparatelyMerge() throws IOException {

@@ -7,7 +7,7 @@ import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -18,16 +18,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 @ResourceLock(CapturedLog.LOCK)
 class NetworkIsolationTest {
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "networks");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @ParameterizedTest

@@ -13,7 +13,7 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -23,16 +23,12 @@ class PeerShutdownTest {
   private static final String YAMUX = "/ip4/127.0.0.1/tcp/0";
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "stopping");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   private static Peer peer(String address, String settings) {

@@ -15,7 +15,7 @@ import java.time.Duration;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Members exchange events, while an outsider learns no protocol, topic or other peer. */
 @ResourceLock(CapturedLog.LOCK)
 class PrivateBusTest {
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @TempDir private Path directory;
@@ -33,11 +34,6 @@ class PrivateBusTest {
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "members");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @ParameterizedTest

@@ -9,22 +9,18 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** Connection pruning on a peer that is above its high watermark. */
 class ProtectedConnectionsTest {
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "crowd");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @Test

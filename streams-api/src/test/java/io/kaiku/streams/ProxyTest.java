@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +34,8 @@ class ProxyTest {
   private static final String GARLIC = "566niximlxdzpanmn4qouucvua3k7neniwss47li5r6ugoertzuq";
   private static final String HIDDEN = "/onion3/" + ONION + ":4001";
   private static final String HIDDEN_TARGET = ONION + ".onion:4001";
+
+  @AutoClose("shutdownTestKit")
   private static final ActorTestKit KIT = ActorTestKit.create();
 
   private final Socks5Server proxy = new Socks5Server();
@@ -43,11 +45,6 @@ class ProxyTest {
   void stop() {
     peers.stream().map(Peer::stop).toList().forEach(Wait::value);
     proxy.close();
-  }
-
-  @AfterAll
-  static void stopSystem() {
-    KIT.shutdownTestKit();
   }
 
   @Test

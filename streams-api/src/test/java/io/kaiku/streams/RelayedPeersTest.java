@@ -24,7 +24,7 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -39,16 +39,12 @@ class RelayedPeersTest {
 
   private static final String NO_PEER_EXCHANGE = "kaiku.peers.target-degree = 1";
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "relayed");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @Test

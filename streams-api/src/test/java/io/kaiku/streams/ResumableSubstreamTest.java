@@ -28,8 +28,8 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +40,8 @@ import org.reactivestreams.example.unicast.RangePublisher;
 class ResumableSubstreamTest {
   private static final String ECHO = "/test/echo";
   private static final String NO_PEER_EXCHANGE = "kaiku.peers.target-degree = 1";
+
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   private final List<Peer> peers = new ArrayList<>();
@@ -48,11 +50,6 @@ class ResumableSubstreamTest {
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "resumable");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @AfterEach

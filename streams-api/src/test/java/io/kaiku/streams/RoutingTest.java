@@ -17,7 +17,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -29,16 +29,12 @@ class RoutingTest {
   private static final Routing<String> BROKEN =
       key -> Source.failed(new IllegalStateException("broken"));
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "routing");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   private static Routing<String> finds(String by, String... addresses) {

@@ -52,8 +52,8 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -66,6 +66,8 @@ class UplinkTest {
   private static final String TOPIC = "readings";
   private static final Duration MINUTE = Duration.ofMinutes(1);
   private static final Bytes DATA = Bytes.utf8("21.5");
+
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   private final List<Peer> peers = new ArrayList<>();
@@ -74,11 +76,6 @@ class UplinkTest {
   @BeforeAll
   static void startSystem() {
     system = ActorSystem.create(Behaviors.empty(), "uplink");
-  }
-
-  @AfterAll
-  static void stopSystem() {
-    system.terminate();
   }
 
   @AfterEach

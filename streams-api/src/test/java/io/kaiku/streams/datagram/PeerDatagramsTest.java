@@ -32,7 +32,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,16 +43,12 @@ class PeerDatagramsTest {
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
   private static final String TCP = "/ip4/127.0.0.1/tcp/0";
 
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "datagrams");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @ParameterizedTest

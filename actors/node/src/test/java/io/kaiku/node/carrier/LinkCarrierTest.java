@@ -24,7 +24,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.SupervisorStrategy;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -36,7 +36,9 @@ class LinkCarrierTest {
   private static final Identity ALICE = Keys.of(1);
   private static final String A = ChatModule.name(ALICE.peerId());
 
+  @AutoClose("shutdownTestKit")
   private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+
   private final ManualTime time = ManualTime.get(kit.system());
   private final ChatModule chat = new ChatModule();
   private final TestSwarm swarm = new TestSwarm("", chat);
@@ -52,11 +54,6 @@ class LinkCarrierTest {
                     Duration.ofMillis(100), Duration.ofSeconds(1), 0));
     actor = kit.spawn(behavior);
     expect("started");
-  }
-
-  @AfterEach
-  void stop() {
-    kit.shutdownTestKit();
   }
 
   @Test

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,7 +27,9 @@ class LinkCompressionTest {
   private static final Identity ALICE = Keys.of(1);
   private static final String TEXT = "x".repeat(4_000);
 
+  @AutoClose("shutdownTestKit")
   private final ActorTestKit kit = ActorTestKit.create();
+
   private final ChatModule chat =
       new ChatModule(
           new LinkConfig(
@@ -47,11 +49,6 @@ class LinkCompressionTest {
     connection = swarm.connect(ALICE);
     swarm.connections.setAnnouncedProtocols(ALICE.peerId(), List.of(PROTOCOL));
     expect("up");
-  }
-
-  @AfterEach
-  void stop() {
-    kit.shutdownTestKit();
   }
 
   private void expect(String part) throws InterruptedException {

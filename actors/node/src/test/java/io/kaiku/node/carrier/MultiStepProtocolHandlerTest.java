@@ -24,7 +24,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -36,6 +36,8 @@ class MultiStepProtocolHandlerTest {
 
   private static final String ID = "/steps/1.0.0";
   private static final long TIMEOUT_MS = 5_000;
+
+  @AutoClose("shutdownTestKit")
   private static final ActorTestKit KIT = ActorTestKit.create();
 
   private final TestSwarm swarm = new TestSwarm();
@@ -51,11 +53,6 @@ class MultiStepProtocolHandlerTest {
             Incarnation.<String, String, String, Void, String>behavior(
                 String.class, swarm.context("steps"), ActorAdapter::new));
     expect("connected true");
-  }
-
-  @AfterAll
-  static void stop() {
-    KIT.shutdownTestKit();
   }
 
   @Test

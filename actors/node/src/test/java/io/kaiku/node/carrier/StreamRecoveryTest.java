@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,7 +42,9 @@ class StreamRecoveryTest {
   private static final Identity ALICE = Keys.of(1);
   private static final String NAME = ChatModule.name(ALICE.peerId());
 
+  @AutoClose("shutdownTestKit")
   private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+
   private final ManualTime time = ManualTime.get(kit.system());
   private final ChatModule chat = new ChatModule(LinkConfig.of(List.of(PROTOCOL), 1_000));
   private final TestSwarm swarm = new TestSwarm("", chat);
@@ -52,11 +54,6 @@ class StreamRecoveryTest {
   void start() throws InterruptedException {
     actor = kit.spawn(chat.behavior(swarm.context("chat")));
     expect("started");
-  }
-
-  @AfterEach
-  void stop() {
-    kit.shutdownTestKit();
   }
 
   @Test

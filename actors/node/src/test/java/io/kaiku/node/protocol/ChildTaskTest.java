@@ -12,11 +12,13 @@ import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class ChildTaskTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  @AutoClose("shutdownTestKit")
   private static final ActorTestKit KIT = ActorTestKit.create();
 
   private final List<Throwable> aborts = new CopyOnWriteArrayList<>();
@@ -34,11 +36,6 @@ class ChildTaskTest {
                       return Behaviors.same();
                     });
               }));
-
-  @AfterAll
-  static void stop() {
-    KIT.shutdownTestKit();
-  }
 
   @Test
   void aTaskThatThrowsReportsTheCauseOnceAndFreesItsSlot() {

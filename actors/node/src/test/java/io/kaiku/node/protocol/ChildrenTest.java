@@ -17,11 +17,13 @@ import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class ChildrenTest {
+  @AutoClose("shutdownTestKit")
   private final ActorTestKit kit = ActorTestKit.create();
+
   private final TestProbe<String> probe = kit.createTestProbe();
   private final ActorRef<Consumer<Children>> parent =
       kit.spawn(
@@ -35,11 +37,6 @@ class ChildrenTest {
                       return Behaviors.same();
                     });
               }));
-
-  @AfterEach
-  void stop() {
-    kit.shutdownTestKit();
-  }
 
   /** Reports its start and each message to the probe, and throws on request. */
   private Behavior<String> echoChild(String name) {

@@ -10,7 +10,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
@@ -22,16 +22,12 @@ import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 /** Runs the Reactive Streams TCK against the adapters. */
 @Tag("system")
 class GraphStagesTckTest {
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "tck");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   @TestFactory

@@ -19,21 +19,17 @@ import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.SinkQueueWithCancel;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 class GraphStagesTest {
+  @AutoClose("terminate")
   private static ActorSystem<Void> system;
 
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "stages");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
   }
 
   /** A publisher that records demand, and whose elements the test emits. */
