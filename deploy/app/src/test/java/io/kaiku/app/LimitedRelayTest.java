@@ -3,6 +3,7 @@ package io.kaiku.app;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import java.time.Duration;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -39,12 +40,11 @@ class LimitedRelayTest {
 
   /** Waits until the peer has a reservation. */
   private static String relayedAddress(Peer peer) {
-    return Source.tick(Duration.ZERO, Duration.ofMillis(20), peer)
-        .mapConcat(Peer::addresses)
-        .completionTimeout(Duration.ofMinutes(1))
-        .runWith(Sink.head(), peer.system())
-        .toCompletableFuture()
-        .join()
+    return Wait.value(
+            Source.tick(Duration.ZERO, Duration.ofMillis(20), peer)
+                .mapConcat(Peer::addresses)
+                .completionTimeout(Duration.ofMinutes(1))
+                .runWith(Sink.head(), peer.system()))
         .toString();
   }
 }

@@ -242,7 +242,7 @@ class NodeCommandTest {
                 "--seed",
                 bus.peer().addresses().getFirst().toString())) {
       var orders = bus.topic("orders", Codec.utf8());
-      orders.ready().toCompletableFuture().join();
+      Wait.value(orders.ready());
       var unused =
           orders.publish("one", Meta.key("4\r\n2").subject("eu.placed").header("a", "\033[2J"));
       unused = orders.publish("filtered", Meta.none().subject("us.placed"));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
@@ -35,7 +36,7 @@ class RequestCommandTest {
             KaikuProcess.LOOPBACK,
             "--seed",
             seed)) {
-      bus.requests("prices", Codec.utf8(), Codec.utf8()).ready().toCompletableFuture().join();
+      Wait.value(bus.requests("prices", Codec.utf8(), Codec.utf8()).ready());
       try (var request =
           KaikuProcess.start("request", "prices", "sku 7", "--timeout", "60", "--seed", seed)) {
         assertThat(request.exitCode()).isZero();
@@ -54,14 +55,14 @@ class RequestCommandTest {
     EventTopic<String> orders = bus.topic("orders", Codec.utf8());
     try (var first = KaikuProcess.start(command);
         var second = KaikuProcess.start(command)) {
-      orders.ready(2, Duration.ofMinutes(1)).toCompletableFuture().join();
+      Wait.value(orders.ready(2, Duration.ofMinutes(1)));
 
       var bothPrint =
           CompletableFuture.runAsync(
               () -> Stream.of(first, second).forEach(member -> member.awaitLine(line -> true)),
               Thread.ofVirtual()::start);
       for (int i = 0; !bothPrint.isDone(); i++) {
-        orders.publish("order " + i).toCompletableFuture().join();
+        Wait.value(orders.publish("order " + i));
       }
       bothPrint.join();
       Stream.of(first, second).forEach(member -> member.handle().destroy());

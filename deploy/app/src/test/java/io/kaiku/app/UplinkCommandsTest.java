@@ -3,6 +3,7 @@ package io.kaiku.app;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
@@ -29,7 +30,7 @@ class UplinkCommandsTest {
       var received = new CompletableFuture<String>();
       EventTopic<String> news = subscriber.topic("news", Codec.utf8());
       var unused = news.subscribe(event -> received.complete(event.value()));
-      news.ready().toCompletableFuture().join();
+      Wait.value(news.ready());
 
       var published = KaikuProcess.run("pub", "news", "hello", "--uplink", relay.address());
 

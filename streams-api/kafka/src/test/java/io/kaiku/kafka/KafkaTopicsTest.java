@@ -226,13 +226,12 @@ class KafkaTopicsTest extends TopicFixture {
         Wait.until(
             "the status shows the loss",
             () ->
-                topic
-                    .status()
-                    .handle(
-                        (it, failure) ->
-                            it != null && it.keepers().getFirst().underReplicated() > 0)
-                    .toCompletableFuture()
-                    .join());
+                Wait.value(
+                    topic
+                        .status()
+                        .handle(
+                            (it, failure) ->
+                                it != null && it.keepers().getFirst().underReplicated() > 0)));
         load.awaitMore();
       } finally {
         victim.restart();

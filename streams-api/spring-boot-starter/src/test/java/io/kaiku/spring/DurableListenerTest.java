@@ -103,10 +103,7 @@ class DurableListenerTest {
             context -> {
               KaikuTemplate template = context.getBean(KaikuTemplate.class);
               for (String order : List.of("good", "bad")) {
-                template
-                    .publishDurably("orders", order, Meta.key("42"))
-                    .toCompletableFuture()
-                    .join();
+                Wait.value(template.publishDurably("orders", order, Meta.key("42")));
               }
 
               Billing billing = context.getBean(Billing.class);
@@ -178,14 +175,11 @@ class DurableListenerTest {
               network.restart(keeper);
               awaitHealth(context, "UP", DurableConsumers.State.RUNNING);
 
-              orders(shop)
-                  .publish("foreign", Meta.none().subject("us.placed"))
-                  .toCompletableFuture()
-                  .join();
+              Wait.value(orders(shop).publish("foreign", Meta.none().subject("us.placed")));
               publish(shop, "new");
               assertThat(context.getBean(Audit.class).audited.take().value()).isEqualTo("new");
 
-              orders(shop).deleteSubscription("audit").toCompletableFuture().join();
+              Wait.value(orders(shop).deleteSubscription("audit"));
               awaitHealth(context, "DOWN", DurableConsumers.State.ENDED);
             });
   }
@@ -204,10 +198,9 @@ class DurableListenerTest {
         .run(
             context -> {
               KaikuTemplate template = context.getBean(KaikuTemplate.class);
-              template.publishDurably("orders", "tea").toCompletableFuture().join();
+              Wait.value(template.publishDurably("orders", "tea"));
 
-              LogStatus status =
-                  orders(context.getBean(EventBus.class)).status().toCompletableFuture().join();
+              LogStatus status = Wait.value(orders(context.getBean(EventBus.class)).status());
               assertThat(status.maxAge()).hasDays(30);
               assertThat(status.keepers().getFirst().dataCentre()).isEqualTo("eu-west");
               assertThat(status.keepers().getFirst().events()).isOne();
@@ -220,7 +213,7 @@ class DurableListenerTest {
   }
 
   private static void publish(EventBus bus, String order) {
-    orders(bus).publish(order, Meta.key("42").subject("eu.placed")).toCompletableFuture().join();
+    Wait.value(orders(bus).publish(order, Meta.key("42").subject("eu.placed")));
   }
 
   private static void awaitHealth(

@@ -109,29 +109,21 @@ class KaikuAutoConfigurationTest {
         .run(
             context -> {
               KaikuTemplate template = context.getBean(KaikuTemplate.class);
-              template
-                  .publish("orders", new Placed("filtered"), Meta.none().subject("us.placed"))
-                  .toCompletableFuture()
-                  .join();
-              template
-                  .publish("orders", new Placed("42"), Meta.none().subject("eu.placed"))
-                  .toCompletableFuture()
-                  .join();
+              Wait.value(
+                  template.publish(
+                      "orders", new Placed("filtered"), Meta.none().subject("us.placed")));
+              Wait.value(
+                  template.publish("orders", new Placed("42"), Meta.none().subject("eu.placed")));
 
               assertThat(context.getBean(Billing.class).billed.take().value())
                   .isEqualTo(new Placed("42"));
-              assertThat(
-                      template
-                          .request("prices", new Placed("42"), int[].class)
-                          .toCompletableFuture()
-                          .join())
+              assertThat(Wait.value(template.request("prices", new Placed("42"), int[].class)))
                   .containsExactly("parent".length());
               assertThat(
-                      template
-                          .request("prices", new Placed(""), int[].class)
-                          .handle((prices, failure) -> failure)
-                          .toCompletableFuture()
-                          .join())
+                      Wait.<Throwable>value(
+                          template
+                              .request("prices", new Placed(""), int[].class)
+                              .handle((prices, failure) -> failure)))
                   .hasMessageContaining("NOT_FOUND");
               assertThat(template.client(Stock.class).available("a")).isEqualTo(7);
               assertThat(parents).containsExactly("parent", "parent", "parent", "parent");
@@ -191,7 +183,7 @@ class KaikuAutoConfigurationTest {
               assertThat(peer.settings()).containsEntry("kaiku.services.timeout", "\"3s\"");
               assertThat(health.health().getStatus().getCode()).isEqualTo("OUT_OF_SERVICE");
 
-              peer.connect(seed.peer().addresses().getFirst()).toCompletableFuture().join();
+              Wait.value(peer.connect(seed.peer().addresses().getFirst()));
               Wait.until("the bus is up", () -> health.health().getStatus().getCode().equals("UP"));
               assertThat(meters.get("kaiku.peers.connected").gauge().value()).isOne();
               peer.close();
@@ -208,16 +200,12 @@ class KaikuAutoConfigurationTest {
             context -> {
               KaikuTemplate template = context.getBean(KaikuTemplate.class);
 
-              template.publish("orders", new Cancelled("1")).toCompletableFuture().join();
-              template.publish("orders", new Placed("2")).toCompletableFuture().join();
+              Wait.value(template.publish("orders", new Cancelled("1")));
+              Wait.value(template.publish("orders", new Placed("2")));
 
               assertThat(context.getBean(Shipping.class).shipped.take().value())
                   .isEqualTo(new Placed("2"));
-              assertThat(
-                      template
-                          .request("cancel", new Placed("2"), OrderEvent.class)
-                          .toCompletableFuture()
-                          .join())
+              assertThat(Wait.value(template.request("cancel", new Placed("2"), OrderEvent.class)))
                   .isEqualTo(new Cancelled("2"));
               assertThatThrownBy(
                       template
@@ -228,8 +216,7 @@ class KaikuAutoConfigurationTest {
               var echo =
                   bus.requests(
                       "echo", Codec.json(OrderEvent[].class), Codec.json(OrderEvent.class));
-              assertThat(
-                      echo.request(new OrderEvent[] {new Placed("3")}).toCompletableFuture().join())
+              assertThat(Wait.value(echo.request(new OrderEvent[] {new Placed("3")})))
                   .isEqualTo(new Placed("3"));
             });
   }

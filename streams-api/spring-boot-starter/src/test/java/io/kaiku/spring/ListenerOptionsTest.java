@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.BlockedEvent;
@@ -127,10 +128,7 @@ class ListenerOptionsTest {
     DurableTopic<Change> batches = bus.topic("batches", Codec.json(Change.class)).durable();
     for (Change change :
         List.of(new Placed("a"), new Placed("b"), new Cancelled("c"), new Placed("bad"))) {
-      batches
-          .publish(change, Meta.key("k").header("trace", change.toString()))
-          .toCompletableFuture()
-          .join();
+      Wait.value(batches.publish(change, Meta.key("k").header("trace", change.toString())));
     }
     var registry = ObservationRegistry.create();
     registry
@@ -193,7 +191,7 @@ class ListenerOptionsTest {
   void otherSubtypesAreAcknowledgedAndSettlementsAreObserved() {
     DurableTopic<Change> topic = kaiku.durableTopic("settled", Change.class);
     for (Change change : List.of(new Cancelled("a"), new Placed("b"), new Placed("c"))) {
-      topic.publish(change).toCompletableFuture().join();
+      Wait.value(topic.publish(change));
     }
     AcknowledgeableMessage<Placed> first = listeners.unsettled.takeAcknowledgeable();
     network.awaitSubscription(topic, "test", status -> status.lag() == 2);
@@ -223,7 +221,7 @@ class ListenerOptionsTest {
   void anAsyncListenerHoldsOnlyAsManyMessagesAsItsConcurrency() {
     DurableTopic<String> topic = kaiku.durableTopic("async", String.class);
     for (String key : List.of("a", "b", "c", "d")) {
-      topic.publish(key, Meta.key(key)).toCompletableFuture().join();
+      Wait.value(topic.publish(key, Meta.key(key)));
     }
 
     listeners.async.takeAcknowledgeable().acknowledge();
@@ -248,7 +246,7 @@ class ListenerOptionsTest {
   @Test
   void aStalledSubscriptionIsADetailOfTheHealthUntilItsEventIsSkipped() {
     DurableTopic<String> topic = kaiku.durableTopic("stalled", String.class);
-    topic.publish("tea", Meta.key("a secret key")).toCompletableFuture().join();
+    Wait.value(topic.publish("tea", Meta.key("a secret key")));
     BlockedEvent blocked =
         network
             .awaitSubscription(topic, "test", LogStatus.Subscription::stalled)
@@ -275,7 +273,7 @@ class ListenerOptionsTest {
         .doesNotContain("secret");
     assertThat(meters.get("kaiku.listeners.stalled").gauge().value()).isOne();
 
-    topic.skip("test", blocked.id()).toCompletableFuture().join();
+    Wait.value(topic.skip("test", blocked.id()));
     network.awaitCaughtUp(topic, "test");
     assertThat(cache.get()).containsOnlyKeys("stalled/test");
     network.awaitSubscription(
@@ -294,7 +292,7 @@ class ListenerOptionsTest {
     network.stop("stopped");
     DurableConsumer running =
         kaiku.durableTopic("stalled", String.class).consumer("other").start(message -> {});
-    running.ready().toCompletableFuture().join();
+    Wait.value(running.ready());
     var consumers = new DurableConsumers();
     consumers.start(unreadable, "other", () -> running);
     var cache = new StalledSubscriptions(consumers, () -> 0);
@@ -311,7 +309,7 @@ class ListenerOptionsTest {
 
   @Test
   void aLiveBatchCanHaveListsAsItsPayloads() {
-    kaiku.publish("lists", List.of("tea", "milk")).toCompletableFuture().join();
+    Wait.value(kaiku.publish("lists", List.of("tea", "milk")));
 
     assertThat(listeners.lists.take().value()).containsExactly("tea", "milk");
   }
@@ -319,7 +317,7 @@ class ListenerOptionsTest {
   @Test
   void aLiveListenerIsInterruptedAndRetriedInTheOrderOfItsKey() {
     for (String order : List.of("tea", "milk")) {
-      kaiku.publish("live", order, Meta.key("k")).toCompletableFuture().join();
+      Wait.value(kaiku.publish("live", order, Meta.key("k")));
     }
 
     assertThat(listeners.live.takeValues(4)).containsExactly("tea", "tea", "milk", "milk");
@@ -336,7 +334,7 @@ class ListenerOptionsTest {
   void aClosingContextHandsOverItsUnacknowledgedMessages() {
     network.keep("handover");
     DurableTopic<String> topic = kaiku.durableTopic("handover", String.class);
-    topic.publish("tea", Meta.key("k")).toCompletableFuture().join();
+    Wait.value(topic.publish("tea", Meta.key("k")));
     Sources.application()
         .withBean(EventBus.class, () -> network.bus("replica"))
         .withBean(Asynchronous.class)

@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
@@ -61,7 +62,7 @@ class ShutdownTest {
   record Farewell(KaikuTemplate kaiku) implements DisposableBean {
     @Override
     public void destroy() {
-      kaiku.publishDurably("orders", "destroyed").toCompletableFuture().join();
+      Wait.value(kaiku.publishDurably("orders", "destroyed"));
     }
   }
 
@@ -82,7 +83,7 @@ class ShutdownTest {
               called.complete(null);
               failure.complete(catchThrowable(new CountDownLatch(1)::await));
             });
-    orders.publish("tea").thenCompose(stored -> called).toCompletableFuture().join();
+    Wait.value(orders.publish("tea").thenCompose(stored -> called));
 
     Sources.application()
         .withBean(EventBus.class, () -> shop)
@@ -121,15 +122,11 @@ class ShutdownTest {
                               worker.runDuringShutdown(
                                   () -> {
                                     assertThat(listener.ended()).isDone();
-                                    kaiku
-                                        .publishDurably("orders", "late")
-                                        .toCompletableFuture()
-                                        .join();
-                                    kaiku
-                                        .request("echo", "late", String.class)
-                                        .thenCompose(echo -> kaiku.publish("news", echo))
-                                        .toCompletableFuture()
-                                        .join();
+                                    Wait.value(kaiku.publishDurably("orders", "late"));
+                                    Wait.value(
+                                        kaiku
+                                            .request("echo", "late", String.class)
+                                            .thenCompose(echo -> kaiku.publish("news", echo)));
                                   }))
                       .toList();
 

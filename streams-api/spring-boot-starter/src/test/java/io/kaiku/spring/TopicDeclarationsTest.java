@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
@@ -60,20 +61,10 @@ class TopicDeclarationsTest {
         .withBean(Billing.class)
         .run(
             context -> {
-              assertThat(
-                      context
-                          .getBean(EventBus.class)
-                          .catalogue()
-                          .list()
-                          .toCompletableFuture()
-                          .join())
+              assertThat(Wait.value(context.getBean(EventBus.class).catalogue().list()))
                   .map(topic -> topic.name() + " " + topic.maxAge().toDays())
                   .containsExactly("audit 7", "orders 30", "refunds 7");
-              context
-                  .getBean(KaikuTemplate.class)
-                  .publishDurably("orders", "tea")
-                  .toCompletableFuture()
-                  .join();
+              Wait.value(context.getBean(KaikuTemplate.class).publishDurably("orders", "tea"));
               assertThat(context.getBean(Billing.class).billed.take().offset()).isOne();
             });
   }
@@ -89,17 +80,15 @@ class TopicDeclarationsTest {
             context -> {
               var catalogue = context.getBean(EventBus.class).catalogue();
               TopicDefinition changed =
-                  catalogue
-                      .change(
+                  Wait.value(
+                      catalogue.change(
                           "orders",
-                          topic -> topic.withMaxAge(Duration.ofDays(90)).withMaxBytes(1 << 30))
-                      .toCompletableFuture()
-                      .join();
+                          topic -> topic.withMaxAge(Duration.ofDays(90)).withMaxBytes(1 << 30)));
 
               context.getBean(TopicDeclarations.class).stop();
               context.getBean(TopicDeclarations.class).start();
 
-              assertThat(catalogue.find("orders").toCompletableFuture().join()).contains(changed);
+              assertThat(Wait.value(catalogue.find("orders"))).contains(changed);
             });
   }
 
@@ -126,10 +115,10 @@ class TopicDeclarationsTest {
         .run(
             context -> {
               var orders = context.getBean(EventBus.class).topic("orders", Codec.utf8()).durable();
-              orders.publish("tea").toCompletableFuture().join();
+              Wait.value(orders.publish("tea"));
 
               assertThat(context.getBean(Index.class).indexed.take().site()).isEqualTo("eu");
-              assertThat(orders.status().toCompletableFuture().join().subscriptions())
+              assertThat(Wait.value(orders.status()).subscriptions())
                   .singleElement()
                   .satisfies(index -> assertThat(index.origins()).contains(Origins.allSites()));
             });
@@ -164,7 +153,7 @@ class TopicDeclarationsTest {
         .run(
             context -> {
               var prices = context.getBean(EventBus.class).topic("prices", Codec.bytes()).durable();
-              prices.publishTombstone(Meta.key("tea")).toCompletableFuture().join();
+              Wait.value(prices.publishTombstone(Meta.key("tea")));
 
               assertThat(context.getBean(Prices.class).changes.take().isTombstone()).isTrue();
             });
@@ -223,7 +212,7 @@ class TopicDeclarationsTest {
                 EventBus keeper = network.bus(network.keepOrdered());
                 DurableTopic<String> orders = keeper.topic("orders", Codec.utf8()).durable();
                 network.awaitCaughtUp(orders, "billing");
-                orders.publish("tea").toCompletableFuture().join();
+                Wait.value(orders.publish("tea"));
 
                 assertThat(context.getBean(Billing.class).billed.take().value()).isEqualTo("tea");
               });

@@ -58,7 +58,7 @@ class RollingRestartTest {
         ChildProcess leaving = start(caller, "old");
         ChildProcess staying = start(caller, "new")) {
       var prices = caller.requests("prices", Codec.utf8(), Codec.utf8());
-      prices.ready(2, TIMEOUT.multipliedBy(2)).toCompletableFuture().join();
+      Wait.value(prices.ready(2, TIMEOUT.multipliedBy(2)));
       Set<String> results = ConcurrentHashMap.newKeySet();
       var end = KillSwitches.shared("end");
       var calls =

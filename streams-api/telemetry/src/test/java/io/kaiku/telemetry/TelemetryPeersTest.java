@@ -61,11 +61,12 @@ class TelemetryPeersTest {
     var unused =
         leader.accept(
             substream ->
-                leader
-                    .open(substream.peer(), "/ipfs/id/1.0.0")
-                    .handle((opened, failure) -> uploads.add(new Upload(substream.peer(), failure)))
-                    .toCompletableFuture()
-                    .join(),
+                Wait.value(
+                    leader
+                        .open(substream.peer(), "/ipfs/id/1.0.0")
+                        .handle(
+                            (opened, failure) ->
+                                uploads.add(new Upload(substream.peer(), failure)))),
             TelemetryCodec.UPLOAD_PROTOCOL);
     Peer reporter = start(Peer.builder().listen());
     TelemetryTask task = task("nat-type", addressOf(leader), "127.0.0.1:1").build();

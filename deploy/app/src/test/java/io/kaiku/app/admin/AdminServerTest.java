@@ -92,13 +92,12 @@ class AdminServerTest {
                 .seeds(neighbour.addresses().getFirst().toString()));
     var kept = EventBus.of(live.peer()).topic("kept", Codec.utf8()).durable();
     Meta identified = Meta.key("1").eventId("1");
-    kept.createSubscription("audit", Start.beginning())
-        .thenCompose(done -> kept.publish("1", identified))
-        .thenCompose(stored -> kept.publish("1", identified))
-        .toCompletableFuture()
-        .join();
+    Wait.value(
+        kept.createSubscription("audit", Start.beginning())
+            .thenCompose(done -> kept.publish("1", identified))
+            .thenCompose(stored -> kept.publish("1", identified)));
     neighbour.topic(TOPIC).ready(0, Duration.ofSeconds(1));
-    live.peer().topic(TOPIC).ready(1, Duration.ofSeconds(20)).toCompletableFuture().join();
+    Wait.value(live.peer().topic(TOPIC).ready(1, Duration.ofSeconds(20)));
     routes =
         new AdminApi(
                 live,
@@ -371,7 +370,7 @@ class AdminServerTest {
               + "Authorization: Bearer "
               + TOKEN
               + "\r\n\r\n");
-      topic.ready().toCompletableFuture().join();
+      Wait.value(topic.ready());
       var meta = Meta.key("42").subject("eu.placed").header("note", "a\n\ndata: b");
       var unused = topic.publish("one\ntwo", meta);
       unused = topic.publish("filtered", Meta.none().subject("us.placed"));
@@ -387,7 +386,7 @@ class AdminServerTest {
     }
     // The node notices the disconnection when a write fails.
     while (live.peer().topic("streamed").peers().joined()) {
-      topic.publish("more", Meta.none().subject("us.paid")).toCompletableFuture().join();
+      Wait.value(topic.publish("more", Meta.none().subject("us.paid")));
     }
   }
 

@@ -602,12 +602,7 @@ class DurableApiTest {
           .satisfies(refused -> assertFails(refused.join(), 503, "too many events are waiting"));
 
       try (var second = new KeeperNode(homes.getLast(), keepers, () -> "")) {
-        second
-            .bus
-            .peer()
-            .connect(first.bus.peer().addresses().getFirst())
-            .toCompletableFuture()
-            .join();
+        Wait.value(second.bus.peer().connect(first.bus.peer().addresses().getFirst()));
         assertThat(responses)
             .filteredOn(response -> response.join().statusCode() == 200)
             .hasSize(33);

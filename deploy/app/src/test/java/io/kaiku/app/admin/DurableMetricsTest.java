@@ -31,12 +31,9 @@ class DurableMetricsTest {
         var node = new KeeperNode(directory, settings, telemetry::scrape)) {
       var topic = node.bus.topic("a\"b", Codec.utf8()).durable();
       for (int i = 0; i < 40; i++) {
-        topic
-            .createSubscription("s" + i / 10 + i % 10, Start.beginning())
-            .toCompletableFuture()
-            .join();
+        Wait.value(topic.createSubscription("s" + i / 10 + i % 10, Start.beginning()));
       }
-      List.of("1", "2", "3").forEach(event -> topic.publish(event).toCompletableFuture().join());
+      List.of("1", "2", "3").forEach(event -> Wait.value(topic.publish(event)));
       node.call("POST", "/api/durable/small/events", "1");
       topic
           .consumer("s01")
@@ -70,7 +67,7 @@ class DurableMetricsTest {
           .singleElement()
           .matches(syncs -> syncs >= 5);
 
-      topic.deleteSubscription("s00").toCompletableFuture().join();
+      Wait.value(topic.deleteSubscription("s00"));
       await(telemetry, 0, "kaiku_subscription_lag", FIRST);
       await(telemetry, 0, "kaiku_subscription_oldest_age_seconds", FIRST);
       assertThat(

@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpServer;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
@@ -43,7 +44,7 @@ class OtelEnvironmentTest {
             .listen(CommandPeer.LOOPBACK)
             .seeds(subscriber.addresses().getFirst().toString())
             .startBlocking();
-    publisher.topic("orders").ready(1, TIMEOUT).toCompletableFuture().join();
+    Wait.value(publisher.topic("orders").ready(1, TIMEOUT));
   }
 
   @AfterAll
@@ -168,6 +169,6 @@ class OtelEnvironmentTest {
   }
 
   private static void publish() {
-    publisher.topic("orders").publishTraced(Bytes.utf8("event")).toCompletableFuture().join();
+    Wait.value(publisher.topic("orders").publishTraced(Bytes.utf8("event")));
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.streams.Peer;
@@ -50,7 +51,7 @@ class ReadinessCheckTest {
       nanos.addAndGet(ReadinessCheck.REJOIN_TIMEOUT.toNanos());
       assertThat(reason(readiness).orElseThrow()).contains(named);
 
-      peer.connect(other.addresses().getFirst()).toCompletableFuture().join();
+      Wait.value(peer.connect(other.addresses().getFirst()));
       assertThat(reason(readiness)).isEmpty();
     }
   }
@@ -69,8 +70,8 @@ class ReadinessCheckTest {
   void aRestartedNodeWaitsForItsStoredPeersForALimitedTime(@TempDir Path directory) {
     try (var other = peer().startBlocking();
         var peer = peer().dataFolder(directory).startBlocking()) {
-      peer.connect(other.addresses().getFirst()).toCompletableFuture().join();
-      peer.identify(other.id()).toCompletableFuture().join();
+      Wait.value(peer.connect(other.addresses().getFirst()));
+      Wait.value(peer.identify(other.id()));
     }
 
     try (var peer = peer().dataFolder(directory).startBlocking()) {
@@ -87,6 +88,6 @@ class ReadinessCheckTest {
   }
 
   private static Optional<String> reason(ReadinessCheck readiness) {
-    return readiness.check().toCompletableFuture().join();
+    return Wait.value(readiness.check());
   }
 }

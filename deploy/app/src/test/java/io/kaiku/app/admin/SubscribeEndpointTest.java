@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import java.net.URI;
@@ -29,12 +30,7 @@ class SubscribeEndpointTest {
           HttpRequest.newBuilder(URI.create(server.url()).resolve("/api/topics/orders/events"))
               .build();
       try (var lines = HttpClient.newHttpClient().send(request, BodyHandlers.ofLines()).body()) {
-        isolated
-            .peer()
-            .topic("orders")
-            .ready(0, Duration.ofSeconds(60))
-            .toCompletableFuture()
-            .join();
+        Wait.value(isolated.peer().topic("orders").ready(0, Duration.ofSeconds(60)));
         publishBeyondTheCache(publisher, witness);
 
         connect(isolated, publisher);
@@ -58,14 +54,14 @@ class SubscribeEndpointTest {
     witness.topic("orders", Codec.utf8()).subscribe(event -> {});
     connect(witness, publisher);
     var orders = publisher.topic("orders", Codec.utf8());
-    orders.ready().toCompletableFuture().join();
+    Wait.value(orders.ready());
     for (int i = 0; i < EVENTS; i++) {
-      orders.publish("x".repeat(10_000)).toCompletableFuture().join();
+      Wait.value(orders.publish("x".repeat(10_000)));
     }
   }
 
   private static void connect(EventBus from, EventBus to) {
-    from.peer().connect(to.peer().addresses().getFirst()).toCompletableFuture().join();
+    Wait.value(from.peer().connect(to.peer().addresses().getFirst()));
   }
 
   private static JsonNode data(String line) {

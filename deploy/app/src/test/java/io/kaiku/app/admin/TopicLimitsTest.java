@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
@@ -25,21 +26,15 @@ class TopicLimitsTest {
   void aLimitFailsTheStatusButNoProbe(@TempDir Path directory) throws IOException {
     try (var node = new KeeperNode(directory, SETTINGS, () -> "")) {
       var orders = node.bus.topic("orders", Codec.utf8()).durable();
-      List.of("1", "2", "3", "4")
-          .forEach(event -> orders.publish(event).toCompletableFuture().join());
+      List.of("1", "2", "3", "4").forEach(event -> Wait.value(orders.publish(event)));
       var keeper = node.call("GET", "/api/durable/orders", "").at("/keepers/0");
       assertThat(keeper.path("problem").isNull()).isTrue();
       assertThat(keeper.at("/warnings/0").asText()).contains("4 of 5 events of one publisher");
 
       var letter = new CompletableFuture<Boolean>();
-      orders
-          .deadLetters()
-          .consumer("audit")
-          .start(message -> letter.complete(true))
-          .ready()
-          .toCompletableFuture()
-          .join();
-      orders.createSubscription("billing", Start.beginning()).toCompletableFuture().join();
+      Wait.value(
+          orders.deadLetters().consumer("audit").start(message -> letter.complete(true)).ready());
+      Wait.value(orders.createSubscription("billing", Start.beginning()));
       orders
           .consumer("billing")
           .retry(1, Duration.ZERO)
@@ -55,7 +50,7 @@ class TopicLimitsTest {
       assertThat(command.exitCode()).isEqualTo(ExitCode.FAILED);
       assertThat(String.join("\n", command.lines())).contains("(80 %)", "quota of dead letters");
 
-      orders.publish("5").toCompletableFuture().join();
+      Wait.value(orders.publish("5"));
       var status = node.call("GET", "/api/durable/orders", "");
       assertThat(status.at("/keepers/0/problem").asText()).contains("quota of events");
       assertThat(status.at("/deadLetterProblems/0").asText()).contains("quota of dead letters");

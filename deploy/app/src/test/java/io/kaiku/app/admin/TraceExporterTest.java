@@ -8,6 +8,7 @@ import com.google.protobuf.UnknownFieldSet;
 import com.sun.net.httpserver.HttpServer;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
@@ -53,12 +54,8 @@ class TraceExporterTest {
               new TraceExporter(publisher, Map.of(), config),
               new TraceExporter(subscriber, Map.of(), config));
       subscriber.topic("orders").join();
-      publisher
-          .topic("orders")
-          .ready(1, Duration.ofSeconds(TIMEOUT_S))
-          .toCompletableFuture()
-          .join();
-      publisher.topic("orders").publish(Bytes.utf8("first")).toCompletableFuture().join();
+      Wait.value(publisher.topic("orders").ready(1, Duration.ofSeconds(TIMEOUT_S)));
+      Wait.value(publisher.topic("orders").publish(Bytes.utf8("first")));
 
       var one = next();
       var other = next();

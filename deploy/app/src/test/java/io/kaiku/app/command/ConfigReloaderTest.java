@@ -9,6 +9,7 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.Kaiku;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -77,7 +78,7 @@ class ConfigReloaderTest {
 
         assertThatThrownBy(reloader::get).message().containsAnyOf("HOCON", "deny-peers");
         assertThat(reloader.hasSeeds()).isFalse();
-        assertThatThrownBy(() -> peer.connect(address).toCompletableFuture().join())
+        assertThatThrownBy(() -> Wait.value(peer.connect(address)))
             .hasMessageContaining("members-file");
       }
     }

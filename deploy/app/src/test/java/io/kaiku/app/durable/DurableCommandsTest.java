@@ -227,8 +227,8 @@ class DurableCommandsTest {
                   message -> {
                     throw new IllegalStateException("declined\n\033[2J");
                   });
-      orders.publish(1, Meta.key("k").subject("eu.placed")).toCompletableFuture().join();
-      orders.publish(2, Meta.key("k")).toCompletableFuture().join();
+      Wait.value(orders.publish(1, Meta.key("k").subject("eu.placed")));
+      Wait.value(orders.publish(2, Meta.key("k")));
       letters.await();
     }
 

@@ -2,6 +2,7 @@ package io.kaiku.app.perf;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -16,8 +17,8 @@ class PerfProtocolTest {
     try (Peer server = PerfPeers.listening();
         Peer client = PerfPeers.listening()) {
       PerfProtocol.serve(server, served::add);
-      var remote = client.connect(PerfPeers.address(server)).toCompletableFuture().join();
-      var substream = client.open(remote, PerfProtocol.PROTOCOL).toCompletableFuture().join();
+      var remote = Wait.value(client.connect(PerfPeers.address(server)));
+      var substream = Wait.value(client.open(remote, PerfProtocol.PROTOCOL));
       assertThat(PerfProtocol.run(substream, SIZE, 3 * SIZE)).isPositive();
       assertThat(served.poll(30, TimeUnit.SECONDS)).isEqualTo(SIZE);
     }

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Level;
 import io.kaiku.app.trust.CaDirectory;
 import io.kaiku.harness.CapturedLog;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Policy;
@@ -331,10 +332,9 @@ class CertificateLifecycleTest {
       assertThat(calls).contains("close");
     }
     assertThat(
-            authenticator
-                .authenticate(failingWith(new SubstreamResetException(limited), new ArrayList<>()))
-                .toCompletableFuture()
-                .join()
+            Wait.value(
+                    authenticator.authenticate(
+                        failingWith(new SubstreamResetException(limited), new ArrayList<>())))
                 .orElseThrow())
         .contains("RATE_LIMITED")
         .doesNotContain("certificate");

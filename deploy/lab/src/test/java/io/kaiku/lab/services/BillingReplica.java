@@ -1,5 +1,6 @@
 package io.kaiku.lab.services;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.Request;
@@ -32,6 +33,6 @@ final class BillingReplica {
               String line = arguments[0] + " " + message.value() + " " + message.key() + "\n";
               log.write(line.getBytes(StandardCharsets.UTF_8));
             });
-    bus.peer().stopped().toCompletableFuture().join();
+    Wait.value(bus.peer().stopped());
   }
 }

@@ -62,8 +62,8 @@ class ReplicaRestartTest {
     for (int i = 0; i < 3; i++) {
       start();
     }
-    orders.ready(3, Duration.ofMinutes(1)).toCompletableFuture().join();
-    prices.ready(3, Duration.ofMinutes(1)).toCompletableFuture().join();
+    Wait.value(orders.ready(3, Duration.ofMinutes(1)));
+    Wait.value(prices.ready(3, Duration.ofMinutes(1)));
     var unused = load.scheduleAtFixedRate(this::sendLoad, 0, 5, TimeUnit.MILLISECONDS);
     await("all replicas have a share", () -> working.size() == 3);
   }
