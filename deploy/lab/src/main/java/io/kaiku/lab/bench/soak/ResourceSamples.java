@@ -17,6 +17,14 @@ public final class ResourceSamples {
    */
   private static final int BYTES_PER_VISITOR = 1 << 10;
 
+  /**
+   * The two verifiers of a process cache the keys of 256 authors each, which takes most of an hour
+   * to fill.
+   */
+  private static final int CACHED_KEYS = 512;
+
+  private static final int BYTES_PER_KEY = 1_536;
+
   private final Map<String, Map<Resource, List<Double>>> series = new LinkedHashMap<>();
   private final List<Double> loads = new ArrayList<>();
   private final Map<String, Long> idleHeaps = new HashMap<>();
@@ -127,12 +135,14 @@ public final class ResourceSamples {
     if (!areJudged() || !resource.isJudged()) {
       return "";
     }
+    double visitorBytes =
+        (double) visitors * BYTES_PER_VISITOR
+            + (double) Math.min(visitors, CACHED_KEYS) * BYTES_PER_KEY;
     boolean grows =
         resource == Resource.HEAP
             ? trend
                 .above(idleHeaps.getOrDefault(process, 0L))
-                .grows(
-                    resource.tolerance + (double) visitors * BYTES_PER_VISITOR / 3, Trend.of(loads))
+                .grows(resource.tolerance + visitorBytes / 3, Trend.of(loads))
             : trend.grows(resource.tolerance);
     return grows ? "grows" : "flat";
   }

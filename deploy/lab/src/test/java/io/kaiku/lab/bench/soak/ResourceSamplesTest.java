@@ -89,7 +89,7 @@ class ResourceSamplesTest {
     visitors = 100;
 
     assertThat(heap(round -> 30 * MIB + round * 100L * 1_024).leaks()).isEmpty();
-    assertThat(heap(round -> 30 * MIB + round * 100L * 1_200).leaks()).hasSize(1);
+    assertThat(heap(round -> 30 * MIB + round * 100L * 1_250).leaks()).hasSize(1);
   }
 
   @Test
