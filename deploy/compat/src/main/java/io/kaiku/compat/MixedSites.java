@@ -28,8 +28,9 @@ final class MixedSites {
       }
       List<String> causes =
           client.execute(release.hasGroups() ? "try read" : "try publish 0 1", "refused");
-      // These releases know no other cause of a refusal.
-      return causes.stream().anyMatch(cause -> cause.contains("access list"))
+      // Release 1.1 knows no other cause of a refusal, and 1.0 finds no topic of a catalogue.
+      String expected = release.hasGroups() ? "access list" : "known to keep the topic";
+      return causes.stream().anyMatch(cause -> cause.contains(expected))
           ? List.of()
           : List.of("the client was not refused: " + causes);
     }
