@@ -12,12 +12,14 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Notes;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.uplink.actor.Destinations;
@@ -121,11 +123,13 @@ public final class DirectoryDestinations implements Destinations {
 
   /** Returns null if the topic is not durable. */
   private @Nullable Route durableRouteOf(Running local, String topic) {
+    // The stored keepers are read before the directory has started, and with it its authorizer.
+    Authorizer authorizer = Authorizers.of(local.peer.swarm());
     Claim claim = DurableModule.keeperOf(topic);
     List<ServiceOffer> offers = directory.index().possibleProvidersOf(claim);
     if (!offers.isEmpty()) {
       PeerId keeper = offers.getFirst().peer();
-      keepers.onAnnounced(claim.protocol(), keeper, directory.authorizer().serviceOf(keeper));
+      keepers.onAnnounced(claim.protocol(), keeper, authorizer.serviceOf(keeper));
     }
     if (!offers.isEmpty()
         || durable.keeps(topic)
@@ -137,7 +141,7 @@ public final class DirectoryDestinations implements Destinations {
               : obstacleTo(local, topic);
       return obstacle == null ? Way.STORED : new Declined("the topic is durable, but " + obstacle);
     }
-    PeerId former = keepers.onMissing(claim, directory.authorizer(), System.currentTimeMillis());
+    PeerId former = keepers.onMissing(claim, authorizer, System.currentTimeMillis());
     if (former == null && !configured.contains(topic)) {
       return null;
     }
