@@ -27,11 +27,12 @@ import java.util.function.Supplier;
  * those behind it, so a peer that is connected in another way is dialed once more. Thread-safe.
  */
 public final class DatagramPaths {
-  private static final long MIN_DIAL_MS = 1_000;
+  private static final long MIN_WAIT_MS = 1_000;
   private static final int DIAL_ROUND_TRIPS = 4;
   private static final long RETRY_MS = 60_000;
 
   private final PeerHandle handle;
+  private final long minWaitMs;
 
   /**
    * The dials that are running or have recently failed, so that a blocked path delays only the
@@ -41,7 +42,12 @@ public final class DatagramPaths {
 
   /** Creates the instance of a peer. */
   public DatagramPaths(PeerHandle handle) {
+    this(handle, MIN_WAIT_MS);
+  }
+
+  DatagramPaths(PeerHandle handle, long minWaitMs) {
     this.handle = handle;
+    this.minWaitMs = minWaitMs;
   }
 
   /** Returns the best of some connections to one peer, which are in order of preference. */
@@ -106,7 +112,11 @@ public final class DatagramPaths {
             .get()
             .thenCompose(done -> handle.peerstore().ask((store, nowMs) -> store.info(peer, nowMs)))
             .thenCompose(
-                info -> dial(existing, info.map(DatagramPaths::addressesOf).orElse(List.of())))
+                info ->
+                    dial(
+                        existing,
+                        info.map(DatagramPaths::addressesOf).orElse(List.of()),
+                        () -> own.complete(false)))
             .whenComplete(
                 (connection, failure) -> {
                   if (failure == null) {
@@ -133,8 +143,11 @@ public final class DatagramPaths {
   /**
    * Dials only the host that is connected already, so the peer learns nothing new and cannot direct
    * the dial elsewhere.
+   *
+   * @param onSlow runs when flows should wait no longer; the dial goes on, for later flows
    */
-  private CompletionStage<Connection> dial(Connection existing, List<Multiaddr> announced) {
+  private CompletionStage<Connection> dial(
+      Connection existing, List<Multiaddr> announced, Runnable onSlow) {
     Optional<InetAddress> host = existing.remoteAddress().ip();
     Optional<Multiaddr> address =
         announced.stream()
@@ -152,8 +165,8 @@ public final class DatagramPaths {
     PendingDial pending =
         handle.swarm().dial(Dial.to(address.get()).expecting(existing.remotePeer()));
     long timeoutMs =
-        MIN_DIAL_MS + DIAL_ROUND_TRIPS * Math.max(0, existing.stats().rttNanos()) / 1_000_000;
-    var deadline = handle.tools().alarms().in(timeoutMs, pending::cancel);
+        minWaitMs + DIAL_ROUND_TRIPS * Math.max(0, existing.stats().rttNanos()) / 1_000_000;
+    var deadline = handle.tools().alarms().in(timeoutMs, onSlow);
     return pending.connection().whenComplete((connection, failure) -> deadline.close());
   }
 }

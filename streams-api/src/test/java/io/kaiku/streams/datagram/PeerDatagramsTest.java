@@ -8,7 +8,11 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.PeerState;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -203,12 +207,7 @@ class PeerDatagramsTest {
     try (Peer alice = dialer.system(system).listen().startBlocking();
         Peer bob = listener.system(system).listen(TCP, QUIC).startBlocking()) {
       bob.acceptDatagrams(flow -> flow.source().runWith(flow.sink(), system), "/echo");
-      int port =
-          bob.addresses().stream()
-              .flatMapToInt(address -> address.port(Protocol.TCP).stream())
-              .findFirst()
-              .orElseThrow();
-      Wait.value(alice.connect("127.0.0.1:" + port));
+      connectOverTcp(alice, bob);
       PeerDatagrams flow = Wait.value(alice.openDatagrams(bob.id(), "/echo"));
       assertThat(
               Wait.value(Source.single(numbered(1)).via(flow.flow()).runWith(Sink.head(), system)))
@@ -217,9 +216,57 @@ class PeerDatagramsTest {
     }
   }
 
+  /** Opens the control substream of a flow to a peer that is identified already. */
+  private static boolean opensOnQuic(DatagramPaths paths, PeerId peer) {
+    Substream control = Wait.value(paths.open(peer, () -> CompletableFuture.completedStage(peer)));
+    control.reset(ErrorCode.NO_ERROR);
+    return control.connection().remoteAddress().has(Protocol.QUIC_V1);
+  }
+
+  private static void connectOverTcp(Peer dialer, Peer listener) {
+    int port =
+        listener.addresses().stream()
+            .flatMapToInt(address -> address.port(Protocol.TCP).stream())
+            .findFirst()
+            .orElseThrow();
+    Wait.value(dialer.connect("127.0.0.1:" + port));
+  }
+
   @Test
   void aFlowUsesQuicAfterADialOverTcp() {
-    assertThat(largestAfterTcp(Peer.builder(), Peer.builder())).isLessThan(1_500);
+    try (Peer alice = Peer.builder().system(system).listen().startBlocking();
+        Peer bob = Peer.builder().system(system).listen(TCP, QUIC).startBlocking()) {
+      bob.acceptDatagrams(flow -> {}, "/echo");
+      connectOverTcp(alice, bob);
+
+      // On a busy machine, the first flow stops waiting before the handshake has ended.
+      Wait.until(
+          "a flow uses QUIC",
+          () -> {
+            try (PeerDatagrams flow = Wait.value(alice.openDatagrams(bob.id(), "/echo"))) {
+              return flow.largest() < 1_500;
+            }
+          });
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void theFirstFlowUsesQuicIfItWaitsLongEnoughAndLaterOnesAnyway(boolean isPatient) {
+    try (Peer alice = Peer.builder().system(system).listen().startBlocking();
+        Peer bob = Peer.builder().system(system).listen(TCP, QUIC).startBlocking()) {
+      bob.acceptDatagrams(flow -> {}, "/echo");
+      connectOverTcp(alice, bob);
+      PeerHandle handle = PeerAccess.handleOf(alice);
+      Wait.until(
+          "bob is identified",
+          () -> handle.swarm().peer(bob.id()).filter(PeerState::identified).isPresent());
+      var paths = new DatagramPaths(handle, isPatient ? Wait.TIMEOUT.toMillis() : 0);
+
+      assertThat(opensOnQuic(paths, bob.id()) || !isPatient).isTrue();
+      Wait.until("QUIC is connected", () -> handle.swarm().connections(bob.id()).size() == 2);
+      assertThat(opensOnQuic(paths, bob.id())).isTrue();
+    }
   }
 
   @Test
