@@ -136,7 +136,9 @@ public final class PeerExchangeModule
             "the network is split: this peer cannot connect to running peers in data centre {}, so"
                 + " live events, calls and queue groups may not cross between {} and {}. Run"
                 + " `kaiku node --border` in each data centre and let the border nodes reach each"
-                + " other, or open the firewall between all peers. One of the failed dials: {}",
+                + " other, or open the firewall between all peers. A peer with a proxy or with"
+                + " kaiku.border.use = off needs border nodes that announce an address. One of the"
+                + " failed dials: {}",
             dataCentre,
             settings.dataCentre(),
             dataCentre,
