@@ -224,7 +224,11 @@ final class SiteWorld {
   void cut(String one, String other) {
     cuts.add(TopicSite.sorted(List.of(one, other)));
     for (SimProcess<?, ?, ?> process : world.processes) {
-      process.mutedTo = peer -> isCut(process.dataCentre, world.processOf(peer).dataCentre);
+      // A mutated message can name a peer that does not exist.
+      process.mutedTo =
+          peer ->
+              world.processes.stream()
+                  .anyMatch(to -> to.id.equals(peer) && isCut(process.dataCentre, to.dataCentre));
     }
   }
 
