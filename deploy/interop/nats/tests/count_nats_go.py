@@ -15,10 +15,13 @@ from pathlib import Path
 
 STORES = {"kv_test.go", "object_test.go"}
 REFUSAL = re.compile(r"the Kaiku gateway does not support|of a consumer cannot change")
+# It runs alone, because it panics if it fails, which would hide the results of the other subtests.
+ALONE = "TestPullConsumerConsume/with_server_restart"
 
 
 def tests_in(root):
     """Yields the tests that use one ordinary server, with their directories."""
+    yield root / "jetstream/test", ALONE
     for file in [root / "test/js_test.go", *sorted((root / "jetstream/test").glob("*_test.go"))]:
         for body in re.split(r"^func ", file.read_text(), flags=re.MULTILINE):
             name = body.split("(")[0]
@@ -29,7 +32,9 @@ def tests_in(root):
 def run(test, url=""):
     """Returns the tests and subtests without children that have passed, and the output of each."""
     directory, name = test
-    command = ["./tests", "-test.v", "-test.timeout=120s", f"-test.run=^{name}$"]
+    command = ["./tests", "-test.v", "-test.timeout=120s", f"-test.run=^{name.replace('/', '$/^')}$"]
+    if ALONE.startswith(name + "/"):
+        command.append(f"-test.skip={ALONE}")
     # The servers of all tests would otherwise share one store.
     with tempfile.TemporaryDirectory() as store:
         environment = os.environ | {"KAIKU_URL": url, "TMPDIR": store}
