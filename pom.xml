@@ -43,7 +43,7 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
     <!-- protoc: the same version as protobuf-java in actors/bom. -->
-    <protoc.version>4.37.1</protoc.version>
+    <protoc.version>4.36.2</protoc.version>
     <toolchains.version>3.2.0</toolchains.version>
     <!-- If Maven runs on the selected JDK, it compiles in its own process, in half the time. -->
     <use.maven.jdk>IfSame</use.maven.jdk>
