@@ -41,10 +41,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -52,6 +52,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * A peer that violates the protocols over a real TCP socket affects only its own connection or
  * substream.
  */
+@ExtendWith(LeakRecorder.Check.class)
 class HostilePeerTest {
   private static final Multiaddr ANY = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final Bytes HELLO = line("/multistream/1.0.0");
@@ -59,11 +60,6 @@ class HostilePeerTest {
   private final Queue<String> incidents = new ConcurrentLinkedQueue<>();
   private NettyTransports netty;
   private TransportHost host;
-
-  @AfterAll
-  static void noBufferLeaked() {
-    assertThat(LeakRecorder.leaks()).isEmpty();
-  }
 
   @BeforeEach
   void start() {

@@ -25,10 +25,12 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A peer without the pre-shared key receives a 24-byte nonce from a member, and nothing else. */
+@ExtendWith(LeakRecorder.Check.class)
 class PrivateNetworkTest {
   private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final NetworkKey OLD = NetworkKey.generate(new SplittableRandom(1));
@@ -46,7 +48,6 @@ class PrivateNetworkTest {
   @AfterEach
   void stop() {
     Wait.value(netty.close());
-    assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @Test

@@ -21,8 +21,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** QUIC datagrams over a path that loses and reorders packets. */
+@ExtendWith(LeakRecorder.Check.class)
 class QuicDatagramTest {
   /** The minimum IPv6 MTU (RFC 8200, 5), minus the IPv4 and UDP headers. */
   private static final int SMALL_MTU = 1_280 - 28;
@@ -40,7 +42,6 @@ class QuicDatagramTest {
     listener.close();
     proxy.close();
     Wait.value(netty.close());
-    assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @Test

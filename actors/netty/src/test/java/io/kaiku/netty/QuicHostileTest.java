@@ -33,10 +33,12 @@ import java.util.Random;
 import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** QUIC under packet loss, address changes, spoofed packets and floods. */
+@ExtendWith(LeakRecorder.Check.class)
 class QuicHostileTest {
   private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1");
 
@@ -56,7 +58,6 @@ class QuicHostileTest {
     dialer.close();
     listener.close();
     Wait.value(netty.close());
-    assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   /** Netty's codec replies to the sender of the last packet, even if that packet is forged. */

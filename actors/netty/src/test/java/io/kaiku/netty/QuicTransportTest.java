@@ -10,33 +10,15 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
-import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
-import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.TransportFixture;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
 import java.util.function.Function;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-class QuicTransportTest implements TransportContract, SubstreamContract {
-  private static NettyTransports netty;
-
-  @BeforeAll
-  static void start() {
-    netty =
-        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
-  }
-
-  @AfterAll
-  static void stop() {
-    Wait.value(netty.close());
-    assertThat(LeakRecorder.leaks()).isEmpty();
-  }
+class QuicTransportTest extends TransportFixture implements TransportContract, SubstreamContract {
 
   @Override
   public Function<Identity, Transport> transports() {
@@ -46,11 +28,6 @@ class QuicTransportTest implements TransportContract, SubstreamContract {
   @Override
   public Transport transport(Identity identity, String network) {
     return netty.quic(identity, network);
-  }
-
-  @Override
-  public long bufferedBytes() {
-    return netty.bufferedBytes();
   }
 
   @Override

@@ -13,58 +13,49 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
-import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
 import io.kaiku.netty.config.NettyConfig.ThreadConfig;
-import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.DelayingTcpProxy;
 import io.kaiku.netty.testing.HashingSubscriber;
-import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.RawYamuxPeer;
+import io.kaiku.netty.testing.TransportFixture;
 import io.kaiku.netty.testing.TransportHost;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
 
 /** The behaviour of TCP on every I/O engine. */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-abstract class TcpContract implements TransportContract, SubstreamContract {
+abstract class TcpContract extends TransportFixture
+    implements TransportContract, SubstreamContract {
   private final IoEngine engine;
-  private NettyTransports netty;
 
   TcpContract(IoEngine engine) {
     this.engine = engine;
   }
 
-  @BeforeAll
-  void start() {
+  @Override
+  protected NettyConfig config(Path directory) {
     assumeTrue(
         engine.unavailabilityCause() == null,
         () -> engine + " is unavailable: " + engine.unavailabilityCause());
     NettyConfig config = NettyConfig.defaults();
-    netty =
-        NettyTransports.start(
-            new NettyConfig(
-                securities(),
-                config.preferTls(),
-                new ThreadConfig(List.of(engine), config.threads().count()),
-                config.sockets(),
-                config.timeouts(),
-                config.substreams(),
-                config.yamux(),
-                config.webSocket()),
-            DnsConfig.defaults(),
-            TransportObserver.NONE);
+    return new NettyConfig(
+        securities(),
+        config.preferTls(),
+        new ThreadConfig(List.of(engine), config.threads().count()),
+        config.sockets(),
+        config.timeouts(),
+        config.substreams(),
+        config.yamux(),
+        config.webSocket());
   }
 
   @Override
@@ -77,14 +68,6 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
     return NettyConfig.defaults().security();
   }
 
-  @AfterAll
-  void stop() {
-    if (netty != null) {
-      Wait.value(netty.close());
-      assertThat(LeakRecorder.leaks()).isEmpty();
-    }
-  }
-
   @Override
   public Function<Identity, Transport> transports() {
     return identity -> netty.tcp(identity, "", List::of);
@@ -93,11 +76,6 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
   @Override
   public Transport transport(Identity identity, String network) {
     return netty.tcp(identity, network, List::of);
-  }
-
-  @Override
-  public long bufferedBytes() {
-    return netty.bufferedBytes();
   }
 
   @Override

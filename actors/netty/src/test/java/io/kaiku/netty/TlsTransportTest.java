@@ -9,8 +9,10 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.netty.config.NettyConfig.Security;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.TransportHost;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the TCP contract between peers that prefer TLS. */
 class TlsTransportTest extends TcpContract {
@@ -24,9 +26,9 @@ class TlsTransportTest extends TcpContract {
   }
 
   @Test
-  void dialerFallsBackToTheNextSecurityProtocol() {
+  void dialerFallsBackToTheNextSecurityProtocol(@TempDir Path directory) throws Exception {
     var noiseOnly = new NioTransportTest();
-    noiseOnly.start();
+    noiseOnly.start(directory);
     try (TransportHost listener = noiseOnly.host(1);
         TransportHost dialer = host(2)) {
       Listener at = listener.listen(anyAddress());

@@ -40,9 +40,9 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -50,6 +50,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** WebSocket listeners: port sharing, certificates, and clients that are browsers or malformed. */
+@ExtendWith(LeakRecorder.Check.class)
 class WebSocketTest {
   private static final Multiaddr ANY_ADDRESS = Multiaddr.of("/ip4/127.0.0.1/tcp/0");
   private static final String REQUEST =
@@ -69,11 +70,6 @@ class WebSocketTest {
   private TransportHost host;
 
   @TempDir private Path directory;
-
-  @AfterAll
-  static void noBufferLeaked() {
-    assertThat(LeakRecorder.leaks()).isEmpty();
-  }
 
   @AfterEach
   void stop() {

@@ -58,6 +58,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -66,6 +67,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * work, and all permits and buffers must be released. {@code QuicHostileTest} covers the packets
  * below, which the same endpoint handles.
  */
+@ExtendWith(LeakRecorder.Check.class)
 class WebTransportHostileTest {
   private static final long LONG_MS = 120_000;
   private static final Queue<String> INCIDENTS = new ConcurrentLinkedQueue<>();
@@ -98,7 +100,6 @@ class WebTransportHostileTest {
   @AfterAll
   static void stopLoops() {
     Wait.value(netty.close());
-    assertThat(LeakRecorder.leaks()).isEmpty();
   }
 
   @BeforeEach

@@ -14,22 +14,21 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
-import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.SubstreamContract;
 import io.kaiku.netty.TransportContract;
-import io.kaiku.netty.config.DnsConfig;
+import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
-import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.socket.QuicTransport;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.HostPair;
-import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.NettyConfigs;
+import io.kaiku.netty.testing.TransportFixture;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicSslEngine;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,30 +36,17 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import javax.net.ssl.SSLException;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @SuppressWarnings("JUnitMethodInvoked") // slow cases are overridden only to tag them
-class WebTransportTest implements TransportContract, SubstreamContract {
+class WebTransportTest extends TransportFixture implements TransportContract, SubstreamContract {
   static final Multiaddr ANY_PORT = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1/webtransport");
 
-  private static NettyTransports netty;
-
-  @BeforeAll
-  static void start() {
+  @Override
+  protected NettyConfig config(Path directory) {
     // The first handshake loads all of HTTP/3, which takes long on a busy machine.
-    TimeoutConfig timeouts = new TimeoutConfig(60_000, 15_000, 10_000, 2_000, 15_000);
-    netty =
-        NettyTransports.start(
-            NettyConfigs.with(timeouts), DnsConfig.defaults(), TransportObserver.NONE);
-  }
-
-  @AfterAll
-  static void stop() {
-    Wait.value(netty.close());
-    assertThat(LeakRecorder.leaks()).isEmpty();
+    return NettyConfigs.with(new TimeoutConfig(60_000, 15_000, 10_000, 2_000, 15_000));
   }
 
   @Override
@@ -71,11 +57,6 @@ class WebTransportTest implements TransportContract, SubstreamContract {
   @Override
   public Transport transport(Identity identity, String network) {
     return TestClient.withServer(netty.environment(identity, network));
-  }
-
-  @Override
-  public long bufferedBytes() {
-    return netty.bufferedBytes();
   }
 
   @Override

@@ -1,9 +1,13 @@
 package io.kaiku.netty.testing;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.util.ResourceLeakDetector;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import org.junit.jupiter.api.extension.AfterAllCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Records the buffer leaks that Netty detects. Netty instantiates it through the system property
@@ -20,6 +24,14 @@ public final class LeakRecorder<T> extends ResourceLeakDetector<T> {
   /** Called reflectively by Netty's deprecated factory method. */
   public LeakRecorder(Class<?> resourceType, int samplingInterval, long maxActive) {
     this(resourceType, samplingInterval);
+  }
+
+  /** Fails a test class after which a buffer has leaked. */
+  public static final class Check implements AfterAllCallback {
+    @Override
+    public void afterAll(ExtensionContext context) {
+      assertThat(leaks()).isEmpty();
+    }
   }
 
   /** Forces leak detection, and returns all leaks so far with their access records. */
