@@ -228,9 +228,9 @@ final class DurableRun implements AutoCloseable {
     long backlog = (long) options.backlogMiB * EVENTS_PER_MIB;
     publishUpTo(backlog);
     try (WorkerProcess subscriber = startClient("subscriber", SMALL_HEAP)) {
+      double cpuBefore = cpuSeconds() + subscriber.cpuSeconds();
       subscriber.execute("subscribe " + backlog);
       read(subscriber, 1);
-      double cpuBefore = cpuSeconds() + subscriber.cpuSeconds();
       publisher().execute("pace " + DurableWorkload.LIVE_RATE);
       long nanos = read(subscriber, backlog).path("nanos").asLong();
       double cpu = cpuSeconds() + subscriber.cpuSeconds() - cpuBefore;

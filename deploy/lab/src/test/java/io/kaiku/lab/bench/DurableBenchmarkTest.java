@@ -36,11 +36,9 @@ class DurableBenchmarkTest {
               "p99Micros",
               "restartMillis");
       for (String system : List.of("kaiku", "nats", "kafka")) {
-        // So small a backlog can be read before the CPU time is first sampled.
-        assertThat(figures.findParents(system))
+        assertThat(figures.findValues(system))
             .hasSizeGreaterThanOrEqualTo(7)
-            .filteredOn(row -> !row.path("figure").asText().equals("catchUpCpuMicrosPerEvent"))
-            .allMatch(row -> row.path(system).asDouble() > 0);
+            .allMatch(value -> value.asDouble() > 0);
       }
       assertThat(figures.findValues("target")).hasSize(4);
       assertThat(data).isEmptyDirectory();
