@@ -35,7 +35,7 @@ class SiteReportsTest {
         awaitMetric(eu, "kaiku_data_centres_unreachable\\{.*} 1.0");
 
         assertThat(eu.awaitStderrLine(line -> line.contains("the network is split")))
-            .contains("data centre us", "kaiku node --border", dropped);
+            .contains("data centre us", "kaiku node --border", "that announce an address", dropped);
         assertThat(top(seed))
             .anyMatch(line -> line.startsWith("THE NETWORK IS SPLIT"))
             .contains("  eu does not reach us: 1 peer cannot connect to running peers there");
