@@ -16,22 +16,22 @@ import java.util.function.Predicate;
 final class Sensors {
   private Sensors() {}
 
-  static Peer startRelay(String listen, String... seeds) {
-    Peer relay = Peer.builder().listen(listen).seeds(seeds).uplinkRelay(true).startBlocking();
-    return relay;
+  static Peer startServer(String listen, String... seeds) {
+    Peer server = Peer.builder().listen(listen).seeds(seeds).uplinkRelay(true).startBlocking();
+    return server;
   }
 
-  static CompletionStage<Published> publishReading(String relay, String standby) {
-    Peer device = Peer.builder().listen().uplink(relay, standby).startBlocking();
+  static CompletionStage<Published> publishReading(String server, String standby) {
+    Peer device = Peer.builder().listen().uplink(server, standby).startBlocking();
     EventTopic<String> readings = EventBus.of(device).topic("readings", Codec.utf8());
     CompletionStage<Published> confirmed = readings.publish("21.5");
     return confirmed.whenComplete((result, failure) -> device.close());
   }
 
-  static Peer startPaidRelay(
+  static Peer startPaidServer(
       String listen, Predicate<PeerId> isCustomer, Map<String, Long> bytesByGrant) {
     Grant hour = Grant.unlimited().withRate(1_000_000).withDuration(Duration.ofHours(1));
-    Peer relay =
+    Peer server =
         Peer.builder()
             .listen(listen)
             .uplinkRelay(true)
@@ -39,6 +39,6 @@ final class Sensors {
                 request -> isCustomer.test(request.peer()) ? hour : Grant.denied("not a customer"))
             .accounting(usage -> bytesByGrant.put(usage.id(), usage.bytes()))
             .startBlocking();
-    return relay;
+    return server;
   }
 }

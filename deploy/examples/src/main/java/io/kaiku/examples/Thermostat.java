@@ -11,10 +11,10 @@ public final class Thermostat {
   /** Takes the leaf's directory and the address of its uplink server. */
   public static void main(String[] arguments) throws IOException {
     Path directory = Path.of(arguments[0]);
-    String gateway = arguments[1];
+    String server = arguments[1];
     try (Leaf leaf =
         Leaf.builder(directory)
-            .gateways(gateway)
+            .gateways(server)
             .subscribe("commands", event -> System.out.println("set to " + event.text()))
             .open()) {
       try {

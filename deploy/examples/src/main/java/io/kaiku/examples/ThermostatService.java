@@ -11,18 +11,18 @@ final class ThermostatService {
   private ThermostatService() {}
 
   static Peer start(String listen, Path data, Consumer<String> onReading) {
-    Peer gateway =
+    Peer server =
         Peer.builder()
             .listen(listen)
             .dataFolder(data)
             .uplinkRelay(true)
             .keepOrdered("commands")
             .startBlocking();
-    EventBus bus = EventBus.of(gateway);
+    EventBus bus = EventBus.of(server);
     bus.topic("readings", Codec.utf8())
         .consumer()
         .start(message -> onReading.accept(message.value()));
     bus.topic("commands", Codec.utf8()).durable().publish("19").toCompletableFuture().join();
-    return gateway;
+    return server;
   }
 }

@@ -72,8 +72,8 @@ class ExamplesTest {
   @Test
   void aSensorThatItsRelayDeniesUsesTheStandby() {
     try (Peer relay =
-            Sensors.startPaidRelay("127.0.0.1:0", peer -> false, new ConcurrentHashMap<>());
-        Peer standby = Sensors.startRelay("127.0.0.1:0");
+            Sensors.startPaidServer("127.0.0.1:0", peer -> false, new ConcurrentHashMap<>());
+        Peer standby = Sensors.startServer("127.0.0.1:0");
         EventBus subscriber = EventBus.builder().listen().seeds(address(standby)).startBlocking()) {
       var received = new CompletableFuture<String>();
       var unused =

@@ -24,12 +24,12 @@ final class LeafCases {
   private LeafCases() {}
 
   static String toSubscriber(String language) {
-    try (Peer gateway = Peer.builder().listen(PeerProcess.LOCAL).uplinkRelay(true).startBlocking();
+    try (Peer server = Peer.builder().listen(PeerProcess.LOCAL).uplinkRelay(true).startBlocking();
         var subscriber =
             PeerProcess.foreignListener(
-                language, "--topic", TOPIC, "--policy", "sign", "--seed", addressOf(gateway))) {
-      gateway.topic(TOPIC).ready(1, PeerProcess.TIMEOUT).toCompletableFuture().join();
-      String leaf = publish(addressOf(gateway));
+                language, "--topic", TOPIC, "--policy", "sign", "--seed", addressOf(server))) {
+      server.topic(TOPIC).ready(1, PeerProcess.TIMEOUT).toCompletableFuture().join();
+      String leaf = publish(addressOf(server));
       int count = STARTS * EVENTS_PER_START;
       Set<String> received =
           subscriber.awaitCount("an event of the leaf", count, is("message")).stream()
@@ -46,12 +46,12 @@ final class LeafCases {
   }
 
   /** Returns the PeerId of the leaf. */
-  private static String publish(String gateway) throws IOException {
+  private static String publish(String server) throws IOException {
     Path directory = Files.createTempDirectory("kaiku-leaf");
     try {
       String id = "";
       for (int start = 0; start < STARTS; start++) {
-        try (Leaf leaf = Leaf.builder(directory).gateways(gateway).open()) {
+        try (Leaf leaf = Leaf.builder(directory).gateways(server).open()) {
           for (int at = 0; at < EVENTS_PER_START; at++) {
             leaf.publish(TOPIC, String.valueOf(start * EVENTS_PER_START + at));
           }

@@ -46,11 +46,11 @@ final class DeliveryCase extends FaultCase {
   private List<Addresses> addresses = List.of(Addresses.values());
 
   @Option(
-      names = "--unordered",
+      names = "--unnumbered",
       description =
           "Test the lab itself: turn event streams off, and require that each fault loses"
               + " events.")
-  private boolean unordered;
+  private boolean unnumbered;
 
   @Override
   public Integer call() throws IOException {
@@ -63,7 +63,7 @@ final class DeliveryCase extends FaultCase {
         !kinds.isEmpty(),
         "no fault runs with these addresses: relay-killed needs nat, and the other faults need"
             + " private or public");
-    String settings = unordered ? "kaiku.gossipsub.topic.ordered = off" : "";
+    String settings = unnumbered ? "kaiku.gossipsub.topic.ordered = off" : "";
     for (Addresses kind : kinds) {
       HostLayout hosts = HostLayout.create(kind);
       Layout<DeliveryCluster> layout = files -> new DeliveryCluster(hosts, files, settings);
@@ -73,7 +73,7 @@ final class DeliveryCase extends FaultCase {
           String name = fault + ", " + kind + " addresses, " + rate + " events/s";
           steps.add(Step.withHeading(name, cluster -> run(fault, cluster, rate)));
         }
-        if (unordered) {
+        if (unnumbered) {
           // In a shared history, the losses of one fault would count for the next.
           for (Step<DeliveryCluster> step : steps) {
             runAll(layout, List.of(step));
@@ -104,7 +104,7 @@ final class DeliveryCase extends FaultCase {
         trial.achievedRate(),
         (System.nanoTime() - startNanos) / 1e9);
     List<String> problems = new ArrayList<>(trial.problems());
-    if (!unordered) {
+    if (!unnumbered) {
       results.forEach(result -> violation(trial, result).ifPresent(problems::add));
     } else if (results.stream().allMatch(result -> result.lost() == 0)) {
       problems.add("the checker found no lost event, although event streams were off");

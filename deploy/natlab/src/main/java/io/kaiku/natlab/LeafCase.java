@@ -33,7 +33,7 @@ import picocli.CommandLine.Option;
             + " direction, and sends no packet while it sleeps.")
 final class LeafCase implements Callable<Integer> {
   private static final String HOST = "host1";
-  private static final String GATEWAY = "/ip4/45.0.0.1/tcp/4001";
+  private static final String SERVER = "/ip4/45.0.0.1/tcp/4001";
   private static final long PATIENT_MS = 50_000;
 
   /** The timeout while syncs are cut off, each of which lasts until it. */
@@ -111,27 +111,27 @@ final class LeafCase implements Callable<Integer> {
   public Integer call() throws IOException, URISyntaxException {
     Path directory = Files.createTempDirectory("kaiku-leaf");
     Lab.site(1, "private");
-    try (PeerProcess gateway =
+    try (PeerProcess server =
         inCore(
             io.kaiku.app.Main.class,
             "node",
             "--json",
             "--listen",
-            GATEWAY,
+            SERVER,
             "--uplink-service",
             "--keep",
             LeafDevice.COMMANDS + "," + LeafDevice.NOTES + ".postbox",
             "--data-dir",
-            directory.resolve("gateway").toString())) {
-      new Output(gateway).next("ready");
+            directory.resolve("server").toString())) {
+      new Output(server).next("ready");
       List<String> command =
           new ArrayList<>(List.of("ip", "netns", "exec", HOST, Jvm.executable()));
       command.addAll(List.of("-Xmx16m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
       command.addAll(List.of("-XX:+ExitOnOutOfMemoryError", "-XX:-UsePerfData"));
       command.addAll(List.of("-cp", leafClassPath(), LeafDevice.class.getName()));
       command.add(directory.resolve("leaf").toString());
-      command.add(GATEWAY + "/p2p/" + gateway.peerId());
-      try (PeerProcess service = inCore(LeafBackend.class, GATEWAY)) {
+      command.add(SERVER + "/p2p/" + server.peerId());
+      try (PeerProcess service = inCore(LeafBackend.class, SERVER)) {
         run(command, new Output(service));
       }
     } finally {
@@ -173,7 +173,7 @@ final class LeafCase implements Callable<Integer> {
   }
 
   private void measureOneEvent(Device device) {
-    do { // until the gateway knows the subscriber
+    do { // until the server knows the subscriber
       publish(device);
       device.process.command("sync");
     } while (!device.next("synced").isEmpty());

@@ -39,7 +39,7 @@ class PlantedSiteBugsSimTest {
   }
 
   @Test
-  void aRelayThatGivesRecordsAnotherOrigin() {
+  void aForwarderThatGivesRecordsAnotherOrigin() {
     sites.cut("eu", "ap");
     sites.keeper("us").tamper =
         SiteWorld.onShipments(

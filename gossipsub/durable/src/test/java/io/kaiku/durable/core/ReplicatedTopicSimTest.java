@@ -142,7 +142,7 @@ class ReplicatedTopicSimTest {
   }
 
   @Test
-  void anEffectWaitsForItsCauseWhichAnotherSiteRelays() {
+  void anEffectWaitsForItsCauseWhichAnotherSiteForwards() {
     SiteWorld sites = SiteWorld.of(1, 1, 1, 1);
     SimPublisher eu = sites.addPublisher("eu");
     SimPublisher us = sites.addPublisher("us");
@@ -167,7 +167,7 @@ class ReplicatedTopicSimTest {
     eu.store(100);
     sites.assertFlawless();
     assertThat(sites.received.get("ap") - before)
-        .as("the events after the relay has ended")
+        .as("the events after the forwarding has ended")
         .isEqualTo(100);
   }
 

@@ -43,12 +43,12 @@ public final class OutboxLoop {
 
   private final Object peer;
   private final OutboxTable firstTable;
-  private final List<OutboxTopic> relays = new CopyOnWriteArrayList<>();
+  private final List<OutboxTopic> outboxes = new CopyOnWriteArrayList<>();
   private final Thread thread = Thread.ofVirtual().name("kaiku-outbox").unstarted(this::run);
   private final Semaphore results = new Semaphore(0);
   private final LogThrottle failureLog = new LogThrottle();
   private boolean retired;
-  private volatile boolean hasNewRelay;
+  private volatile boolean hasNewOutbox;
 
   private OutboxLoop(Object peer, OutboxTable firstTable) {
     this.peer = peer;
@@ -56,30 +56,30 @@ public final class OutboxLoop {
   }
 
   /** Runs an outbox publisher until it is stopped. */
-  public static void start(Object peer, OutboxTopic relay) {
+  public static void start(Object peer, OutboxTopic outbox) {
     synchronized (LOOPS) {
       for (OutboxLoop loop : LOOPS) {
-        if (loop.peer.equals(peer) && loop.firstTable.sharesTableWith(relay.table)) {
-          loop.add(relay);
+        if (loop.peer.equals(peer) && loop.firstTable.sharesTableWith(outbox.table)) {
+          loop.add(outbox);
           return;
         }
       }
-      var loop = new OutboxLoop(peer, relay.table);
+      var loop = new OutboxLoop(peer, outbox.table);
       LOOPS.add(loop);
-      loop.add(relay);
+      loop.add(outbox);
       loop.thread.start();
     }
   }
 
-  private void add(OutboxTopic relay) {
-    relays.add(relay);
-    hasNewRelay = true;
-    var unused = relay.ended().thenRun(this::interruptIfAbandoned);
+  private void add(OutboxTopic outbox) {
+    outboxes.add(outbox);
+    hasNewOutbox = true;
+    var unused = outbox.ended().thenRun(this::interruptIfAbandoned);
   }
 
   /** Frees the thread from a database that does not respond, once no outbox publisher needs it. */
   private void interruptIfAbandoned() {
-    if (!thread.equals(Thread.currentThread()) && retireIfAll(relay -> relay.ended().isDone())) {
+    if (!thread.equals(Thread.currentThread()) && retireIfAll(outbox -> outbox.ended().isDone())) {
       thread.interrupt();
     }
   }
@@ -87,7 +87,7 @@ public final class OutboxLoop {
   /** Returns whether the loop must end. It then accepts no further outbox publisher. */
   private boolean retireIfAll(Predicate<OutboxTopic> done) {
     synchronized (LOOPS) {
-      if (relays.stream().allMatch(done)) {
+      if (outboxes.stream().allMatch(done)) {
         retired = true;
         LOOPS.remove(this);
       }
@@ -111,8 +111,8 @@ public final class OutboxLoop {
       // The stop has timed out. The next outbox publisher publishes the unacknowledged events
       // again.
     } finally {
-      retireIfAll(relay -> true);
-      remove(List.copyOf(relays));
+      retireIfAll(outbox -> true);
+      remove(List.copyOf(outboxes));
     }
   }
 
@@ -124,8 +124,8 @@ public final class OutboxLoop {
       long pollMs = nowMs();
       while (!retireIfAll(OutboxTopic::isFinished)) {
         release(session);
-        if (hasNewRelay || nowMs() >= lockMs) {
-          hasNewRelay = false;
+        if (hasNewOutbox || nowMs() >= lockMs) {
+          hasNewOutbox = false;
           lockMs = nowMs() + STANDBY_MS;
           takeOver(session, location);
         }
@@ -133,15 +133,15 @@ public final class OutboxLoop {
           pollMs = nowMs() + (session.notifications() == null ? TICK_MS : POLL_MS);
           poll(session);
         }
-        for (OutboxTopic relay : relays) {
-          relay.startRound(session.connection, results::release);
+        for (OutboxTopic outbox : outboxes) {
+          outbox.startRound(session.connection, results::release);
         }
         awaitWork(session);
         finishRounds(session);
       }
     } catch (SQLException | RuntimeException | Error e) {
-      for (OutboxTopic relay : relays) {
-        fail(relay, e);
+      for (OutboxTopic outbox : outboxes) {
+        fail(outbox, e);
       }
     }
   }
@@ -150,26 +150,29 @@ public final class OutboxLoop {
     List<OutboxTopic> finished = select(OutboxTopic::isFinished);
     if (!finished.isEmpty()) {
       session.unlock(
-          finished.stream().filter(OutboxTopic::isActive).map(relay -> relay.table.hash).toList());
+          finished.stream()
+              .filter(OutboxTopic::isActive)
+              .map(outbox -> outbox.table.hash)
+              .toList());
       remove(finished);
     }
   }
 
   private void remove(List<OutboxTopic> finished) {
-    relays.removeAll(finished);
-    finished.forEach(relay -> relay.ended().complete(null));
+    outboxes.removeAll(finished);
+    finished.forEach(outbox -> outbox.ended().complete(null));
   }
 
   private void takeOver(OutboxSession session, Location location) throws SQLException {
-    List<OutboxTopic> candidates = select(relay -> relay.wantsLock(nowMs()));
+    List<OutboxTopic> candidates = select(outbox -> outbox.wantsLock(nowMs()));
     firstTable.follow(location);
-    for (OutboxTopic relay : candidates) {
-      relay.table.follow(location);
+    for (OutboxTopic outbox : candidates) {
+      outbox.table.follow(location);
     }
-    Set<Long> locked = session.tryLock(candidates.stream().map(relay -> relay.table).toList());
-    for (OutboxTopic relay : candidates) {
-      if (locked.remove(relay.table.hash)) {
-        relay.activate(session.connection);
+    Set<Long> locked = session.tryLock(candidates.stream().map(outbox -> outbox.table).toList());
+    for (OutboxTopic outbox : candidates) {
+      if (locked.remove(outbox.table.hash)) {
+        outbox.activate(session.connection);
       }
     }
   }
@@ -177,9 +180,9 @@ public final class OutboxLoop {
   private void poll(OutboxSession session) throws SQLException {
     session.ping(nowMs());
     List<String> active =
-        select(OutboxTopic::isActive).stream().map(relay -> relay.table.topic).toList();
+        select(OutboxTopic::isActive).stream().map(outbox -> outbox.table.topic).toList();
     Set<String> filled = OutboxTable.topicsWithRows(session.connection, active);
-    select(relay -> filled.contains(relay.table.topic)).forEach(OutboxTopic::markUnread);
+    select(outbox -> filled.contains(outbox.table.topic)).forEach(OutboxTopic::markUnread);
   }
 
   private void awaitWork(OutboxSession session) throws SQLException, InterruptedException {
@@ -189,12 +192,12 @@ public final class OutboxLoop {
       return;
     }
     int waitMs = TICK_MS;
-    if (relays.stream().anyMatch(OutboxTopic::isPublishing)) {
+    if (outboxes.stream().anyMatch(OutboxTopic::isPublishing)) {
       // Over TLS, the driver sees new notifications only if it may wait, or runs a statement.
       waitMs = awaitResults(BUSY_TICK_MS) ? -1 : 1;
     }
     Set<String> channels = notifications.take(waitMs);
-    select(relay -> channels.contains(relay.table.channel)).forEach(OutboxTopic::markUnread);
+    select(outbox -> channels.contains(outbox.table.channel)).forEach(OutboxTopic::markUnread);
   }
 
   private boolean awaitResults(int timeoutMs) throws InterruptedException {
@@ -206,36 +209,36 @@ public final class OutboxLoop {
   /** Deletes the acknowledged rows of all topics in one commit. */
   private void finishRounds(OutboxSession session) throws SQLException {
     Map<String, List<Long>> stored = new LinkedHashMap<>();
-    for (OutboxTopic relay : select(OutboxTopic::isPublishing)) {
-      stored.put(relay.table.topic, relay.finishRound(session.connection, nowMs()));
+    for (OutboxTopic outbox : select(OutboxTopic::isPublishing)) {
+      stored.put(outbox.table.topic, outbox.finishRound(session.connection, nowMs()));
     }
     OutboxTable.delete(session.connection, stored);
-    for (OutboxTopic relay : relays) {
-      Throwable failure = relay.failure();
+    for (OutboxTopic outbox : outboxes) {
+      Throwable failure = outbox.failure();
       if (failure != null) {
         // The outbox publisher of another replica may be able to reach the keepers.
-        session.unlock(List.of(relay.table.hash));
-        fail(relay, failure);
+        session.unlock(List.of(outbox.table.hash));
+        fail(outbox, failure);
       }
     }
   }
 
-  private void fail(OutboxTopic relay, Throwable cause) {
-    relay.standBy(nowMs() + RETRY_MS);
-    relay.counters.count("outbox.failed");
+  private void fail(OutboxTopic outbox, Throwable cause) {
+    outbox.standBy(nowMs() + RETRY_MS);
+    outbox.counters.count("outbox.failed");
     long count = failureLog.record(1, nowMs());
     if (count > 0) {
       OutboxTopic.LOG.warn(
           "the outbox publisher of topic {} has failed, and retries; outbox publishers have failed"
               + " {} times since the last warning",
-          relay.table.topic,
+          outbox.table.topic,
           count,
           cause);
     }
   }
 
   private List<OutboxTopic> select(Predicate<OutboxTopic> condition) {
-    return relays.stream().filter(condition).toList();
+    return outboxes.stream().filter(condition).toList();
   }
 
   private static long nowMs() {

@@ -66,7 +66,7 @@ final class Exporter {
     final List<Bytes> batches = new ArrayList<>();
     final List<Shipment.Need> needs = new ArrayList<>();
 
-    Set<Long> relayed = Collections.emptySet();
+    Set<Long> forwarded = Collections.emptySet();
     OriginIndex.Place place;
 
     /** Whether records that are gone precede the place, so that it is not known what they were. */
@@ -136,7 +136,7 @@ final class Exporter {
       sessions.pollFirstEntry();
     }
     session.known.raiseTo(pull.held(), tables.origins().held());
-    session.relayed = new HashSet<>(pull.relayed());
+    session.forwarded = new HashSet<>(pull.forwarded());
     session.limit = Math.max(session.limit, pull.limit());
     session.pulledMs = context.nowMs;
     Leadership leader = context.leader();
@@ -234,7 +234,7 @@ final class Exporter {
     OriginEnd end = held.end();
     if (!session.known.has(end)) {
       if (end.site().equals(tables.entry().site().name())
-          || session.relayed.contains(end.origin())) {
+          || session.forwarded.contains(end.origin())) {
         session.add(record.encoded(), end);
       } else {
         session.passed.raise(end);

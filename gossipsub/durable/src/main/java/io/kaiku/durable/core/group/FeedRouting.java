@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class FeedRouting {
   /** How long an origin may make no progress before another site is asked for it. */
-  private static final long RELAY_MS = 2_000;
+  private static final long FORWARD_MS = 2_000;
 
   /**
    * How long nothing is given up after a site has begun or ceased to answer, while any is silent.
@@ -55,7 +55,7 @@ final class FeedRouting {
         feed.held().ends().stream()
             .filter(end -> !progress.has(end))
             .forEach(end -> offered.put(end.origin(), end));
-        feed.relayed.removeIf(origin -> !needsRelay(feed, origin));
+        feed.forwarded.removeIf(origin -> !needsForwarding(feed, origin));
       }
     }
     lacking.keySet().retainAll(offered.keySet());
@@ -64,9 +64,9 @@ final class FeedRouting {
       Lacking known = lacking.get(end.origin());
       if (known == null || known.last != last) {
         lacking.put(end.origin(), new Lacking(last, nowMs));
-      } else if (nowMs - known.sinceMs >= RELAY_MS && !comesDirectly(end, last)) {
+      } else if (nowMs - known.sinceMs >= FORWARD_MS && !comesDirectly(end, last)) {
         lacking.remove(end.origin());
-        addRelay(end, last);
+        addForwarder(end, last);
       }
     }
   }
@@ -76,8 +76,8 @@ final class FeedRouting {
     return direct != null && direct.mayContinue(end.origin(), last) && direct.isDelivering();
   }
 
-  private boolean needsRelay(SiteFeed relay, long origin) {
-    OriginEnd end = relay.held().endOf(origin);
+  private boolean needsForwarding(SiteFeed forwarder, long origin) {
+    OriginEnd end = forwarder.held().endOf(origin);
     if (end == null) {
       return false;
     }
@@ -93,27 +93,27 @@ final class FeedRouting {
    * Asks one more site for an origin. If another already forwards it, only a site whose feed waits
    * for it is asked, because two forwarding sites can otherwise wait for each other.
    */
-  private void addRelay(OriginEnd end, long last) {
+  private void addForwarder(OriginEnd end, long last) {
     long origin = end.origin();
     List<SiteFeed> holders =
         feeds.values().stream()
             .filter(feed -> !feed.site.equals(end.site()) && feed.mayContinue(origin, last))
             .toList();
-    boolean hasRelay =
-        holders.stream().anyMatch(feed -> feed.relayed.contains(origin) && !feed.queue.isAtGap());
+    boolean hasForwarder =
+        holders.stream().anyMatch(feed -> feed.forwarded.contains(origin) && !feed.queue.isAtGap());
     Predicate<SiteFeed> waits =
         feed -> {
           FeedQueue.Item head = feed.queue.head();
           return head != null && head.record() == null && head.end().origin() == origin;
         };
     holders.stream()
-        .filter(feed -> !feed.relayed.contains(origin) && (!hasRelay || waits.test(feed)))
-        .filter(feed -> feed.relayed.size() < OriginVector.MAX_ORIGINS)
+        .filter(feed -> !feed.forwarded.contains(origin) && (!hasForwarder || waits.test(feed)))
+        .filter(feed -> feed.forwarded.size() < OriginVector.MAX_ORIGINS)
         .max(
             Comparator.comparing(waits::test).thenComparingLong(feed -> feed.held().lastOf(origin)))
         .ifPresent(
             feed -> {
-              feed.relayed.add(origin);
+              feed.forwarded.add(origin);
               feed.restart(); // Its session may have passed over those records.
             });
   }

@@ -43,7 +43,7 @@ final class SiteFeed {
   final FeedQueue queue;
 
   /** The origins of third sites that it asks for. */
-  final Set<Long> relayed = new TreeSet<>();
+  final Set<Long> forwarded = new TreeSet<>();
 
   private final GroupContext context;
   private final String topic;
@@ -245,7 +245,7 @@ final class SiteFeed {
     context.send(
         keeper,
         topic,
-        new Pull(session, home, number > 0, origins.held().copy(), List.copyOf(relayed), limit));
+        new Pull(session, home, number > 0, origins.held().copy(), List.copyOf(forwarded), limit));
   }
 
   boolean awaits(PeerId from, Supply supply) {

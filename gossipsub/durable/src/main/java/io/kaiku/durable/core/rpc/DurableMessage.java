@@ -153,7 +153,7 @@ public sealed interface DurableMessage {
    * @param request the ID of the session
    * @param continues whether the sender has received a part of the session
    * @param held what the sender's site has committed
-   * @param relayed the origins of third sites whose records it wants besides the receiver's own
+   * @param forwarded the origins of third sites whose records it wants besides the receiver's own
    * @param limit the {@linkplain Shipment#weight weight} of the whole session at which the receiver
    *     pauses
    */
@@ -162,7 +162,7 @@ public sealed interface DurableMessage {
       String site,
       boolean continues,
       OriginVector held,
-      List<Long> relayed,
+      List<Long> forwarded,
       long limit)
       implements Addressed {
     @Override

@@ -173,7 +173,7 @@ public record Envelope(String topic, DurableMessage message) {
             body.getSite(),
             body.getContinues(),
             OriginVector.fromWire(body.getHeld()),
-            body.getRelayedList(),
+            body.getForwardedList(),
             number(body.getLimit()));
       }
       case SUPPLY -> {

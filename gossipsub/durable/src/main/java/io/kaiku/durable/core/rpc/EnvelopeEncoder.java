@@ -68,7 +68,7 @@ final class EnvelopeEncoder {
                       .setSite(request.site())
                       .setContinues(request.continues())
                       .setHeld(request.held().toWire())
-                      .addAllRelayed(request.relayed())
+                      .addAllForwarded(request.forwarded())
                       .setLimit(request.limit()));
           case Supply response -> {
             Wire.Supply.Builder body = response.shipment().toWire().setNumber(response.number());
