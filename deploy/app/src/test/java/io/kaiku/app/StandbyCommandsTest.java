@@ -3,11 +3,11 @@ package io.kaiku.app;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -40,25 +40,15 @@ class StandbyCommandsTest {
           .anyMatch(line -> line.matches("warn +standby +12D3\\w+ is serving in the role dht.*"));
       assertThat(KaikuProcess.run("top", "--once", "--admin", admin.getAuthority()).lines())
           .anyMatch(line -> line.contains("standby: relay unavailable, dht serving, seed ready"));
-      assertThat(awaitServingGauge(admin.resolve("/metrics"))).contains("role=\"dht\"");
+      Wait.untilAsserted( // Gauges are sampled periodically.
+          () -> {
+            try (InputStream body = admin.resolve("/metrics").toURL().openStream()) {
+              assertThat(new String(body.readAllBytes(), StandardCharsets.UTF_8).lines())
+                  .filteredOn(
+                      line -> line.matches("kaiku_standby\\{.*state=\"serving\".*} 1(\\.0)?"))
+                  .anyMatch(line -> line.contains("role=\"dht\""));
+            }
+          });
     }
-  }
-
-  /** Returns the first line with a serving role. Gauges are sampled periodically. */
-  private static String awaitServingGauge(URI metrics) throws IOException {
-    long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
-    while (System.nanoTime() - endNanos < 0) {
-      try (InputStream body = metrics.toURL().openStream()) {
-        var serving =
-            new String(body.readAllBytes(), StandardCharsets.UTF_8)
-                .lines()
-                .filter(line -> line.matches("kaiku_standby\\{.*state=\"serving\".*} 1(\\.0)?"))
-                .findFirst();
-        if (serving.isPresent()) {
-          return serving.get();
-        }
-      }
-    }
-    throw new AssertionError("no role is reported as serving");
   }
 }

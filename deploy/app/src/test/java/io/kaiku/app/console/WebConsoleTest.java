@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
@@ -69,30 +70,29 @@ class WebConsoleTest {
   private static void rendersTheOverlay(URI node) throws IOException {
     browser.open(node);
     browser.await("document.querySelector('overlay-graph a')");
-    var endNs = System.nanoTime() + 20_000_000_000L;
-    JsonNode shown;
-    JsonNode expected;
-    do {
-      expected = expectedTexts(JSON.readTree(node.resolve("api/overlay").toURL().openStream()));
-      shown =
-          browser.evaluate(
-              """
-              (() => {
-                const texts = (selector) =>
-                  [...document.querySelectorAll(selector)]
-                    .map((it) => it.textContent.trim())
-                    .sort();
-                return {
-                  numbers: texts('.figure'),
-                  peers: texts('overlay-graph a title'),
-                  dataCentres: texts('.data-centre'),
-                  topics: texts('#topics + table tbody :is(th, td:nth-last-child(-n + 3))'),
-                  notes: texts('.notes li bdi'),
-                };
-              })()\
-              """);
-    } while (!shown.equals(expected) && System.nanoTime() - endNs < 0);
-    assertThat(shown).isEqualTo(expected);
+    Wait.untilAsserted(
+        () -> {
+          JsonNode expected =
+              expectedTexts(JSON.readTree(node.resolve("api/overlay").toURL().openStream()));
+          JsonNode shown =
+              browser.evaluate(
+                  """
+                  (() => {
+                    const texts = (selector) =>
+                      [...document.querySelectorAll(selector)]
+                        .map((it) => it.textContent.trim())
+                        .sort();
+                    return {
+                      numbers: texts('.figure'),
+                      peers: texts('overlay-graph a title'),
+                      dataCentres: texts('.data-centre'),
+                      topics: texts('#topics + table tbody :is(th, td:nth-last-child(-n + 3))'),
+                      notes: texts('.notes li bdi'),
+                    };
+                  })()\
+                  """);
+          assertThat(shown).isEqualTo(expected);
+        });
   }
 
   /** Returns the texts that the page should show for an overlay document. */
