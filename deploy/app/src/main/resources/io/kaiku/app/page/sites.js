@@ -60,7 +60,7 @@ export function borderLinks(overlay) {
           ${rows.map(
             ({ ends: [a, b], dataCentre, up, rttMs, bytes: { rate } }) =>
               html`<tr>
-                <th scope="row">${name(a)} and ${name(b)} in <bdi>${dataCentre}</bdi></th>
+                <th scope="row">${name(a)} and ${name(b)} (<bdi>${dataCentre}</bdi>)</th>
                 <td class=${up ? '' : 'serious'}>${up ? 'up' : 'down'}</td>
                 <td class="number">${up ? millis(rttMs) : '–'}</td>
                 <td class="number">${up ? bytes(rate) : '–'}</td>

@@ -204,8 +204,7 @@ class WebConsoleTest {
       browser.await("document.querySelector('.border-links').innerText.includes('5 kB')");
 
       assertThat(innerText(".border-links tbody").lines())
-          .containsExactly(
-              "ap-1 and eu-1 in eu\tdown\t–\t–", "eu-1 and us-1 in us\tup\t82 ms\t5 kB");
+          .containsExactly("ap-1 and eu-1 (eu)\tdown\t–\t–", "eu-1 and us-1 (us)\tup\t82 ms\t5 kB");
       assertThat(count(".peer.border path")).isEqualTo(3);
       assertThat(count(".border-link")).isEqualTo(2);
       assertThat(count(".border-link.down")).isEqualTo(1);
