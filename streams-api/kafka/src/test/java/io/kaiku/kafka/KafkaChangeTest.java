@@ -140,6 +140,7 @@ class KafkaChangeTest extends TopicFixture {
       case "withDataCentres" -> it -> it.withDataCentres(1);
       case "withDeduplicationWindow" -> it -> it.withDeduplicationWindow(Duration.ofMinutes(1));
       case "withMaxEventsPerPublisher" -> it -> it.withMaxEventsPerPublisher(100_000);
+      case "withSites" -> it -> it.withSites("eu", "us");
       case "withPublishers" -> it -> it.withPublishers(Set.of());
       case "withReaders" -> it -> it.withReaders(Set.of());
       case "withManagers" -> it -> it.withManagers(Set.of());
