@@ -15,14 +15,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * A device behind a NAT and a slow link feeds many subscribers through a relay, which is then
- * killed.
+ * A device behind a NAT and a slow link feeds many subscribers through an uplink server, which is
+ * then killed.
  */
 @Command(
     name = "uplink",
     description =
         "A device on 64 kbit/s feeds 100 subscribers, go and js among them, and loses nothing when"
-            + " its relay is killed; needs `deploy/interop/build go js`.")
+            + " its uplink server is killed; needs `deploy/interop/build go js`.")
 final class UplinkCase implements Runnable {
   private static final List<String> LANGUAGES = List.of("go", "js");
   private static final int STEPS = 10;
@@ -40,13 +40,13 @@ final class UplinkCase implements Runnable {
 
   @Override
   public void run() {
-    PeerProcess relay = Lab.java(Lab.site(1, "private"), UplinkProcess.class, "relay");
-    PeerProcess standby = Lab.java(Lab.site(2, "private"), UplinkProcess.class, "relay");
-    List<String> relays = List.of(address(1, 4001, relay), address(2, 4001, standby));
+    PeerProcess server = Lab.java(Lab.site(1, "private"), UplinkProcess.class, "server");
+    PeerProcess standby = Lab.java(Lab.site(2, "private"), UplinkProcess.class, "server");
+    List<String> servers = List.of(address(1, 4001, server), address(2, 4001, standby));
     String host = Lab.site(3, "private");
     List<String> arguments =
         new ArrayList<>(List.of("subscribers", "" + (SUBSCRIBERS - LANGUAGES.size())));
-    arguments.addAll(relays);
+    arguments.addAll(servers);
     List<PeerProcess> foreign = new ArrayList<>();
     for (String language : LANGUAGES) {
       int port = 4_001 + foreign.size();
@@ -61,9 +61,9 @@ final class UplinkCase implements Runnable {
               "--topic",
               UplinkProcess.TOPIC,
               "--seed",
-              relays.get(0),
+              servers.get(0),
               "--seed",
-              relays.get(1)));
+              servers.get(1)));
       arguments.add(address(3, port, foreign.getLast()));
     }
     PeerProcess kaiku =
@@ -76,7 +76,7 @@ final class UplinkCase implements Runnable {
             arguments.toArray(String[]::new));
     Lab.step(
         SUBSCRIBERS + " subscribers have joined",
-        () -> List.of(relay, standby).forEach(each -> await(each, "subscribers", SUBSCRIBERS)));
+        () -> List.of(server, standby).forEach(each -> await(each, "subscribers", SUBSCRIBERS)));
 
     String deviceHost = Lab.site(5, "port-restricted");
     Lab.sh(
@@ -85,8 +85,8 @@ final class UplinkCase implements Runnable {
             + "; tc -n router5 qdisc add dev host5 "
             + SHAPER);
     PeerProcess device =
-        Lab.java(deviceHost, UplinkProcess.class, "device", relays.get(0), relays.get(1));
-    Lab.step("the device has two uplinks", () -> await(device, "relays", 2));
+        Lab.java(deviceHost, UplinkProcess.class, "device", servers.get(0), servers.get(1));
+    Lab.step("the device has two uplinks", () -> await(device, "servers", 2));
 
     int first = messages / 4;
     long signedBytes = signedBytes();
@@ -99,15 +99,16 @@ final class UplinkCase implements Runnable {
         });
     long deliveredBytes = signedBytes * first * SUBSCRIBERS;
     Lab.step(
-        "the relay has accounted for the " + deliveredBytes + " bytes delivered",
-        () -> requireEqual(await(relay, "accounted", deliveredBytes), "accounted", deliveredBytes));
+        "the server has accounted for the " + deliveredBytes + " bytes delivered",
+        () ->
+            requireEqual(await(server, "accounted", deliveredBytes), "accounted", deliveredBytes));
 
     Lab.step(
-        "all " + messages + " arrive although the relay is killed",
+        "all " + messages + " arrive although the server is killed",
         () -> {
           publish(device, first, messages - first);
           await(device, "confirmed", messages / 2);
-          relay.kill();
+          server.kill();
           await(device, "confirmed", messages);
           awaitDelivery(kaiku, foreign, messages);
         });

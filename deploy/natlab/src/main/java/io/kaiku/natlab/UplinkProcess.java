@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
 /**
- * The relay, the subscribers or the device of {@link UplinkCase}. Each prints {@code ready}, and
+ * The server, the subscribers or the device of {@link UplinkCase}. Each prints {@code ready}, and
  * then its {@code state} five times a second.
  */
 public final class UplinkProcess {
@@ -33,10 +33,10 @@ public final class UplinkProcess {
 
   private UplinkProcess() {}
 
-  /** Takes {@code relay}, {@code subscribers COUNT SEED…} or {@code device RELAY…}. */
+  /** Takes {@code server}, {@code subscribers COUNT SEED…} or {@code device SERVER…}. */
   public static void main(String[] arguments) {
     switch (arguments[0]) {
-      case "relay" -> relay();
+      case "server" -> server();
       case "subscribers" ->
           subscribers(
               Integer.parseInt(arguments[1]), Arrays.copyOfRange(arguments, 2, arguments.length));
@@ -44,9 +44,9 @@ public final class UplinkProcess {
     }
   }
 
-  private static void relay() {
+  private static void server() {
     Map<String, Long> bytesByGrant = new ConcurrentHashMap<>();
-    Peer relay =
+    Peer server =
         Peer.builder()
             .config(SETTINGS)
             .listen("0.0.0.0:4001")
@@ -54,11 +54,11 @@ public final class UplinkProcess {
             .accounting(usage -> bytesByGrant.put(usage.id(), usage.bytes()))
             .startBlocking();
     report(
-        relay,
+        server,
         () ->
             Map.of(
                 "subscribers",
-                relay.topic(TOPIC).peers().peers().size(),
+                server.topic(TOPIC).peers().peers().size(),
                 "accounted",
                 bytesByGrant.values().stream().mapToLong(bytes -> bytes).sum()));
     Lab.handleCommands(words -> {});
@@ -69,7 +69,7 @@ public final class UplinkProcess {
     var duplicates = new AtomicInteger();
     Peer first = Peer.builder().listen().startBlocking(); // provides the actor system
     for (int i = 0; i < count; i++) {
-      // A few also connect to the foreign peers, which must not depend on the relays alone.
+      // A few also connect to the foreign peers, which must not depend on the servers alone.
       String[] own = i < 3 ? seeds : Arrays.copyOf(seeds, 2);
       Peer peer =
           Peer.builder()
@@ -94,8 +94,8 @@ public final class UplinkProcess {
   }
 
   /** Serves the command {@code publish FIRST COUNT BYTES}. */
-  private static void device(String[] relays) {
-    Peer device = Peer.builder().listen().uplink(relays).startBlocking();
+  private static void device(String[] servers) {
+    Peer device = Peer.builder().listen().uplink(servers).startBlocking();
     EventTopic<String> topic = EventBus.of(device).topic(TOPIC, Codec.utf8());
     var confirmed = new AtomicInteger();
     var failure = new AtomicReference<>("");
@@ -103,7 +103,7 @@ public final class UplinkProcess {
         device,
         () ->
             Map.of(
-                "relays",
+                "servers",
                 topic.raw().peers().peers().size(),
                 "confirmed",
                 confirmed.get(),
