@@ -18,6 +18,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
@@ -81,6 +82,26 @@ class UplinkTest {
   @AfterEach
   void stopPeers() {
     peers.stream().map(Peer::stop).toList().forEach(Wait::value);
+  }
+
+  @Test
+  void aDeviceLearnsOfServicesButNotOfSubscribers() {
+    Peer relay = start(relay());
+    var unused = subscriber(relay);
+    Wait.until("the subscriber is announced", () -> subscribersKnownTo(relay) == 1);
+    Peer device = start(device(relay));
+
+    var unusedResponder =
+        EventBus.of(relay).requests("time", Codec.utf8(), Codec.utf8()).respond(any -> "");
+    Wait.value(EventBus.of(device).requests("time", Codec.utf8(), Codec.utf8()).ready(1, MINUTE));
+
+    assertThat(subscribersKnownTo(device)).isZero();
+  }
+
+  private static long subscribersKnownTo(Peer peer) {
+    return PeerAccess.runtimeOf(peer).protocols().directory().index().subscribers().stream()
+        .filter(offer -> offer.services().isEmpty())
+        .count();
   }
 
   @Test

@@ -53,6 +53,7 @@ public final class DirectoryModule
       new Requests.Bounds(5_000, new PeerQuota.Bounds(32, 1_024));
 
   private final String dataCentre;
+  private final List<String> pubSubProtocols;
   private final OfferIndex index = new OfferIndex(this::authorizer);
   private final LocalClaims claims = new LocalClaims(this::authorizer);
   private final Map<String, Integer> services = new TreeMap<>();
@@ -65,11 +66,12 @@ public final class DirectoryModule
   private long token;
   private List<Multiaddr> addresses = List.of();
 
-  /** Creates the module of a peer in a data centre. */
-  public DirectoryModule(String dataCentre) {
+  /** Creates the module of a peer in a data centre. Devices speak none of the given protocols. */
+  public DirectoryModule(String dataCentre, List<String> pubSubProtocols) {
     // The name of an application's module cannot contain an underscore.
     super("service_directory", Command.class, List.of(ServiceDirectory.PROTOCOL));
     this.dataCentre = dataCentre;
+    this.pubSubProtocols = List.copyOf(pubSubProtocols);
   }
 
   public String dataCentre() {
@@ -211,7 +213,19 @@ public final class DirectoryModule
               });
       claims.check(self);
     }
-    return new ServiceDirectory(context.self().identity(), dataCentre, context.tools().random());
+    return new ServiceDirectory(
+        context.self().identity(),
+        dataCentre,
+        peer -> isDevice(context.swarm(), peer),
+        context.tools().random());
+  }
+
+  private boolean isDevice(Swarm connected, PeerId peer) {
+    return connected
+        .peer(peer)
+        .filter(
+            it -> it.identified() && pubSubProtocols.stream().noneMatch(it.protocols()::contains))
+        .isPresent();
   }
 
   @Override

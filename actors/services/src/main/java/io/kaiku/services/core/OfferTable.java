@@ -27,6 +27,9 @@ final class OfferTable {
     final ServiceOffer offer;
     long expiresMs;
 
+    /** Whether this offer has services, or follows one that had and so withdraws them. */
+    boolean concernsServices;
+
     Entry(ServiceOffer offer, long expiresMs) {
       this.offer = offer;
       this.expiresMs = expiresMs;
@@ -86,7 +89,10 @@ final class OfferTable {
   }
 
   void put(Entry entry) {
-    release(byPeer.put(entry.offer.peer(), entry));
+    Entry replaced = byPeer.put(entry.offer.peer(), entry);
+    entry.concernsServices =
+        !entry.offer.services().isEmpty() || (replaced != null && replaced.concernsServices);
+    release(replaced);
     byEnvelope.put(entry.offer.envelope(), entry);
     bytes += entry.offer.envelope().size();
     checksum += hash(entry.offer);

@@ -38,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  * A living provider then renews it, as a suspected member of SWIM refutes the suspicion. Neighbours
  * also compare checksums, because the next renewal would repair a lost offer too late.
  *
+ * <p>A device has an uplink instead of gossipsub, and its link is slow or metered. It is therefore
+ * not sent the offers of peers that only subscribe.
+ *
  * <p>A lookup asks the neighbours, so that a call does not fail while an offer is still on its way.
  */
 public final class ServiceDirectory
@@ -176,6 +179,7 @@ public final class ServiceDirectory
   private final Identity identity;
   private final PeerId self;
   private final String dataCentre;
+  private final Predicate<PeerId> isDevice;
   private final RandomGenerator random;
   private final OfferTable offers = new OfferTable();
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
@@ -204,10 +208,12 @@ public final class ServiceDirectory
   private Outbox<DirectoryMessage, Timer, Event> out = new Outbox<>();
 
   /** Creates the directory of a peer that has no services yet. */
-  public ServiceDirectory(Identity identity, String dataCentre, RandomGenerator random) {
+  public ServiceDirectory(
+      Identity identity, String dataCentre, Predicate<PeerId> isDevice, RandomGenerator random) {
     this.identity = identity;
     this.self = identity.peerId();
     this.dataCentre = dataCentre;
+    this.isDevice = isDevice;
     this.random = random;
   }
 
@@ -229,7 +235,10 @@ public final class ServiceDirectory
         List<LeasedOffer> found =
             request.lookup().isEmpty() ? List.of() : providersOf(request.lookup());
         // Full tables keep different subscribers, which no repair would change.
-        Long topics = offers.isNearlyFull() ? null : Long.valueOf(offers.topicsChecksum());
+        Long topics =
+            offers.isNearlyFull() || isDevice.test(from)
+                ? null
+                : Long.valueOf(offers.topicsChecksum());
         out.reply(id, new DirectoryMessage(found, "", offers.checksum(), topics));
       }
       case In.Answered(long id, var response) -> onResponse(id, response);
@@ -351,7 +360,7 @@ public final class ServiceDirectory
       merge(from.id, response);
     }
     if (request.compares) {
-      onDifference(from, response == null ? 0 : differenceTo(response));
+      onDifference(from, response == null ? 0 : differenceTo(from, response));
     } else if (request.lookup.isEmpty()) {
       from.pushing = false;
       if (response == null) {
@@ -359,7 +368,7 @@ public final class ServiceDirectory
         from.reliableAtMs = nowMs + Leases.SHORT_MS;
       }
       from.confirmed = Math.max(from.confirmed, request.token);
-      if (response != null && !from.missedPush && differenceTo(response) == 0) {
+      if (response != null && !from.missedPush && differenceTo(from, response) == 0) {
         from.differences = 0;
         from.compareAtMs = nowMs + COMPARE_MS;
       }
@@ -380,9 +389,9 @@ public final class ServiceDirectory
     }
   }
 
-  private long differenceTo(DirectoryMessage response) {
+  private long differenceTo(Neighbour from, DirectoryMessage response) {
     Long services = response.checksum();
-    Long topics = response.topicsChecksum();
+    Long topics = isDevice.test(from.id) ? null : response.topicsChecksum();
     return (services == null ? 0 : services - offers.checksum())
         + (topics == null ? 0 : topics - offers.topicsChecksum());
   }
@@ -414,11 +423,19 @@ public final class ServiceDirectory
   }
 
   private void push(Neighbour to) {
-    if (!to.pushing && !to.unsent.isEmpty() && nowMs - to.pushAtMs >= 0) {
-      to.pushing = true;
-      List<LeasedOffer> pushed = take(to.unsent);
-      ask(new Request(to, "", to.unsent.contains(self) ? 0 : local.token, false), pushed);
+    if (to.pushing || to.unsent.isEmpty() || nowMs - to.pushAtMs < 0) {
+      return;
     }
+    if (isDevice.test(to.id)) {
+      to.unsent.removeIf(peer -> !Objects.requireNonNull(offers.get(peer)).concernsServices);
+    }
+    if (to.unsent.isEmpty()) {
+      to.confirmed = local.token;
+      return;
+    }
+    to.pushing = true;
+    List<LeasedOffer> pushed = take(to.unsent);
+    ask(new Request(to, "", to.unsent.contains(self) ? 0 : local.token, false), pushed);
   }
 
   /** Removes as many peers as fit into a message, and returns their offers. */
@@ -613,7 +630,9 @@ public final class ServiceDirectory
       if (with.missedPush) {
         with.missedPush = false;
         with.enqueue(offers.peers(), nowMs);
-      } else {
+      } else if (!isDevice.test(with.id)
+          || offers.entries().stream()
+              .anyMatch(entry -> entry.concernsServices && hasLongLease(entry))) {
         ask(new Request(with, "", 0, true), List.of());
       }
     }

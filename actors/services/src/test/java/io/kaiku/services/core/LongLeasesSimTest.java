@@ -64,14 +64,14 @@ class LongLeasesSimTest {
     Member(Identity identity, RandomGenerator random) {
       this.identity = identity;
       this.random = random;
-      this.directory = new ServiceDirectory(identity, "", random);
+      this.directory = new ServiceDirectory(identity, "", any -> false, random);
     }
 
     /**
      * Replaces the directory, as after a crash of its actor, which the neighbours do not notice.
      */
     void restartActor() {
-      directory = new ServiceDirectory(identity, "", random);
+      directory = new ServiceDirectory(identity, "", any -> false, random);
       providers.clear();
       connections.forEach(up -> directory.handle(up, 0, new Outbox<>()));
     }

@@ -33,8 +33,12 @@ class OfferForwardingTest {
           .mapToObj(number -> Identity.ed25519(Sha256.of(Bytes.utf8("peer " + number))))
           .toList();
 
+  private static final TopicFilter NEWS = TopicFilter.of("", List.of(TopicFilter.Key.of("news")));
+
+  private final List<PeerId> devices = new ArrayList<>();
+  private final List<PeerId> asked = new ArrayList<>();
   private final ServiceDirectory directory =
-      new ServiceDirectory(PEERS.getLast(), "", new SplittableRandom(1));
+      new ServiceDirectory(PEERS.getLast(), "", devices::contains, new SplittableRandom(1));
   private final List<Push> pushes = new ArrayList<>();
   private final List<Event> events = new ArrayList<>();
   private long nowMs;
@@ -58,10 +62,11 @@ class OfferForwardingTest {
     out.drain(
         effect -> {
           if (effect instanceof Out.Ask(var to, long id, var request)) {
+            asked.add(to);
             if (!request.offers().isEmpty()) {
               pushes.add(new Push(to, request.offers()));
             }
-            handle(new In.Answered<>(id, new DirectoryMessage(List.of(), "", checksum, null)));
+            handle(new In.Answered<>(id, new DirectoryMessage(List.of(), "", checksum, 0L)));
           } else if (effect instanceof Out.Emit(Event event)) {
             events.add(event);
           }
@@ -99,6 +104,39 @@ class OfferForwardingTest {
     receive(0, offer(30, 1), LEASE_MS);
 
     assertThat(pushes).hasSize(NEIGHBOURS - 1);
+  }
+
+  @Test
+  void aDeviceIsSentNothingAboutSubscribers() {
+    PeerId device = PEERS.get(1).peerId();
+    devices.add(device);
+
+    receive(0, subscription(30, 1), LEASE_MS);
+    handle(new In.Do<>(new ServiceDirectory.SetLocal(1, List.of(), Map.of(), NEWS)));
+    runForSeconds(120);
+
+    assertThat(asked).contains(PEERS.get(2).peerId()).doesNotContain(device);
+    assertThat(events).contains(new ServiceDirectory.Announced(1));
+  }
+
+  @Test
+  void aDeviceLearnsOfAServiceAndOfItsEndAndNeedsNoRepair() {
+    PeerId device = PEERS.get(1).peerId();
+    devices.add(device);
+
+    receive(0, offer(30, 1), LEASE_MS);
+    receive(0, subscription(30, 2), LEASE_MS);
+    runForSeconds(120);
+
+    assertThat(pushes)
+        .filteredOn(push -> push.to.equals(device))
+        .flatMap(Push::offers)
+        .extracting(LeasedOffer::envelope)
+        .containsExactly(offer(30, 1), subscription(30, 2));
+  }
+
+  private static Bytes subscription(int peer, long seq) {
+    return ServiceOffer.sign(PEERS.get(peer), seq, "", List.of(), Map.of(), NEWS).envelope();
   }
 
   @Test

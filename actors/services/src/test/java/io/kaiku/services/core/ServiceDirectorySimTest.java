@@ -41,7 +41,8 @@ class ServiceDirectorySimTest {
           1,
           (id, random) -> {
             views.put(id, new HashMap<>());
-            return new ServiceDirectory(Objects.requireNonNull(identities.get(id)), "eu", random);
+            return new ServiceDirectory(
+                Objects.requireNonNull(identities.get(id)), "eu", any -> false, random);
           });
   private long token;
 
@@ -231,7 +232,7 @@ class ServiceDirectorySimTest {
 
   @Test
   void forgedOffersAreIgnoredAndLargeOnesCannotDisplaceANeighbour() throws MalformedException {
-    var directory = new ServiceDirectory(identity(0), "", new SplittableRandom(1));
+    var directory = new ServiceDirectory(identity(0), "", any -> false, new SplittableRandom(1));
     var out = new Outbox<DirectoryMessage, Timer, Event>();
     Identity neighbour = identity(1);
     directory.handle(
@@ -293,7 +294,7 @@ class ServiceDirectorySimTest {
   @Test
   void aProviderDisplacesASubscriberFromAFullTable() throws MalformedException {
     PeerId neighbour = identity(1).peerId();
-    var directory = new ServiceDirectory(identity(0), "", new SplittableRandom(1));
+    var directory = new ServiceDirectory(identity(0), "", any -> false, new SplittableRandom(1));
     var out = new Outbox<DirectoryMessage, Timer, Event>();
     directory.handle(
         new In.PeerUp<>(

@@ -15,6 +15,7 @@ import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.identify.actor.IdentifyModule;
 import io.kaiku.identify.actor.IdentifySettings;
 import io.kaiku.identify.actor.PingModule;
@@ -161,7 +162,8 @@ public record PeerProtocols(
         });
 
     var directory =
-        new DirectoryModule(Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()));
+        new DirectoryModule(
+            Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()), Gossipsub.PROTOCOLS);
     UplinkSettings uplink = UplinkSettings.parse(kaiku.getConfig("uplink"));
     if (!standby.roles().isEmpty()) {
       StandbyServices.requireUsable(peerExchange.enabled(), uplink.isDevice(), node.listen());
