@@ -6,9 +6,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.limit.Saturating;
-import io.kaiku.kernel.machine.Direction;
-import io.kaiku.kernel.net.Connection;
-import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.node.concurrent.DrainLoop;
@@ -31,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * <p>Use {@link #read} and {@link #write} for the messages. Afterwards the instance works as a
  * plain {@link Substream}: bytes that arrived together with the last message are not lost.
  */
-public final class FramedStream implements Substream {
+public final class FramedStream extends ForwardingSubstream {
 
   private static final Logger LOG = LoggerFactory.getLogger(FramedStream.class);
 
@@ -41,14 +38,13 @@ public final class FramedStream implements Substream {
     M decode(Bytes message) throws MalformedException;
   }
 
-  private final Substream substream;
   private final Reader reader;
   private final Writer writer = new Writer();
   private volatile Registration deadline = () -> {};
 
   /** Takes over both directions of a substream. Longer inbound messages are malformed. */
   public FramedStream(Substream substream, int maxMessageBytes) {
-    this.substream = substream;
+    super(substream);
     this.reader = new Reader(maxMessageBytes);
     substream.outbound().onSubscribe(writer);
     substream.inbound().subscribe(reader);
@@ -106,26 +102,6 @@ public final class FramedStream implements Substream {
             });
   }
 
-  @Override
-  public long id() {
-    return substream.id();
-  }
-
-  @Override
-  public String protocol() {
-    return substream.protocol();
-  }
-
-  @Override
-  public Connection connection() {
-    return substream.connection();
-  }
-
-  @Override
-  public Direction direction() {
-    return substream.direction();
-  }
-
   /** Returns the bytes that follow the messages already read. */
   @Override
   public Flow.Publisher<Bytes> inbound() {
@@ -136,21 +112,6 @@ public final class FramedStream implements Substream {
   @Override
   public Flow.Subscriber<Bytes> outbound() {
     return writer;
-  }
-
-  @Override
-  public void reset(ErrorCode code) {
-    substream.reset(code);
-  }
-
-  @Override
-  public CompletionStage<End> closed() {
-    return substream.closed();
-  }
-
-  @Override
-  public String toString() {
-    return substream.toString();
   }
 
   /**
