@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -67,7 +67,7 @@ class StalledReaderTest {
     long before = written.get();
     assertThat(before).isPositive().isLessThan(MAX_BUFFERED_BYTES);
 
-    stalled.publisher().subscribe(new DiscardingSubscriber());
+    stalled.publisher().subscribe(CallbackSubscriber.each(chunk -> {}));
     Wait.until("the writer resumes", () -> written.get() > before + MAX_BUFFERED_BYTES);
   }
 
@@ -75,14 +75,12 @@ class StalledReaderTest {
   void blockingSubscriberDoesNotStallOtherSubstreams() {
     CompletableFuture<Void> called = new CompletableFuture<>();
     CompletableFuture<Void> released = new CompletableFuture<>();
-    DiscardingSubscriber blocking =
-        new DiscardingSubscriber() {
-          @Override
-          public void onNext(Bytes chunk) {
-            called.complete(null);
-            Wait.value(released);
-          }
-        };
+    var blocking =
+        CallbackSubscriber.<Bytes>each(
+            chunk -> {
+              called.complete(null);
+              Wait.value(released);
+            });
     bob.accept(substream -> substream.publisher().subscribe(blocking), "/test/blocked");
     var unused =
         Source.single(ByteString.fromArray(new byte[CHUNK]))
@@ -107,21 +105,5 @@ class StalledReaderTest {
     for (CompletionStage<Integer> other : others) {
       assertThat(Wait.value(other)).isEqualTo(CHUNKS * CHUNK);
     }
-  }
-
-  private static class DiscardingSubscriber implements Flow.Subscriber<Bytes> {
-    @Override
-    public void onSubscribe(Flow.Subscription subscription) {
-      subscription.request(Long.MAX_VALUE);
-    }
-
-    @Override
-    public void onNext(Bytes chunk) {}
-
-    @Override
-    public void onError(Throwable cause) {}
-
-    @Override
-    public void onComplete() {}
   }
 }

@@ -19,7 +19,7 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
@@ -254,7 +254,7 @@ class UplinkTest {
     List<Bytes> chunks = new CopyOnWriteArrayList<>();
     var unused =
         mute.accept(
-            inbound -> inbound.publisher().subscribe(new QueueingSubscriber<>(chunks)), gossipsub);
+            inbound -> inbound.publisher().subscribe(CallbackSubscriber.into(chunks)), gossipsub);
     Wait.value(mute.topic(TOPIC).ready(1, MINUTE));
     new RawUplink(Wait.value(mute.open(relay.id(), gossipsub)))
         .write(Bytes.fromHex("0a0c08011208").concat(Bytes.utf8(TOPIC)));
@@ -477,7 +477,7 @@ class UplinkTest {
 
     RawUplink(PeerSubstream substream) {
       outbound.subscribe(substream.subscriber());
-      substream.publisher().subscribe(new QueueingSubscriber<>(inbound));
+      substream.publisher().subscribe(CallbackSubscriber.into(inbound));
     }
 
     void write(Bytes message) {
@@ -532,7 +532,7 @@ class UplinkTest {
 
   private static List<Received> subscribe(Topic topic) {
     List<Received> inbox = new CopyOnWriteArrayList<>();
-    var unused = topic.subscribe(Buffer.spilling(), new QueueingSubscriber<>(inbox));
+    var unused = topic.subscribe(Buffer.spilling(), CallbackSubscriber.into(inbox));
     return inbox;
   }
 

@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.datagram.PeerDatagrams;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -122,24 +123,12 @@ class CallbackIsolationTest {
   void closeOnAnEventLoopDoesNotDeadlock() {
     CompletableFuture<Boolean> returnedOnVirtualThread = new CompletableFuture<>();
     Flow.Subscriber<Bytes> closing =
-        new Flow.Subscriber<>() {
-          @Override
-          public void onSubscribe(Flow.Subscription subscription) {
-            subscription.request(1);
-          }
-
-          @Override
-          public void onNext(Bytes chunk) {
-            bus.close();
-            returnedOnVirtualThread.complete(Thread.currentThread().isVirtual());
-          }
-
-          @Override
-          public void onError(Throwable cause) {}
-
-          @Override
-          public void onComplete() {}
-        };
+        new CallbackSubscriber<>(
+            1,
+            chunk -> {
+              bus.close();
+              returnedOnVirtualThread.complete(Thread.currentThread().isVirtual());
+            });
     bus.peer().accept(substream -> substream.publisherInPlace().subscribe(closing), "/close");
 
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {

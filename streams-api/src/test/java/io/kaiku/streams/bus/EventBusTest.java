@@ -14,7 +14,7 @@ import io.kaiku.streams.hostile.harness.HostileStream;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawRpc;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
@@ -174,7 +174,7 @@ class EventBusTest {
   void undecodableEventIsReportedAndTheSubscriptionContinues() throws InterruptedException {
     BlockingQueue<Delivery<Order>> received = new LinkedBlockingQueue<>();
     EventTopic<Order> orders = us.topic("codec", Codec.json(Order.class));
-    orders.subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(received));
+    orders.subscribe(Buffer.of(Overflow.FAIL), CallbackSubscriber.into(received));
     EventTopic<Bytes> raw = eu.topic("codec", Codec.bytes());
     Wait.value(raw.publish(Bytes.utf8("{no json")));
     Wait.value(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
@@ -196,7 +196,7 @@ class EventBusTest {
   void unexpectedCodecExceptionDoesNotEndTheSubscription() throws InterruptedException {
     BlockingQueue<Delivery<Integer>> received = new LinkedBlockingQueue<>();
     us.topic("careless", new CarelessCodec())
-        .subscribe(Buffer.of(Overflow.FAIL), new QueueingSubscriber<>(received));
+        .subscribe(Buffer.of(Overflow.FAIL), CallbackSubscriber.into(received));
     EventTopic<String> text = eu.topic("careless", Codec.utf8());
     Wait.value(text.publish("no number"));
     Wait.value(text.publish("7"));

@@ -9,7 +9,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
@@ -143,7 +143,7 @@ class NumberedEventsTest {
   @Test
   void aMessageCarriesItsMetadataAndARawSubscriberGetsTheSameEvent() {
     List<Received> raw = new CopyOnWriteArrayList<>();
-    topic(reader).raw().subscribe(Buffer.spilling(), new QueueingSubscriber<>(raw));
+    topic(reader).raw().subscribe(Buffer.spilling(), CallbackSubscriber.into(raw));
     var consumed = new CompletableFuture<Message<String>>();
     topic(reader).consumer().start(consumed::complete);
 

@@ -1,5 +1,6 @@
 package io.kaiku.streams.observe;
 
+import static io.kaiku.streams.testing.CallbackSubscriber.each;
 import static io.opentelemetry.api.common.AttributeKey.stringKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -30,7 +31,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Flow;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
@@ -214,25 +214,5 @@ class ObservedEventsTest {
 
   private static String spanOf(Message<?> message) {
     return message.inContext(Traces::currentSpanId);
-  }
-
-  private static <T> Flow.Subscriber<T> each(Consumer<T> action) {
-    return new Flow.Subscriber<>() {
-      @Override
-      public void onSubscribe(Flow.Subscription subscription) {
-        subscription.request(Long.MAX_VALUE);
-      }
-
-      @Override
-      public void onNext(T element) {
-        action.accept(element);
-      }
-
-      @Override
-      public void onError(Throwable cause) {}
-
-      @Override
-      public void onComplete() {}
-    };
   }
 }

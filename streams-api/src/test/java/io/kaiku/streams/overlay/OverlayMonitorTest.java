@@ -8,7 +8,7 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;
@@ -20,7 +20,6 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -138,7 +137,7 @@ class OverlayMonitorTest {
   private static Queue<Received> subscribeToOverlayTopic(Peer peer) {
     Queue<Received> received = new ConcurrentLinkedQueue<>();
     peer.topic("kaiku.overlay")
-        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(received));
+        .subscribe(Buffer.of(Overflow.DROP_OLDEST), CallbackSubscriber.into(received));
     return received;
   }
 
@@ -207,7 +206,9 @@ class OverlayMonitorTest {
     Subscription slow =
         line.getLast()
             .topic(TOPIC)
-            .subscribe(Buffer.of(Overflow.DROP_NEWEST).withEvents(5), new StalledSubscriber());
+            .subscribe(
+                Buffer.of(Overflow.DROP_NEWEST).withEvents(5),
+                new CallbackSubscriber<>(0, received -> {}));
     line.getFirst().overlay().watch(latest::set);
     until("all report", snapshot -> snapshot.peers().size() == 4 && allReport(snapshot));
     Overlay overlay = until("some are missed", snapshot -> publish() && snapshot.missed() > 0);
@@ -253,7 +254,7 @@ class OverlayMonitorTest {
     line.forEach(peer -> peer.topic(TOPIC).join());
     line.getLast()
         .topic(TOPIC)
-        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(atLastPeer));
+        .subscribe(Buffer.of(Overflow.DROP_OLDEST), CallbackSubscriber.into(atLastPeer));
   }
 
   /** Publishes an event at the first peer. */
@@ -277,20 +278,5 @@ class OverlayMonitorTest {
 
   private Overlay.Member member(Overlay overlay, int peer) {
     return overlay.peers().stream().filter(one -> one.id().equals(id(peer))).findFirst().get();
-  }
-
-  /** A subscriber without demand. */
-  private static final class StalledSubscriber implements Flow.Subscriber<Received> {
-    @Override
-    public void onSubscribe(Flow.Subscription subscription) {}
-
-    @Override
-    public void onNext(Received received) {}
-
-    @Override
-    public void onError(Throwable cause) {}
-
-    @Override
-    public void onComplete() {}
   }
 }

@@ -9,7 +9,7 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.CallException.Code;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -184,7 +184,7 @@ class ServiceTest {
 
   @Test
   void anErrorEndsAStreamWithItsCode() {
-    var received = new QueueingSubscriber<Level>(new ArrayList<>());
+    var received = CallbackSubscriber.<Level>into(new ArrayList<>());
     stock
         .check(
             "a",
@@ -213,29 +213,13 @@ class ServiceTest {
 
   @Test
   void aSlowCallerHoldsBackOnlyItsOwnStreamAndCancellingEndsIt() {
-    var subscription = new CompletableFuture<Flow.Subscription>();
-    FlowAdapters.toFlowPublisher(stock.watch(100_000))
-        .subscribe(
-            new Flow.Subscriber<>() {
-              @Override
-              public void onSubscribe(Flow.Subscription started) {
-                subscription.complete(started);
-              }
-
-              @Override
-              public void onNext(String element) {}
-
-              @Override
-              public void onError(Throwable cause) {}
-
-              @Override
-              public void onComplete() {}
-            });
+    var slow = new CallbackSubscriber<String>(0, element -> {});
+    FlowAdapters.toFlowPublisher(stock.watch(100_000)).subscribe(slow);
     Wait.until("the stream runs", () -> produced.get() > 0);
 
     IntStream.range(0, 200).forEach(i -> assertThat(stock.first("a")).isOne());
     assertThat(produced.get()).isLessThan(100);
-    Wait.value(subscription).cancel();
+    Wait.value(slow.subscription).cancel();
     Wait.value(sourceEnded);
   }
 

@@ -4,7 +4,7 @@ import io.kaiku.harness.Wait;
 import io.kaiku.netty.testing.TckAdapter;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TckEnvironment;
 import io.kaiku.streams.testing.TestBuses;
 import java.util.ArrayList;
@@ -117,7 +117,7 @@ class StreamTckTest {
     @Override
     public Flow.Publisher<Integer> createFailedFlowPublisher() {
       Flow.Publisher<Integer> used = receive(range(0));
-      used.subscribe(new QueueingSubscriber<>(new ArrayList<>()));
+      used.subscribe(CallbackSubscriber.into(new ArrayList<>()));
       return used;
     }
 

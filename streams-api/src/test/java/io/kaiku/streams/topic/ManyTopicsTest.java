@@ -8,7 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.hostile.harness.KamonCounters;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +37,7 @@ class ManyTopicsTest {
       KamonCounters counters = new KamonCounters(subscriber.id());
       long startNanos = System.nanoTime();
       for (int i = 0; i < MANY; i++) {
-        subscriber.topic(name(i)).subscribe(Buffer.spilling(), new QueueingSubscriber<>(received));
+        subscriber.topic(name(i)).subscribe(Buffer.spilling(), CallbackSubscriber.into(received));
       }
       for (int i = 0; i < MANY; i++) {
         Wait.value(publisher.topic(name(i)).publish(Bytes.utf8("event " + i)));

@@ -9,6 +9,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -217,26 +218,14 @@ class SubscriptionTest {
     ManualSubscriber other = ManualSubscriber.eager();
     subscribe(
         new Buffer(Overflow.FAIL, 1_024, 1 << 24, false),
-        new Flow.Subscriber<>() {
-          @Override
-          public void onSubscribe(Flow.Subscription subscription) {
-            subscription.request(5);
-          }
-
-          @Override
-          public void onNext(Received event) {
-            if (thrown instanceof Error error) {
-              throw error;
-            }
-            throw (RuntimeException) thrown;
-          }
-
-          @Override
-          public void onError(Throwable cause) {}
-
-          @Override
-          public void onComplete() {}
-        });
+        new CallbackSubscriber<>(
+            5,
+            event -> {
+              if (thrown instanceof Error error) {
+                throw error;
+              }
+              throw (RuntimeException) thrown;
+            }));
     subscribe(new Buffer(Overflow.FAIL, 1_024, 1 << 24, false), other);
     deliver(0, 2);
     run();

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Flow;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
@@ -130,23 +130,8 @@ class TopicLifecycleTest {
     Topic topic = peer.topic("t");
     topic.subscribe(
         BUFFER,
-        new Flow.Subscriber<Received>() {
-          @Override
-          public void onSubscribe(Flow.Subscription subscription) {
-            subscription.request(1);
-          }
-
-          @Override
-          public void onNext(Received message) {
-            delivered.complete(new WeakReference<>(((TopicMessage) message).id()));
-          }
-
-          @Override
-          public void onError(Throwable cause) {}
-
-          @Override
-          public void onComplete() {}
-        });
+        new CallbackSubscriber<>(
+            1, message -> delivered.complete(new WeakReference<>(((TopicMessage) message).id()))));
 
     // A local publish would be kept for 10 s, for a first remote subscriber.
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {

@@ -6,14 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
@@ -63,7 +61,7 @@ class TopicTest {
 
   private static BlockingQueue<Received> subscribe(Topic topic) {
     BlockingQueue<Received> queue = new LinkedBlockingQueue<>();
-    topic.subscribe(BUFFER, new QueueingSubscriber<>(queue));
+    topic.subscribe(BUFFER, CallbackSubscriber.into(queue));
     return queue;
   }
 
@@ -141,10 +139,9 @@ class TopicTest {
 
   @Test
   void aSubscriptionThatItsSubscriberCancelsHasEnded() {
-    CompletableFuture<Flow.Subscription> upstream = new CompletableFuture<>();
-    Subscription subscription =
-        left.topic("cancelled").subscribe(BUFFER, new CallbackSubscriber(upstream, received -> {}));
-    Wait.value(upstream).cancel();
+    var subscriber = new CallbackSubscriber<Received>(0, received -> {});
+    Subscription subscription = left.topic("cancelled").subscribe(BUFFER, subscriber);
+    Wait.value(subscriber.subscription).cancel();
 
     Wait.value(subscription.ended());
     Wait.until("the topic is left", () -> !left.topic("cancelled").peers().joined());
@@ -152,45 +149,22 @@ class TopicTest {
 
   @Test
   void aSubscriptionWhoseSubscriberThrowsHasFailed() {
-    CompletableFuture<Flow.Subscription> upstream = new CompletableFuture<>();
     Subscription subscription =
         middle
             .topic("throws")
             .subscribe(
                 BUFFER,
-                new CallbackSubscriber(
-                    upstream,
+                new CallbackSubscriber<>(
+                    1,
                     received -> {
                       throw new AssertionError("on purpose");
                     }));
-    Wait.value(upstream).request(1);
     Wait.value(left.topic("throws").publish(Bytes.utf8("x")));
 
     assertThatThrownBy(() -> Wait.value(subscription.ended()))
         .hasRootCauseMessage("on purpose")
         .hasRootCauseInstanceOf(AssertionError.class);
     Wait.until("the topic is left", () -> !middle.topic("throws").peers().joined());
-  }
-
-  /** A subscriber that passes its subscription to the test. */
-  private record CallbackSubscriber(
-      CompletableFuture<Flow.Subscription> upstream, Consumer<Received> next)
-      implements Flow.Subscriber<Received> {
-    @Override
-    public void onSubscribe(Flow.Subscription subscription) {
-      upstream.complete(subscription);
-    }
-
-    @Override
-    public void onNext(Received received) {
-      next.accept(received);
-    }
-
-    @Override
-    public void onError(Throwable cause) {}
-
-    @Override
-    public void onComplete() {}
   }
 
   @Test
@@ -201,7 +175,7 @@ class TopicTest {
     Subscription subscription =
         middle
             .topic("members")
-            .subscribe(BUFFER, new QueueingSubscriber<>(new LinkedBlockingQueue<>()));
+            .subscribe(BUFFER, CallbackSubscriber.into(new LinkedBlockingQueue<>()));
     topic.join();
 
     Wait.until("the peer has subscribed", () -> topic.peers().peers().contains(middle.id()));

@@ -6,7 +6,7 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.testing.QueueingSubscriber;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Topic;
@@ -211,7 +211,7 @@ public final class HardeningFixture implements AutoCloseable {
   }
 
   private static void subscribe(Topic topic, Queue<Received> into) {
-    topic.subscribe(Buffer.spilling().withoutOwn(), new QueueingSubscriber<>(into));
+    topic.subscribe(Buffer.spilling().withoutOwn(), CallbackSubscriber.into(into));
   }
 
   @Override

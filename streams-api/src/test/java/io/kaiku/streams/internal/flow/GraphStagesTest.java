@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.testing.CallbackSubscriber;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -125,22 +126,18 @@ class GraphStagesTest {
   @Test
   void sinkPullsOnlyWhatItsSubscriberRequests() {
     AtomicLong produced = new AtomicLong();
-    CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
     LinkedBlockingQueue<Long> received = new LinkedBlockingQueue<>();
+    var subscriber = new CallbackSubscriber<Long>(0, received::add);
     Source.repeat(1)
         .map(unused -> produced.incrementAndGet())
-        .runWith(
-            Sink.fromGraph(
-                new SubscriberSink<Long, Long>(
-                    new RecordingSubscriber(subscription, received), i -> i)),
-            system);
-    Wait.value(subscription).request(3);
+        .runWith(Sink.fromGraph(new SubscriberSink<Long, Long>(subscriber, i -> i)), system);
+    Wait.value(subscriber.subscription).request(3);
     Wait.until("three elements are delivered", () -> received.size() == 3);
-    Wait.value(subscription).request(2);
+    Wait.value(subscriber.subscription).request(2);
     Wait.until("two more elements are delivered", () -> received.size() == 5);
 
     assertThat(produced.get()).isLessThanOrEqualTo(6);
-    Wait.value(subscription).cancel();
+    Wait.value(subscriber.subscription).cancel();
   }
 
   @Test
@@ -153,25 +150,5 @@ class GraphStagesTest {
         .isEqualTo(Bytes.fromHex("0203"));
     assertThat(ByteStrings.toBytes(ByteString.fromString("ab").concat(ByteString.fromString("cd"))))
         .isEqualTo(Bytes.utf8("abcd"));
-  }
-
-  private record RecordingSubscriber(
-      CompletableFuture<Flow.Subscription> subscription, LinkedBlockingQueue<Long> received)
-      implements Flow.Subscriber<Long> {
-    @Override
-    public void onSubscribe(Flow.Subscription offered) {
-      subscription.complete(offered);
-    }
-
-    @Override
-    public void onNext(Long element) {
-      received.add(element);
-    }
-
-    @Override
-    public void onError(Throwable cause) {}
-
-    @Override
-    public void onComplete() {}
   }
 }
