@@ -1,6 +1,5 @@
 package io.kaiku.netty;
 
-
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Transport;
