@@ -53,7 +53,7 @@
     <test.tags>!system &amp; !long</test.tags>
     <!-- Most test JVMs exit before the optimising compiler and G1 have paid for themselves. The long tests run
          with the defaults, including the verification of bytecode. Only Linux knows the option for huge pages. -->
-    <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -Xms${test.heap}
+    <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:InitialRAMPercentage=25
       -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off</test.jvm>
     <!-- Ends the JDK's warnings about Pekko and protobuf. Netty stays without Unsafe, as in an application that sets no option. -->
     <test.unsafe>-Dsun.misc.unsafe.memory.access=allow -Dio.netty.noUnsafe=true</test.unsafe>
