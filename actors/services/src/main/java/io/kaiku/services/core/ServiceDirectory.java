@@ -56,15 +56,6 @@ public final class ServiceDirectory
   private static final int LOOKUP_PEERS = 8;
   private static final int FEW_OFFERS = 32;
 
-  /** The interval at which checksums are compared with each neighbour. */
-  private static final long COMPARE_MS = 20_000;
-
-  /** The delay of a second comparison, which shows whether a change was only in transit. */
-  private static final long CONFIRM_MS = 5_000;
-
-  /** After this many different checksums in a row, a loss is assumed even if they keep changing. */
-  private static final int MAX_DIFFERENCES = 6;
-
   /**
    * The difference between two copies of a lease that their transit times can explain, also in an
    * overloaded network. A copy that is shorter by this much still outlasts the renewal.
@@ -134,6 +125,7 @@ public final class ServiceDirectory
   private static final class Neighbour {
     final PeerId id;
     final TokenBucket checks;
+    final ChecksumComparison comparison;
 
     /** The peers whose offers this neighbour has yet to be sent. */
     final SequencedSet<PeerId> unsent = new LinkedHashSet<>();
@@ -146,14 +138,6 @@ public final class ServiceDirectory
     /** The latest token whose offer the neighbour has received, or has failed to. */
     long confirmed;
 
-    long compareAtMs;
-
-    /** Its checksum minus the local one, in the last comparison. */
-    long difference;
-
-    /** The number of comparisons in a row in which that was not 0. */
-    int differences;
-
     /** Whether a push has failed since the last comparison. */
     boolean missedPush;
 
@@ -164,7 +148,7 @@ public final class ServiceDirectory
       this.id = id;
       this.confirmed = confirmed;
       this.checks = new TokenBucket(OfferTable.MAX_OFFERS, CHECKS_PER_SECOND, nowMs);
-      this.compareAtMs = nowMs + COMPARE_MS;
+      this.comparison = new ChecksumComparison(nowMs);
       this.reliableAtMs = nowMs;
     }
 
@@ -360,7 +344,9 @@ public final class ServiceDirectory
       merge(from.id, response);
     }
     if (request.compares) {
-      onDifference(from, response == null ? 0 : differenceTo(from, response));
+      if (from.comparison.showsLoss(response == null ? 0 : differenceTo(from, response), nowMs)) {
+        from.enqueue(offers.peers(), nowMs);
+      }
     } else if (request.lookup.isEmpty()) {
       from.pushing = false;
       if (response == null) {
@@ -369,8 +355,7 @@ public final class ServiceDirectory
       }
       from.confirmed = Math.max(from.confirmed, request.token);
       if (response != null && !from.missedPush && differenceTo(from, response) == 0) {
-        from.differences = 0;
-        from.compareAtMs = nowMs + COMPARE_MS;
+        from.comparison.restart(nowMs);
       }
     } else {
       onLookupResponse(request.lookup, response);
@@ -394,22 +379,6 @@ public final class ServiceDirectory
     Long topics = isDevice.test(from.id) ? null : response.topicsChecksum();
     return (services == null ? 0 : services - offers.checksum())
         + (topics == null ? 0 : topics - offers.topicsChecksum());
-  }
-
-  /**
-   * Sends all offers to a neighbour whose checksum has differed twice in a row by the same amount.
-   * Changes in transit cause other differences each time.
-   */
-  private void onDifference(Neighbour from, long difference) {
-    from.differences = difference == 0 ? 0 : from.differences + 1;
-    if (from.differences == 1) {
-      from.compareAtMs = nowMs + CONFIRM_MS;
-    } else if (from.differences == MAX_DIFFERENCES
-        || (from.differences > 1 && difference == from.difference)) {
-      from.enqueue(offers.peers(), nowMs);
-      from.differences = 0;
-    }
-    from.difference = difference;
   }
 
   private List<LeasedOffer> providersOf(String protocol) {
@@ -625,8 +594,7 @@ public final class ServiceDirectory
   }
 
   private void compareIfDue(Neighbour with) {
-    if (nowMs - with.compareAtMs >= 0) {
-      with.compareAtMs = nowMs + COMPARE_MS;
+    if (with.comparison.startIfDue(nowMs)) {
       if (with.missedPush) {
         with.missedPush = false;
         with.enqueue(offers.peers(), nowMs);
