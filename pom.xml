@@ -402,7 +402,7 @@
               <execution>
                 <id>session</id>
                 <inherited>false</inherited>
-                <phase>validate</phase>
+                <phase>initialize</phase>
                 <goals>
                   <goal>bsh-property</goal>
                 </goals>
