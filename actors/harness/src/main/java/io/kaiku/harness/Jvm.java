@@ -1,5 +1,6 @@
 package io.kaiku.harness;
 
+import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,6 +25,11 @@ public final class Jvm {
     }
     command.addAll(options);
     return command;
+  }
+
+  /** Returns the jar or the directory from which a class was loaded. */
+  public static Path locationOf(Class<?> type) {
+    return Path.of(URI.create(type.getProtectionDomain().getCodeSource().getLocation().toString()));
   }
 
   /** Returns the command that runs a main class on the class path of this JVM. */

@@ -7,7 +7,6 @@ import io.kaiku.lab.bench.bus.FileTrees;
 import io.kaiku.leaf.Leaf;
 import java.io.File;
 import java.io.IOException;
-import java.net.URISyntaxException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -108,7 +107,7 @@ final class LeafCase implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws IOException, URISyntaxException {
+  public Integer call() throws IOException {
     Path directory = Files.createTempDirectory("kaiku-leaf");
     Lab.site(1, "private");
     try (PeerProcess server =
@@ -329,17 +328,13 @@ final class LeafCase implements Callable<Integer> {
   }
 
   /** Returns the jars that Maven resolves for a user of the leaf, and that of the device. */
-  private static String leafClassPath() throws IOException, URISyntaxException {
+  private static String leafClassPath() throws IOException {
     Path resolved =
         Path.of(System.getProperty("kaiku.deploy"), "../streams-api/leaf/target/leaf-classpath");
     return String.join(
         File.pathSeparator,
-        jarOf(Leaf.class),
+        Jvm.locationOf(Leaf.class).toString(),
         Files.readString(resolved).strip(),
-        jarOf(LeafDevice.class));
-  }
-
-  private static String jarOf(Class<?> type) throws URISyntaxException {
-    return Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI()).toString();
+        Jvm.locationOf(LeafDevice.class).toString());
   }
 }

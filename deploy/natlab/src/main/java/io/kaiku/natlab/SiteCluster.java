@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import io.kaiku.harness.HistoryFile;
+import io.kaiku.harness.Jvm;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.Worker;
@@ -201,7 +202,7 @@ final class SiteCluster extends WorkerCluster<String> {
     return Stream.concat(
             Stream.of(release + "/classes", release + "/lib/*"),
             Stream.of(SiteProcess.class, HistoryFile.class, Worker.class)
-                .map(type -> type.getProtectionDomain().getCodeSource().getLocation().getPath()))
+                .map(type -> Jvm.locationOf(type).toString()))
         .collect(Collectors.joining(File.pathSeparator));
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Jvm;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
@@ -21,7 +22,6 @@ import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.ReceiverContext;
 import io.micrometer.observation.transport.SenderContext;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
@@ -224,11 +224,8 @@ class KaikuAutoConfigurationTest {
   @Test
   void theMetadataForIdesDescribesTheProperties() {
     String path = "META-INF/spring-configuration-metadata.json";
-    Path classes =
-        Path.of(
-            KaikuProperties.class.getProtectionDomain().getCodeSource().getLocation().getPath());
 
-    assertThat(classes.resolve(path))
+    assertThat(Jvm.locationOf(KaikuProperties.class).resolve(path))
         .content()
         .contains(
             "kaiku.bus.seeds",
