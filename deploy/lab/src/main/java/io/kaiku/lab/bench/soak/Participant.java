@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -142,8 +143,8 @@ final class Participant implements AutoCloseable {
         .thenCompose(servers -> bus.rpc().service(Feed.class).ready(1, READY_TIMEOUT));
   }
 
-  /** Sends the next event or call of a round. The stage never fails. */
-  CompletionStage<LabEvent> send(Traffic traffic, int inRound) {
+  /** Sends the next event or call of a round. A failure is recorded, and has an empty result. */
+  CompletionStage<Optional<LabEvent>> send(Traffic traffic, int inRound) {
     if (round != inRound) {
       round = inRound;
       numbers.clear();
@@ -163,7 +164,7 @@ final class Participant implements AutoCloseable {
         (value, failure) -> {
           onResult(traffic, event, failure);
           open.decrementAndGet();
-          return event;
+          return failure == null ? Optional.of(event) : Optional.empty();
         });
   }
 

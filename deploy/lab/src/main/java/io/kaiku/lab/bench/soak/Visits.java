@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -74,7 +75,10 @@ final class Visits {
         case 4 -> {
           // Only a few, because keepers remember each stream for hours.
           Instant since = Instant.now().minusSeconds(1);
-          await(visitor.replay(since, await(visitor.send(Traffic.DURABLE, round))));
+          Optional<LabEvent> stored = await(visitor.send(Traffic.DURABLE, round));
+          if (stored.isPresent()) {
+            await(visitor.replay(since, stored.get()));
+          }
         }
         case 1, 5 -> stay(visitor.consume(Traffic.BILLING, !borders.isEmpty()));
         case 2, 6 -> stay(visitor.serve());
