@@ -101,7 +101,7 @@ public final class PeerBuilder {
 
   /**
    * Adds settings in HOCON that override {@code application.conf} and earlier calls. If no key of
-   * the text has the prefix {@code kaiku.}, it is added with a warning.
+   * the text has the prefix {@code kaiku.}, it is added.
    */
   public PeerBuilder config(String hocon) {
     try {

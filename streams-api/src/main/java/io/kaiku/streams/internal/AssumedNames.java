@@ -51,8 +51,8 @@ public final class AssumedNames {
   }
 
   /**
-   * Throws if the name at the end of a path is another spelling of an assumed one, and warns if it
-   * {@linkplain MisspeltNames resembles} a configured one.
+   * Throws if the name at the end of a path is another spelling of an assumed one, and compares it
+   * with the {@linkplain MisspeltNames configured names}.
    */
   public void check(String... keys) {
     List<String> path = List.of(keys);

@@ -27,7 +27,7 @@ public final class BuilderConfig {
 
   private final List<Layer> layers = new ArrayList<>();
 
-  /** Adds HOCON text. A missing prefix, and keys that are not Kaiku's, cause a warning. */
+  /** Adds HOCON text. Unless it has a {@code kaiku} section, all its keys must be Kaiku's. */
   public void add(String hocon) {
     layers.add(new Layer(ConfigFactory.parseString(hocon), true));
   }
@@ -58,32 +58,29 @@ public final class BuilderConfig {
             ? Set.of()
             : ConfigFactory.defaultReference(ApplicationClassLoader.get()).getObject(ROOT).keySet();
     Config result = config;
-    Set<String> completed = new TreeSet<>();
     Set<String> ignored = new TreeSet<>();
     for (var entry : config.root().withoutKey(ROOT).entrySet()) {
       if (sections.contains(entry.getKey()) && entry.getValue() instanceof ConfigObject section) {
         result = result.withFallback(section.atKey(entry.getKey()).atKey(ROOT));
-        completed.add(ROOT + "." + entry.getKey());
       } else if (sections.contains(entry.getKey()) && entry.getKey().equals("proxy")) {
-        // A mere warning would let the peer dial directly.
+        // The peer would dial directly.
         throw new KaikuException.Misconfigured(
             "config", "proxy is not a setting", "set " + ProxyUrl.SETTING);
       } else {
         ignored.add(entry.getKey());
       }
     }
-    if (layer.isText && !completed.isEmpty()) {
-      LoggerFactory.getLogger(BuilderConfig.class)
-          .warn(
-              "config(...) has settings without the prefix kaiku, and applies them below {}; add"
-                  + " the prefix, because files and text with other kaiku keys need it",
-              completed);
-    }
     if (!config.isResolved()) {
       String text = config.root().render(ConfigRenderOptions.concise());
       ignored.removeIf(key -> text.contains("${" + key) || text.contains("${?" + key));
     }
-    if (!ignored.isEmpty()) {
+    if (layer.isText && !ignored.isEmpty() && !config.root().containsKey(ROOT)) {
+      throw new KaikuException.Misconfigured(
+          "config",
+          "the keys " + ignored + " in config(...) are not settings of Kaiku",
+          "write Kaiku's settings in full, such as kaiku.node.name");
+    } else if (!ignored.isEmpty()) {
+      // These keys may belong to the application.
       LoggerFactory.getLogger(BuilderConfig.class)
           .warn(
               "config(...) ignores {}: write Kaiku's settings in full, such as kaiku.node.name",

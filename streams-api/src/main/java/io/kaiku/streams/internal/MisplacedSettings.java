@@ -5,15 +5,17 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.streams.KaikuException;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds settings that have no effect because their prefix is missing, misspelled or doubled, or
- * their whole path is quoted. They are not errors, because an application may use the same keys.
+ * their whole path is quoted.
  */
 final class MisplacedSettings {
   private static final String ROOT = "kaiku";
@@ -21,28 +23,49 @@ final class MisplacedSettings {
   private MisplacedSettings() {}
 
   /**
-   * Reports the misplaced keys in one warning, except those whose setting has been set as well.
+   * Rejects the misplaced keys, except those whose setting has been set as well. A key without the
+   * prefix causes only a warning if its section also has keys that Kaiku does not know, because
+   * that section probably belongs to the application.
    *
    * @param defaults the section {@code kaiku} of {@code reference.conf}
    */
-  static void report(Config all, ConfigObject defaults, Consumer<String> warn) {
+  static void check(Config all, ConfigObject defaults, Consumer<String> warn) {
     var corrections = new TreeMap<String, String>();
+    Set<String> ownSections = new HashSet<>();
     for (var entry : all.withoutPath("pekko").withoutPath("kamon").entrySet()) {
-      List<String> path = belowRoot(ConfigUtil.splitPath(entry.getKey()));
+      List<String> given = ConfigUtil.splitPath(entry.getKey());
+      List<String> path = belowRoot(given);
+      if (!isSetting(defaults, path)) {
+        if (path.equals(given)) {
+          ownSections.add(given.getFirst());
+        }
+        continue;
+      }
       ConfigValue effective = find(all.getObject(ROOT), path);
-      if (isSetting(defaults, path)
-          && !entry.getValue().equals(effective)
-          && Objects.equals(effective, find(defaults, path))) {
+      if (!entry.getValue().equals(effective) && isDefault(effective, find(defaults, path))) {
         corrections.put(entry.getKey(), ROOT + "." + ConfigUtil.joinPath(path));
       }
     }
-    if (!corrections.isEmpty()) {
-      warn.accept(
-          "Kaiku ignores the keys "
-              + corrections.keySet()
-              + "; if they are meant as its settings, write "
-              + String.join(", ", corrections.values()));
+    if (corrections.isEmpty()) {
+      return;
     }
+    String problem = "the keys " + corrections.keySet() + " have no effect on Kaiku";
+    String remedy = "write " + String.join(", ", corrections.values());
+    if (corrections.keySet().stream()
+        .allMatch(key -> ownSections.contains(ConfigUtil.splitPath(key).getFirst()))) {
+      warn.accept(problem + "; if they are meant as its settings, " + remedy);
+    } else {
+      throw new KaikuException.Misconfigured(
+          corrections.firstEntry().getValue(),
+          problem,
+          remedy + " instead, or in addition if the keys belong to the application");
+    }
+  }
+
+  /** Compares the origins too, because the user may have stated the default value. */
+  private static boolean isDefault(@Nullable ConfigValue value, @Nullable ConfigValue standard) {
+    return value == null
+        || (standard != null && value.equals(standard) && value.origin().equals(standard.origin()));
   }
 
   private static List<String> belowRoot(List<String> given) {

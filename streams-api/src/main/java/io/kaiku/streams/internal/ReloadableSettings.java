@@ -156,14 +156,14 @@ public final class ReloadableSettings {
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
     Config all = additions.apply(merged.withFallback(load()).resolve());
     Config reference = ConfigFactory.defaultReference(loader);
-    MisplacedSettings.report(all, reference.getObject("kaiku"), LOG::warn);
+    MisplacedSettings.check(all, reference.getObject("kaiku"), LOG::warn);
     for (var entry : DeprecatedSettings.table()) {
       if (entry.isAlias() && DeprecatedSettings.isSet(all, entry.key())) {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());
       }
     }
     Config current = DeprecatedSettings.translate(all, sources, LOG::warn);
-    RoundedSettings.check(current, reference, LOG::warn);
+    RoundedSettings.check(current, reference);
     return ProxySettings.apply(
         BorderSettings.withDefaults(
             SettingsProfile.apply(DurationSettings.normalize(current, reference))));

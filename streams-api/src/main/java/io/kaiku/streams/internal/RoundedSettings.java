@@ -5,16 +5,17 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigValue;
 import io.kaiku.node.config.NumberParser;
 import io.kaiku.node.config.TimeParser;
+import io.kaiku.streams.KaikuException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
-import java.util.function.Consumer;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the numbers in settings that would be read as another value, such as a count of {@code 2.5}
- * or {@code 7d}, and a size of {@code 0.5}. The default of a setting determines its type. A count
- * or a duration that cannot be read at all is left to its module, which rejects it.
+ * Rejects the numbers in settings that would be read as another value, such as a count of {@code
+ * 2.5} or {@code 7d}, and a size of {@code 0.5}. The default of a setting determines its type. A
+ * count or a duration that cannot be read at all is left to its module, which rejects it.
  */
 final class RoundedSettings {
   private static final String NAME = "(\"[^\"]*\"|[^.]+)";
@@ -24,12 +25,12 @@ final class RoundedSettings {
   private RoundedSettings() {}
 
   /**
-   * Warns of each such setting.
+   * Rejects such settings.
    *
-   * @throws ConfigException.BadValue if a size is invalid or would become 0, which can mean no
-   *     limit
+   * @throws KaikuException.Misconfigured with the file, the line and the cause for each of them
    */
-  static void check(Config all, Config reference, Consumer<String> warn) {
+  static void check(Config all, Config reference) {
+    var problems = new TreeMap<String, String>();
     for (var entry : all.withOnlyPath("kaiku").entrySet()) {
       String key = entry.getKey();
       ConfigValue value = entry.getValue();
@@ -38,12 +39,14 @@ final class RoundedSettings {
       }
       String model = modelOf(key);
       String problem =
-          reference.hasPath(model)
-              ? problemOf(key, value, model, reference.getAnyRef(model))
-              : null;
+          reference.hasPath(model) ? problemOf(value, model, reference.getAnyRef(model)) : null;
       if (problem != null) {
-        warn.accept(key + " (" + value.origin().description() + "): " + problem);
+        problems.put(key, key + " (" + value.origin().description() + "): " + problem);
       }
+    }
+    if (!problems.isEmpty()) {
+      throw new KaikuException.Misconfigured(
+          problems.firstKey(), String.join("; ", problems.values()), "correct the setting");
     }
   }
 
@@ -56,14 +59,12 @@ final class RoundedSettings {
             "^(kaiku\\.swarm\\.limits)\\..*\\.(inbound|outbound|total)$", "$1.prefix.connections");
   }
 
-  private static @Nullable String problemOf(
-      String key, ConfigValue value, String model, Object example) {
+  private static @Nullable String problemOf(ConfigValue value, String model, Object example) {
     if (SIZE.matcher(model).matches() || example.toString().matches("\\d+ ?[KMG]iB")) {
-      return problemOfSize(key, value);
+      return problemOfSize(value);
     } else if (example.toString().matches("\\d+ ?(ms|[smhd])")) {
       return isBelowAMillisecond(value)
-          ? "the duration is less than 1ms, and may be read as 0; a number without a unit is in"
-              + " milliseconds"
+          ? "the duration is less than 1ms; a number without a unit is in" + " milliseconds"
           : null;
     } else if (example instanceof Number || example.equals("auto")) {
       return problemOfNumber(value, FRACTIONAL.matcher(model).matches());
@@ -71,18 +72,12 @@ final class RoundedSettings {
     return null;
   }
 
-  private static @Nullable String problemOfSize(String key, ConfigValue value) {
+  private static @Nullable String problemOfSize(ConfigValue value) {
     try {
       var unused = NumberParser.size(textOf(value));
       return null;
     } catch (IllegalArgumentException e) {
-      Number read = numberOf(value);
-      if (read != null && read.longValue() > 0) {
-        return e.getMessage() + ", and is read as " + read.longValue() + " bytes";
-      } else if (value.unwrapped().equals("auto")) {
-        return null;
-      }
-      throw new ConfigException.BadValue(value.origin(), key, e.getMessage(), e);
+      return value.unwrapped().equals("auto") ? null : e.getMessage();
     }
   }
 
@@ -97,7 +92,7 @@ final class RoundedSettings {
       var unused = NumberParser.wholeNumber(textOf(value));
       return null;
     } catch (IllegalArgumentException e) {
-      return e.getMessage() + ", and is read as " + read.longValue();
+      return e.getMessage();
     }
   }
 

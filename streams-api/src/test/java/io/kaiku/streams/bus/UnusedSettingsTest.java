@@ -20,7 +20,6 @@ class UnusedSettingsTest {
       streams.topics.payment.publishers = ["PEER"]
       streams.topics.notes.publishers = ["PEER"]
       streams.topics."orders.dead".subscribers = ["PEER"]
-      durable.topics.Refunds.keepers = ["PEER"]
       services.access.price.callers = ["PEER"]
       services.groups.jobs.worker = ["PEER"]
       """
@@ -34,7 +33,6 @@ class UnusedSettingsTest {
       var unused =
           List.of(
               bus.topic("payments", Codec.utf8()),
-              bus.topic("refunds", Codec.utf8()),
               bus.postbox("notes", Codec.utf8()),
               bus.requests("prices", Codec.utf8(), Codec.utf8()),
               bus.topic("jobs", Codec.utf8()).consumer().group("workers").start(message -> {}));
@@ -44,7 +42,6 @@ class UnusedSettingsTest {
       log.awaitLine("orders.dead", "have the lists of");
       log.awaitLine("kaiku.streams.topics.payment ", "payments");
       log.awaitLine("kaiku.streams.topics.notes ", "notes.postbox");
-      log.awaitLine("kaiku.durable.topics.Refunds ", "refunds");
       log.awaitLine("kaiku.services.access.price ", "prices");
       log.awaitLine("kaiku.services.groups.jobs.worker ", "workers");
     }

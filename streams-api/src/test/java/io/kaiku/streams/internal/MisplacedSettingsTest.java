@@ -1,11 +1,13 @@
 package io.kaiku.streams.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.harness.CapturedLog;
+import io.kaiku.streams.KaikuException;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -30,11 +32,11 @@ class MisplacedSettingsTest {
   @TempDir private Path directory;
 
   @Test
-  void textWithoutThePrefixAppliesWithAWarning() {
+  void textWithoutThePrefixApplies() {
     builder.add("streams.publish.max-block = 1s");
 
     assertThat(load().getString(MAX_BLOCK)).isEqualTo("1s");
-    assertThat(warnings()).singleElement().asString().contains("prefix", "kaiku.streams");
+    assertThat(warnings()).isEmpty();
   }
 
   @Test
@@ -54,12 +56,39 @@ class MisplacedSettingsTest {
     "\"kaiku.streams.publish.max-block\" = 1s, " + MAX_BLOCK,
     "durable.topics.orders.publishers = [a], kaiku.durable.topics.orders.publishers"
   })
-  void aSettingThatHasNoEffectIsReported(String text, String meant) throws IOException {
-    var unusedFromFile = loadWith("application.conf", text);
-    builder.add(ConfigFactory.parseString("kaiku.node.name = a\n" + text));
-    var unusedFromCode = load();
+  void aSettingThatHasNoEffectFailsTheStart(String text, String meant) {
+    assertThatThrownBy(() -> loadWith("application.conf", text))
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("write " + meant);
 
-    assertThat(warnings()).hasSize(2).allMatch(warning -> warning.contains("write " + meant));
+    builder.add(ConfigFactory.parseString("kaiku.node.name = a\n" + text));
+    assertThatThrownBy(this::load).hasMessageContaining("write " + meant);
+  }
+
+  @Test
+  void textWithAKeyOfNoSectionFailsTheStart() {
+    builder.add("node.name = a, network = shop");
+
+    assertThatThrownBy(this::load)
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("[network]");
+  }
+
+  @Test
+  void anApplicationMayUseAKeyOfKaikuIfItAlsoStatesKaikusValue() throws IOException {
+    Config all =
+        loadWith("application.conf", "services.timeout = 3s, kaiku.services.timeout = 10s");
+
+    assertThat(all.getString("kaiku.services.timeout")).isEqualTo("10s");
+    assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void anApplicationMayUseAKeyOfKaikuInASectionOfItsOwn() throws IOException {
+    Config all = loadWith("application.conf", "services { timeout = 3s, billing = localhost }");
+
+    assertThat(all.getString("kaiku.services.timeout")).isEqualTo("10s");
+    assertThat(warnings()).singleElement().asString().contains("write kaiku.services.timeout");
   }
 
   @Test

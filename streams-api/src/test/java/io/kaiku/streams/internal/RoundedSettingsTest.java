@@ -3,28 +3,20 @@ package io.kaiku.streams.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.harness.CapturedLog;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
-import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Isolated // other tests log to the same logger
 class RoundedSettingsTest {
-  @AutoClose private final CapturedLog log = CapturedLog.warningsOf(ReloadableSettings.class);
-
   @Test
-  void everySettingWithANumberReportsAFractionThatItWouldDrop() {
+  void everySettingWithANumberRejectsAFractionThatItWouldDrop() {
     List<String> keys =
         ConfigFactory.defaultReference().withOnlyPath("kaiku").entrySet().stream()
             .filter(entry -> entry.getValue().unwrapped().toString().matches("-?[\\d.]+ ?\\p{L}*"))
@@ -37,30 +29,18 @@ class RoundedSettingsTest {
             .toList();
 
     assertThat(keys).hasSizeGreaterThan(150);
-    // Sizes fail one at a time, and the others are loaded together, which is faster.
-    Map<Boolean, List<String>> bySize =
-        keys.stream()
-            .collect(
-                Collectors.partitioningBy(
-                    key ->
-                        key.matches(".*(bytes|rate)")
-                            || ConfigFactory.defaultReference().getString(key).endsWith("B")));
-    assertThat(bySize.get(true))
-        .allSatisfy(
-            key -> assertThat(reportOf(key + " = 0.5")).contains(key, "less than one byte"));
-    List<String> others = bySize.getOrDefault(false, List.of());
-    assertThat(reportOf(String.join(" = 0.5\n", others) + " = 0.5")).contains(others);
+    assertThat(reportOf(String.join(" = 0.5\n", keys) + " = 0.5")).contains(keys);
   }
 
   @ParameterizedTest
   @CsvSource({
     "durable.topics.\"a.b\".max-bytes = 0.5, less than one byte",
     "durable.topic.max-bytes = 1e99, too large",
-    "durable.topics.a.copies = 2.9, is read as 2",
+    "durable.topics.a.copies = 2.9, whole number",
     "durable.topics.a.deduplication-window = PT0.0005S, less than 1ms",
     "streams.topics.a.max-data-bytes = NaN, not a size",
-    "dht.instances.a.k = 7d, is read as 7",
-    "swarm.limits.system.connections.total = 0.5, is read as 0",
+    "dht.instances.a.k = 7d, not a number",
+    "swarm.limits.system.connections.total = 0.5, whole number",
     "gossipsub.gossip.factor = NaN, not a number"
   })
   void theReportHasTheLineAndTheCause(String setting, String cause) {
@@ -68,7 +48,7 @@ class RoundedSettingsTest {
   }
 
   @Test
-  void exactValuesAreNotReported() {
+  void exactValuesAreAccepted() {
     assertThat(
             reportOf(
                 "kaiku { durable.topic { max-bytes = 1.1GiB, copies = 2.0, max-age = 1.5w },"
@@ -91,12 +71,12 @@ class RoundedSettingsTest {
         .hasMessageContaining(setting.substring(0, setting.indexOf(' ')));
   }
 
-  private String reportOf(String settings) {
-    log.clear();
+  /** Returns why the settings are rejected, or an empty string. */
+  private static String reportOf(String settings) {
     try {
       var unused = new ReloadableSettings(List.of(ConfigFactory.parseString(settings)));
-      return String.join("\n", log.lines());
-    } catch (ConfigException.BadValue e) {
+      return "";
+    } catch (KaikuException.Misconfigured e) {
       return String.valueOf(e.getMessage());
     }
   }
