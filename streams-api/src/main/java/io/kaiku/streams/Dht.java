@@ -222,7 +222,7 @@ public final class Dht {
    * @param key a key such as {@link #valueKey} returns
    * @return a stage with the number of servers that stored the value. It fails with {@link
    *     KaikuException.Misconfigured} if this peer does not know the key's namespace, or the value
-   *     is invalid.
+   *     is invalid, and with {@link KaikuException.Unanswered} if no server has confirmed it.
    */
   public CompletionStage<Integer> put(Bytes key, Bytes value) {
     try {
@@ -236,7 +236,18 @@ public final class Dht {
         stored,
         event -> {},
         Lookup.Event.Finished::stored);
-    return ApiFutures.translated(stored, cause -> lookupFailed("storing a value", cause));
+    return ApiFutures.translated(
+        stored.thenApply(Dht::requireStored), cause -> lookupFailed("storing a value", cause));
+  }
+
+  /** A server rejects a value by resetting the substream, so the exact cause is unknown. */
+  private static int requireStored(int servers) {
+    if (servers == 0) {
+      throw new IllegalStateException(
+          "no server stored the value; the servers may not accept its namespace, or may have a"
+              + " better value");
+    }
+    return servers;
   }
 
   /**

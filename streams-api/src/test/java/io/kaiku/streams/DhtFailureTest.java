@@ -56,11 +56,21 @@ class DhtFailureTest {
     Bytes key = Bytes.utf8("/server/count");
     Wait.until("the value is stored", () -> put(key, "7") == 1);
 
-    assertThat(put(key, "x")).as("check throws").isZero();
-    assertThat(put(key, "9999999999")).as("isBetter throws").isZero();
+    assertThatThrownBy(() -> put(key, "x"), "check throws")
+        .hasMessageContaining("no server stored");
+    assertThatThrownBy(() -> put(key, "9999999999"), "isBetter throws")
+        .hasMessageContaining("no server stored");
 
     Wait.until("the value is still there", () -> Wait.value(client.dht().get(key)).isPresent());
     assertThat(Wait.value(client.dht().get(key))).contains(Bytes.utf8("7"));
+  }
+
+  @Test
+  void aValueThatLosesAgainstTheStoredOneFailsItsPut() {
+    Bytes key = Bytes.utf8("/server/lower");
+    Wait.until("the value is stored", () -> put(key, "7") == 1);
+
+    assertThatThrownBy(() -> put(key, "6")).hasMessageContaining("may have a better value");
   }
 
   @Test

@@ -69,6 +69,15 @@ class DhtKeysTest {
     assertThat(rejected.stderr()).contains("12D3KooW is not a valid PeerId");
   }
 
+  @Test
+  void aMistypedCidOrIpnsNameIsAUsageError() {
+    for (var rejected :
+        List.of(dht("find-providers", "Qm" + "0".repeat(44)), dht("get", "/ipns/k51"))) {
+      assertThat(rejected.exitCode()).isEqualTo(2);
+      assertThat(rejected.stderr()).contains("--literal");
+    }
+  }
+
   private static KaikuProcess dht(String... arguments) {
     String seed = server.addresses().getFirst().toString();
     return KaikuProcess.run(

@@ -127,7 +127,7 @@ public final class DhtCommand implements Runnable {
       Bytes hashed = Dht.keyOf(name);
       Bytes key = literal ? hashed : Dht.contentKey(name);
       if (!literal && key.equals(hashed) && LIKE_A_CID.matcher(name).matches()) {
-        System.err.println("kaiku: " + name + " is not a valid CID; using it as plain text");
+        throw malformed(name + " is not a valid CID");
       }
       return key;
     }
@@ -148,9 +148,14 @@ public final class DhtCommand implements Runnable {
         var unused = peerId(parts[2]); // throws a usage error that names the fault
       }
       if (!literal && parts[1].equals("ipns")) {
-        System.err.println("kaiku: " + parts[2] + " is not an IPNS name; using it as plain text");
+        throw malformed(parts[2] + " is not an IPNS name");
       }
       return new ValueKey(plain, List.of(parts[1]));
+    }
+
+    private static CommandException malformed(String problem) {
+      return new CommandException(
+          ExitCode.USAGE, problem + "; correct it, or add --literal to use it as plain text");
     }
   }
 
@@ -208,16 +213,7 @@ public final class DhtCommand implements Runnable {
           int stored = await(dht.provide(key), "providing");
           output.event(
               JsonFields.event("provided").put("name", name).put("told", stored),
-              () ->
-                  stored == 0
-                      ? "no server has stored the provider record; it is announced again once this"
-                          + " peer has an address (see --listen and --static-relay); press Ctrl-C"
-                          + " to stop"
-                      : stored
-                          + " peers stored the provider record of "
-                          + live.peer().id()
-                          + "; press Ctrl-C to stop");
-          awaitShutdown();
+              () -> stored + " peers stored the value");
           return ExitCode.OK;
         });
   }
