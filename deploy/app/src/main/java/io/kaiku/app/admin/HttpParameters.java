@@ -152,7 +152,7 @@ final class HttpParameters {
     }
   }
 
-  private void add(String name, String value) {
+  void add(String name, String value) {
     values.computeIfAbsent(name, unused -> new ArrayList<>()).add(value);
   }
 

@@ -70,7 +70,10 @@ final class RequestReader {
           "(x-)?idempotency-key|(ce|nats)-.*|range|prefer"
               + "|content-(md5|transfer-encoding)|(content-|repr-)?digest");
 
-  /** The parameters that are read as absent if they are empty, as an unset variable makes them. */
+  /** The headers with which other systems state the ID of an event. */
+  private static final Pattern ID_HEADER = Pattern.compile("(x-)?idempotency-key|nats-msg-id");
+
+  /** The parameters that have no meaning if they are empty, as an unset variable makes them. */
   private static final List<String> NEED_A_VALUE =
       List.of("eventId", "from", "key", "event", "subscription");
 
@@ -102,8 +105,12 @@ final class RequestReader {
       return CompletableFuture.completedStage(call);
     }
     Set<String> ignored = new LinkedHashSet<>();
-    call.request().getHeaders().forEach(header -> checkHeader(route, header, ignored));
     var query = HttpParameters.ofQuery(call.request().getHttpURI().getQuery());
+    for (HttpField header : call.request().getHeaders()) {
+      if (!applyHeader(route, header, query)) {
+        checkHeader(route, header, ignored);
+      }
+    }
     BodyEncoding.check(
         hasBody(call) ? route.body() : HttpRoute.Body.IGNORED,
         call,
@@ -126,10 +133,46 @@ final class RequestReader {
                   .forEach(ignored::add);
               NEED_A_VALUE.stream()
                   .filter(name -> all.all(name).equals(List.of("")))
-                  .forEach(ignored::add);
+                  .forEach(name -> onEmpty(route, name, ignored));
               report(route, call, ignored);
               return call.with(all);
             });
+  }
+
+  /** Rejects an empty parameter of a request that changes something. */
+  private static void onEmpty(HttpRoute route, String name, Set<String> ignored) {
+    // Consuming a subscription also creates it.
+    boolean changes = !route.isGet() || route.parameters().contains("origins");
+    if (changes && route.parameters().contains(name)) {
+      throw new IllegalArgumentException(
+          "the parameter " + name + " is empty; give it a value, or omit it");
+    }
+    ignored.add(name);
+  }
+
+  /**
+   * Adds the ID or the CloudEvents attribute in a header to the parameters of a route that
+   * publishes, unless they already have it.
+   *
+   * @return whether the header has been applied
+   */
+  private static boolean applyHeader(HttpRoute route, HttpField header, HttpParameters query) {
+    String name = header.getLowerCaseName();
+    if (header.getValue().isEmpty()) {
+      return false;
+    } else if (route.parameters().contains("eventId")
+        && ID_HEADER.matcher(name).matches()
+        && query.all("eventId").isEmpty()) {
+      query.add("eventId", header.getValue());
+      return true;
+    } else if (route.parameters().contains("header")
+        && name.startsWith("ce-")
+        && query.headers().stream()
+            .noneMatch(given -> given.toLowerCase(Locale.ROOT).startsWith(name + "="))) {
+      query.add("header", name + "=" + header.getValue());
+      return true;
+    }
+    return false;
   }
 
   /**

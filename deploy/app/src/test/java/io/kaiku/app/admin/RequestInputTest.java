@@ -29,7 +29,11 @@ class RequestInputTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
-    node = new KeeperNode(directory, "durable.keep = [orders, untouched, other]", () -> "");
+    node =
+        new KeeperNode(
+            directory,
+            "durable.keep = [orders, untouched, other, ids], durable.topics.ids.order = topic",
+            () -> "");
     node.call("POST", ORDERS + "/events", "from=now");
   }
 
@@ -88,6 +92,9 @@ class RequestInputTest {
           PUT  | subscriptions/s?from=1M         | ''                        | ambiguous
           PUT  | subscriptions/s?from=2026-03-01 | ''                        | no UTC offset
           PUT  | subscriptions/s?subject=%FF     | ''                        | UTF-8
+          PUT  | subscriptions/s?from=           | ''                        | from is empty
+          POST | events?eventId=                 | x                         | eventId is empty
+          POST | events?key=                     | x                         | key is empty
           POST | events?Key=a                    | x                         | parameter Key
           POST | events?header=a=1&header=A=2    | x                         | only one header a
           POST | events?dry_run                  | x                         | parameter dry_run
@@ -152,10 +159,31 @@ class RequestInputTest {
     assertThat(node.head(path).statusCode()).isEqualTo(status);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"Idempotency-Key", "X-Idempotency-Key", "Nats-Msg-Id"})
+  void aRepeatedRequestWithAnIdInItsHeaderIsStoredOnce(String header) {
+    var first = node.send("POST", "/api/durable/ids/events", "x", header, header);
+    var second = node.send("POST", "/api/durable/ids/events", "x", header, header);
+
+    assertThat(first.body()).contains("\"duplicate\":false");
+    assertThat(second.body()).contains("\"duplicate\":true");
+    assertThat(second.headers().allValues("Kaiku-Ignored")).isEmpty();
+  }
+
+  @Test
+  void theAttributesOfACloudEventBecomeHeadersOfTheEvent() throws IOException {
+    node.send("POST", "/api/durable/ids/events?subject=cloud", "x", "Ce-Type", "order.placed");
+
+    try (var replay = node.open("/api/durable/ids/events?subject=cloud")) {
+      assertThat(replay.next("message").at("/headers/ce-type").asText()).isEqualTo("order.placed");
+    }
+  }
+
   @Test
   void harmlessInputIsReportedAsIgnored() {
     var read = node.send("GET", "/api/topics?dashboard=%0A&_=1", "", "If-None-Match", "\"a\"");
-    var published = node.send("POST", "/api/durable/other/events", "x", "Idempotency-Key", "1");
+    var published =
+        node.send("POST", "/api/durable/other/events?eventId=2", "x", "Idempotency-Key", "1");
     var acknowledged = node.send("POST", "/api/deliveries/gone/ack", "ok");
 
     assertThat(List.of(read, published, acknowledged))
@@ -166,7 +194,6 @@ class RequestInputTest {
   @ParameterizedTest
   @CsvSource({
     "POST, durable/other/events?source=github,   200, source",
-    "POST, durable/other/events?eventId=,        200, eventId",
     "GET,  durable/orders/events?client=a,       200, client",
     "POST, deliveries/gone/ack?subscription=a,   404, subscription",
     "POST, deliveries/gone/nack?topic=orders,    404, topic",
@@ -187,7 +214,7 @@ class RequestInputTest {
     "POST, events,          x,  kiaku-key,        42",
     "POST, events,          x,  kaiku_key,        42",
     "POST, events,          x,  x-event-id,       42",
-    "POST, events,          x,  nats-msg-id,      42",
+    "POST, events,          x,  nats-ttl,         42",
     "GET,  events/page,     '', if-match,         *",
     "GET,  events/page,     '', range,            bytes=0-9",
     "POST, events,          x,  content-type,     multipart/form-data; boundary=x",
