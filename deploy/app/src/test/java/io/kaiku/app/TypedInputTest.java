@@ -17,10 +17,10 @@ import org.junit.jupiter.api.io.TempDir;
 class TypedInputTest {
   private static final String PUBLISH =
       """
-      export LC_ALL=C KAIKU_LOG_FORMAT=JSON KAIKU_DATA_CENTRE="$(printf '"Z\\303\\274rich"')"
+      export LC_ALL=C KAIKU_DATA_CENTRE="$(printf 'Z\\303\\274rich')"
       echo 'my private notes' > notes
       exec "$1" -XX:TieredStopAtLevel=1 -cp "$2" io.kaiku.app.Main pub t --seed "$3" \
-        @notes "$(printf 'Z\\303\\274rich')" "$(printf 'Z\\374rich')"
+        @notes "$(printf 'Z\\303\\274rich')" "$(printf 'Z\\374rich')" "$(printf '{\\n}\\r')"
       """;
 
   @TempDir private Path directory;
@@ -29,7 +29,7 @@ class TypedInputTest {
   void eventsArriveAsTyped() throws Exception {
     try (var sub =
         KaikuProcess.start(
-            "sub", "t", "--json", "--count", "5", "--listen", KaikuProcess.LOOPBACK)) {
+            "sub", "t", "--json", "--count", "6", "--listen", KaikuProcess.LOOPBACK)) {
       var log = directory.resolve("log");
       var java = Jvm.executable();
       var classPath = System.getProperty("java.class.path");
@@ -51,14 +51,10 @@ class TypedInputTest {
       assertThat(piped.exitCode()).isZero();
       assertThat(sub.events().stream().filter(KaikuProcess.is("message")))
           .extracting(message -> message.path("data").asText())
-          .containsExactlyInAnyOrder("@notes", "Zürich", "WvxyaWNo", "{\"id\":1}", "# c");
-      assertThat(Files.readAllLines(log, UTF_8))
-          .filteredOn(line -> line.contains("KAIKU_DATA_CENTRE"))
-          .singleElement()
-          .satisfies(
-              line ->
-                  assertThat(KaikuProcess.json(line).path("message").asText())
-                      .startsWith("The quotes in KAIKU_DATA_CENTRE=\"Zürich\" are part of"));
+          .containsExactlyInAnyOrder("@notes", "Zürich", "WvxyaWNo", "{\n}\r", "{\"id\":1}", "# c");
+      assertThat(sub.events().stream().filter(KaikuProcess.is("message")))
+          .extracting(message -> message.path("dataCentre").asText())
+          .contains("Zürich");
     }
   }
 }

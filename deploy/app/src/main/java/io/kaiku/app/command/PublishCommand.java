@@ -12,6 +12,7 @@ import io.kaiku.app.durable.DurablePublication;
 import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.Payloads;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.app.peer.UplinkOptions;
@@ -21,7 +22,6 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
@@ -31,13 +31,7 @@ import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.internal.spi.KeeperGroups;
 import io.kaiku.streams.internal.spi.PeerAccess;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.FileDescriptor;
-import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,7 +60,6 @@ import picocli.CommandLine.Parameters;
 public final class PublishCommand implements Callable<Integer> {
   private static final long PING_TIMEOUT_S = 5;
   private static final int MAX_IN_FLIGHT = 64;
-  private static final int MAX_LINE_BYTES = 4 << 20;
 
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic.")
   private String topic = "";
@@ -141,12 +134,11 @@ public final class PublishCommand implements Callable<Integer> {
   public Integer call() throws IOException, InterruptedException {
     topicOptions.validate();
     var meta = meta();
-    if (durable
-        && events.stream().anyMatch(event -> event.isEmpty() || event.utf8().contains("\n"))) {
+    if (events.stream().anyMatch(Bytes::isEmpty)) {
       throw new CommandException(
           ExitCode.USAGE,
-          "with --durable, an event must be one line that is not empty; remove its line breaks, for"
-              + " example with jq -c");
+          "an event argument is empty, perhaps because a variable is not set; to publish an empty"
+              + " event, write an empty line to stdin");
     }
     if (eventId != null && (!durable || eventId.isEmpty())) {
       throw new CommandException(
@@ -179,7 +171,7 @@ public final class PublishCommand implements Callable<Integer> {
       var joined = topicOptions.topic(live, topic);
       if (durable) {
         new DurablePublication(joined.durable(), meta, Objects.requireNonNullElse(eventId, ""))
-            .run(input(), output, () -> options.throwIfSeedsAreDown(peer));
+            .run(new Payloads(events), output, () -> options.throwIfSeedsAreDown(peer));
         return ExitCode.OK;
       }
       requireRight(peer);
@@ -257,14 +249,16 @@ public final class PublishCommand implements Callable<Integer> {
     }
   }
 
-  /** Publishes all lines and awaits their results. Stops early if an event has no recipient. */
+  /** Publishes all events and awaits their results. Stops early if an event has no recipient. */
   private void publishAll(EventTopic<Bytes> target, Meta meta) throws IOException {
-    var lines = TextReader.ofPayloads(input(), MAX_LINE_BYTES);
-    for (var line = lines.nextLine(); line != null && !noRecipients; line = lines.nextLine()) {
+    var payloads = new Payloads(events);
+    for (var payload = payloads.next();
+        payload != null && !noRecipients;
+        payload = payloads.next()) {
       permits.acquireUninterruptibly();
       var unused =
           target
-              .publish(line.bytes(), meta)
+              .publish(payload, meta)
               .whenComplete(
                   (result, failure) -> {
                     onResult(result, failure);
@@ -272,23 +266,6 @@ public final class PublishCommand implements Callable<Integer> {
                   });
     }
     permits.acquireUninterruptibly(MAX_IN_FLIGHT);
-  }
-
-  /** Returns stdin, or the arguments as lines. */
-  private InputStream input() {
-    if (events.isEmpty()) {
-      return new FileInputStream(FileDescriptor.in);
-    }
-    var lines = new ByteArrayOutputStream();
-    // The reader removes one byte order mark, so one is added to keep the first argument intact.
-    lines.writeBytes("\uFEFF".getBytes(StandardCharsets.UTF_8));
-    for (int i = 0; i < events.size(); i++) {
-      if (i > 0) {
-        lines.write('\n');
-      }
-      lines.writeBytes(events.get(i).toArray());
-    }
-    return new ByteArrayInputStream(lines.toByteArray());
   }
 
   private synchronized void onResult(@Nullable Published result, @Nullable Throwable failure) {

@@ -6,16 +6,15 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.Payloads;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Stored;
 import java.io.IOException;
-import java.io.InputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +24,6 @@ import org.jspecify.annotations.Nullable;
 public final class DurablePublication {
   private static final int MAX_EVENTS_IN_FLIGHT = 8_192;
   private static final int MAX_BYTES_IN_FLIGHT = 8 << 20;
-  private static final int MAX_LINE_BYTES = 4 << 20;
 
   private final DurableTopic<Bytes> topic;
   private final Meta meta;
@@ -63,7 +61,7 @@ public final class DurablePublication {
    *
    * @param explain may throw a better explanation if nothing was sent
    */
-  public synchronized void run(InputStream input, Output output, Runnable explain)
+  public synchronized void run(Payloads input, Output output, Runnable explain)
       throws InterruptedException {
     // A failure must end the command also while the input is silent.
     Thread.ofPlatform().daemon().name("kaiku-stdin").start(() -> read(input));
@@ -104,12 +102,11 @@ public final class DurablePublication {
         : text;
   }
 
-  private void read(InputStream input) {
+  private void read(Payloads input) {
     try {
-      var lines = TextReader.ofPayloads(input, MAX_LINE_BYTES);
-      var line = lines.nextLine();
-      while (line != null && submit(line.bytes())) {
-        line = lines.nextLine();
+      var payload = input.next();
+      while (payload != null && submit(payload)) {
+        payload = input.next();
       }
       onInputEnded(null);
     } catch (IOException | InterruptedException | RuntimeException e) {
