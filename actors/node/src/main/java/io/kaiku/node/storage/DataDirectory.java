@@ -64,17 +64,18 @@ public final class DataDirectory implements Notes.Book {
       quarantine(e);
       opened = openStore();
     }
-    store = opened;
     if (opened.isReadOnly()) {
-      LOG.warn("{} is read-only for this user, so changes are lost at the next restart", file);
+      opened.closeImmediately();
+      throw new IOException(FILE + " is read-only for this user");
     }
+    store = opened;
     writable.set(true);
   }
 
   /**
    * Opens a directory, creating it if necessary. A corrupt database is set aside.
    *
-   * @throws UnusableFileException if the directory is inaccessible, in use, or of a newer format
+   * @throws UnusableFileException if the directory is not writable, in use, or of a newer format
    */
   public static DataDirectory open(Path directory) {
     DataDirectory opened;
@@ -270,7 +271,7 @@ public final class DataDirectory implements Notes.Book {
     if (!target.equals(store)) {
       return; // another thread has replaced the store
     }
-    if (!mayReplace || target.isReadOnly() || !isCorruption(failure)) {
+    if (!mayReplace || !isCorruption(failure)) {
       logWriteFailure(failure);
       return;
     }

@@ -2,6 +2,7 @@ package io.kaiku.app.cli;
 
 import com.sun.jna.Function;
 import com.sun.jna.Platform;
+import io.kaiku.kernel.error.Causes;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -9,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * Detects when the reader of stdout has taken what was written. A write to a pipe succeeds once the
@@ -30,7 +30,16 @@ public final class StdoutPipe {
   private final FileInputStream buffer = new FileInputStream(FileDescriptor.out);
 
   /** The system call, which Java does not offer; null unless stdout is a pipe on Linux. */
-  private final @Nullable Function poll = loadPoll();
+  private final @Nullable Function poll;
+
+  /**
+   * Examines stdout, unless no event will be written to it.
+   *
+   * @throws CommandException if stdout is a pipe whose reader cannot be observed
+   */
+  public StdoutPipe(boolean carriesEvents) {
+    poll = carriesEvents ? loadPoll() : null;
+  }
 
   /**
    * Waits until the pipe is empty. It returns true at once if stdout is something else.
@@ -81,11 +90,13 @@ public final class StdoutPipe {
     } catch (IOException | UnsupportedOperationException notLinux) {
       return null;
     } catch (LinkageError e) {
-      LoggerFactory.getLogger(StdoutPipe.class)
-          .warn(
-              "Events that the reader of stdout leaves in the pipe will count as handled: {}",
-              e.toString());
-      return null;
+      throw new CommandException(
+          ExitCode.FAILED,
+          "cannot detect which events the reader of stdout has read, because JNA cannot be loaded: "
+              + Causes.describe(e)
+              + "; set -Djna.tmpdir in KAIKU_JAVA_OPTS to a writable directory that allows"
+              + " execution, or write to a file, or use --exec",
+          e);
     }
   }
 }

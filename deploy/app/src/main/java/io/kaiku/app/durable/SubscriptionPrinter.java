@@ -32,7 +32,7 @@ public final class SubscriptionPrinter {
   private final long limit;
   private final boolean metadata;
   private final @Nullable EventCommand command;
-  private final StdoutPipe pipe = new StdoutPipe();
+  private final StdoutPipe pipe;
 
   /** Completes once the start has been announced. */
   private final CompletableFuture<DurableConsumer> started = new CompletableFuture<>();
@@ -57,6 +57,7 @@ public final class SubscriptionPrinter {
       boolean metadata,
       @Nullable EventCommand command) {
     this.command = command;
+    this.pipe = new StdoutPipe(command == null);
     this.live = live;
     this.output = output;
     this.limit = limit;
