@@ -158,7 +158,7 @@ public final class Kaiku {
             parsed -> {
               ListOptions.rejectUnknownOptions(parsed);
               ProxyMode.prepare(parsed);
-              defaults.logWarnings();
+              defaults.checkEffects();
               return new CommandLine.RunLast().execute(parsed);
             });
     ErrorReporter.install(commandLine, arguments);

@@ -16,8 +16,8 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParseResult;
 
 /**
- * Finds the options that have no effect without another option, or beside one. They cause warnings,
- * because earlier releases accepted them. Each command rejects its contradictory options itself.
+ * Finds the options that have no effect without another option, or beside one. Each command rejects
+ * its contradictory options itself.
  *
  * <p>The commands in a node's container inherit its environment. The options with which a client
  * reaches a node are therefore reported only if they are typed.
@@ -37,7 +37,8 @@ final class IneffectiveOptions {
   }
 
   /**
-   * Returns the warnings for a command line.
+   * Returns a sentence for each ineffective input. It begins with the option, the variable or the
+   * key under which the input was given.
    *
    * @param sources the variable or the key of each option that has not been typed
    */
@@ -49,15 +50,15 @@ final class IneffectiveOptions {
       check.reportTyped(
           "(?!--verbose|--log-format).*",
           "before the subcommand " + parsed.subcommand().commandSpec().name());
-      return Stream.concat(check.warnings(), find(parsed.subcommand(), sources).stream()).toList();
+      return Stream.concat(check.sentences(), find(parsed.subcommand(), sources).stream()).toList();
     }
     check.checkCommand();
     check.checkAdmin();
     check.checkPeer();
-    return check.warnings().toList();
+    return check.sentences().toList();
   }
 
-  private Stream<String> warnings() {
+  private Stream<String> sentences() {
     return reasons.entrySet().stream()
         .map(entry -> entry.getKey() + " has no effect " + entry.getValue());
   }

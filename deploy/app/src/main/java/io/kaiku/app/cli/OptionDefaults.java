@@ -145,23 +145,35 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   /**
-   * Logs the warnings about suspicious environment variables and options without an effect. Call it
+   * Rejects the input that would have no effect. A variable that only lacks another option causes a
+   * warning instead, because containers with different roles often share one environment. Call it
    * after parsing, because the options decide the log format.
+   *
+   * @throws ParameterException with every such input
    */
-  public void logWarnings() {
+  public void checkEffects() {
     if (installed != null) {
       ParseResult parsed = installed.getParseResult();
-      warnings.addAll(IneffectiveOptions.find(parsed, sources));
-      parsed.asCommandLineList().getLast().getCommandSpec().options().forEach(this::checkTypedOnly);
+      CommandLine command = parsed.asCommandLineList().getLast();
+      Set<String> errors = new TreeSet<>();
+      for (String problem : IneffectiveOptions.find(parsed, sources)) {
+        (problem.startsWith(PREFIX) ? warnings : errors).add(problem);
+      }
+      if (!command.isUsageHelpRequested() && !command.isVersionHelpRequested()) {
+        command.getCommandSpec().options().forEach(option -> checkTypedOnly(option, errors));
+      }
+      if (!errors.isEmpty()) {
+        throw new ParameterException(command, String.join("; ", errors));
+      }
     }
     warnings.forEach(warning -> LoggerFactory.getLogger(OptionDefaults.class).warn(warning));
   }
 
-  private void checkTypedOnly(OptionSpec option) {
+  private void checkTypedOnly(OptionSpec option, Set<String> errors) {
     if (isTypedOnly(option)
         && isSet(name(option))
         && !isTyped(option.command(), option.longestName())) {
-      warnings.add(
+      errors.add(
           variable(option)
               + " has no effect, because "
               + option.longestName()
@@ -191,7 +203,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
         return fromVariable(option, variable(name), value);
       }
     }
-    checkSpelling(option, names.getFirst());
+    checkSpelling(option, names);
     var options = file(option.command());
     return names.stream()
         .filter(options::hasPath)
@@ -204,13 +216,14 @@ public final class OptionDefaults implements IDefaultValueProvider {
     var values = parse(option, value.strip());
     if (Stream.concat(Stream.of(value.strip()), values.stream())
         .anyMatch(QUOTED.asMatchPredicate())) {
-      warnings.add(
-          "The quotes in "
+      throw new ParameterException(
+          option.command().commandLine(),
+          "the quotes in "
               + variable
               + "="
               + ProxyUrl.redact(value)
-              + " are part of the value; remove them unless that is intended"
-              + " (docker --env-file does not remove quotes)");
+              + " would be part of the value; remove them (docker --env-file does not remove"
+              + " quotes)");
     }
     return values;
   }
@@ -247,23 +260,20 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   /**
    * Rejects a variable that no option reads and that looks like a misspelling of this option's
-   * variable. One that resembles only the new name of a renamed option causes a warning instead,
-   * because earlier releases accepted it.
+   * variable, under its current or its old name. One that resembles a common word causes a warning
+   * instead.
    */
-  private void checkSpelling(OptionSpec option, String originalName) {
+  private void checkSpelling(OptionSpec option, List<String> names) {
     var suggestion = "; did you mean " + variable(option) + "?";
-    var misspelt = similarUnknownVariable(option.command(), variable(originalName));
-    if (misspelt.isPresent() && !COMMON_WORDS.matcher(originalName).matches()) {
-      throw new ParameterException(
-          option.command().commandLine(),
-          "unknown environment variable " + misspelt.get() + suggestion);
-    }
-    if (misspelt.isPresent() || !originalName.equals(name(option))) {
-      similarUnknownVariable(option.command(), variable(option))
-          .ifPresent(
-              similar ->
-                  warnings.add(
-                      "Ignoring the unknown environment variable " + similar + suggestion));
+    for (String name : names) {
+      var misspelt = similarUnknownVariable(option.command(), variable(name)).orElse(null);
+      if (misspelt != null && COMMON_WORDS.matcher(name).matches()) {
+        warnings.add("Ignoring the unknown environment variable " + misspelt + suggestion);
+      } else if (misspelt != null) {
+        throw new ParameterException(
+            option.command().commandLine(),
+            "unknown environment variable " + misspelt + suggestion);
+      }
     }
   }
 

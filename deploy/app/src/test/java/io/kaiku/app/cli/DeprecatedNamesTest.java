@@ -116,8 +116,9 @@ class DeprecatedNamesTest {
   }
 
   @Test
-  void aNewNameDoesNotRejectAVariableThatWasAccepted() {
-    assertThat(value("--data-dir", Map.of("KAIKU_DATADIR", "d"))).isNull();
+  void aMisspellingOfEitherNameIsRejected() {
+    assertThatThrownBy(() -> value("--data-dir", Map.of("KAIKU_DATADIR", "d")))
+        .hasMessageContaining("KAIKU_DATADIR; did you mean KAIKU_DATA_DIR?");
     assertThatThrownBy(() -> value("--data-dir", Map.of("KAIKU_FOLDR", "d")))
         .hasMessageContaining("KAIKU_FOLDR; did you mean KAIKU_DATA_DIR?");
   }

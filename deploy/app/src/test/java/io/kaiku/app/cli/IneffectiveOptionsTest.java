@@ -1,6 +1,7 @@
 package io.kaiku.app.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.Kaiku;
@@ -8,6 +9,7 @@ import io.kaiku.harness.CapturedLog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -22,8 +24,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.ParameterException;
 
-/** Parses command lines without running them, and checks their warnings. */
+/** Parses command lines without running them, and checks what is rejected. */
 @Isolated // other tests log to the same logger
 class IneffectiveOptionsTest {
   /** A command, an option, and what that needs. */
@@ -121,36 +124,59 @@ class IneffectiveOptionsTest {
 
   @ParameterizedTest
   @CsvSource(delimiter = '|', textBlock = NEEDS)
-  void anOptionIsReportedWithoutWhatItNeeds(String command, String option, String needed) {
-    assertThat(warnings(Map.of(), command, option))
+  void anOptionIsRejectedWithoutWhatItNeeds(String command, String option, String needed) {
+    assertThat(errors(command, option))
         .singleElement()
         .asString()
         .startsWith(nameOf(option) + " has no effect without")
         .contains(nameOf(needed));
-    assertThat(warnings(Map.of(), command, option, needed)).isEmpty();
+    assertThat(errors(command, option, needed)).isEmpty();
   }
 
   @ParameterizedTest
   @CsvSource(delimiter = '|', textBlock = YIELDS)
-  void anOptionIsReportedBesideAStrongerOne(String command, String option, String stronger) {
-    assertThat(warnings(Map.of(), command, option, stronger))
+  void anOptionIsRejectedBesideAStrongerOne(String command, String option, String stronger) {
+    assertThat(errors(command, option, stronger))
         .singleElement()
         .asString()
         .startsWith(nameOf(option) + " has no effect");
-    assertThat(warnings(Map.of(), command, option)).isEmpty();
+    assertThat(errors(command, option)).isEmpty();
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "node, KAIKU_ADMIN_AUTH, all",
-    "node, KAIKU_NATS_TOPIC, a.b",
-    "topics create t, KAIKU_MAX_AGE, 30d"
-  })
+  @CsvSource({"node, KAIKU_ADMIN_AUTH, all", "node, KAIKU_NATS_TOPIC, a.b"})
   void aVariableIsReportedUnderItsName(String command, String variable, String value) {
     assertThat(warnings(Map.of(variable, value), command))
         .singleElement()
         .asString()
         .startsWith(variable + " has no effect");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "topics create t, KAIKU_MAX_AGE, 30d, read only from the command line",
+    "pub t --durable, KAIKU_EVENT_ID, 7, read only from the command line",
+    "node, KAIKU_NETWORK, \"shop\", part of the value",
+    "node, KAIKU_SEED, \"a:1\" b:1, part of the value",
+    "node, KAIKU_DATA_DIRR, d, did you mean KAIKU_DATA_DIR?"
+  })
+  void aVariableThatWouldBeMisreadIsRejected(
+      String command, String variable, String value, String cause) {
+    assertThatThrownBy(() -> warnings(Map.of(variable, value), command))
+        .isInstanceOf(ParameterException.class)
+        .hasMessageContainingAll(variable, cause);
+  }
+
+  @Test
+  void theVariablesThatKubernetesInjectsAreAccepted() {
+    Map<String, String> links = new HashMap<>();
+    for (String service : List.of("KAIKU", "KAIKU_KEEPER", "KAIKU_GATEWAY", "KAIKU_NATS")) {
+      for (String suffix : List.of("_PORT", "_SERVICE_HOST", "_SERVICE_PORT", "_PORT_4001_TCP")) {
+        links.put(service + suffix, "1");
+      }
+    }
+
+    assertThat(warnings(links, "node")).isEmpty();
   }
 
   @ParameterizedTest
@@ -188,11 +214,11 @@ class IneffectiveOptionsTest {
     "node --await-group --settings, node.data-folder, d",
     "node --keeper --settings, node.data-folder, d"
   })
-  void aKeyOfAFileIsReported(String command, String key, String value, @TempDir Path directory)
+  void aKeyOfAFileIsRejected(String command, String key, String value, @TempDir Path directory)
       throws IOException {
     Path file = Files.writeString(directory.resolve("a.conf"), "kaiku." + key + " = " + value);
     try {
-      assertThat(warnings(Map.of(), command, file.toString()))
+      assertThat(errors(command, file.toString()))
           .singleElement()
           .asString()
           .startsWith("kaiku." + key.replace(".name", ""));
@@ -221,15 +247,24 @@ class IneffectiveOptionsTest {
     return argument.replaceFirst("=.*", "");
   }
 
+  private List<String> errors(String command, String... more) {
+    try {
+      assertThat(warnings(Map.of(), command, more)).isEmpty();
+      return List.of();
+    } catch (ParameterException e) {
+      return List.of(String.valueOf(e.getMessage()));
+    }
+  }
+
   private List<String> warnings(Map<String, String> environment, String command, String... more) {
     String[] arguments =
         Stream.concat(Stream.of(command.split(" ")), Stream.of(more)).toArray(String[]::new);
     CommandLine line = Kaiku.commandLine(arguments);
-    var defaults = new OptionDefaults(environment, variable -> true);
+    var defaults = new OptionDefaults(environment, variable -> false);
     defaults.install(line);
     line.parseArgs(arguments);
     log.clear();
-    defaults.logWarnings();
+    defaults.checkEffects();
     return log.lines();
   }
 }
