@@ -86,7 +86,8 @@ public final class KafkaBridgeBuilder {
 
   /**
    * Starts to copy the durable topic to Kafka, from the position of its subscription or else from
-   * the beginning. An event that Kafka refuses for good becomes a dead letter.
+   * the beginning. An event that Kafka refuses holds back its key until Kafka accepts it or an
+   * operator skips it.
    */
   public KafkaBridge startToKafka() {
     BridgeRoute route = route();

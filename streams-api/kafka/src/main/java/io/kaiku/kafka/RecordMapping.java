@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
@@ -35,7 +34,6 @@ final class RecordMapping {
   private final String kafkaTopic;
   private final String hop;
   private final AtomicBoolean reportedLoop = new AtomicBoolean();
-  private final AtomicBoolean reportedSpelling = new AtomicBoolean();
 
   RecordMapping(String name, String topic, String kafkaTopic) {
     this.topic = URLEncoder.encode(topic, UTF_8);
@@ -99,21 +97,9 @@ final class RecordMapping {
             .header(
                 JdbcPositions.ID_HEADER,
                 Objects.requireNonNull(headers.get(JdbcPositions.ID_HEADER)));
-    return withSpellings(subject == null ? meta : meta.subject(subject), content.spellings());
-  }
-
-  private Meta withSpellings(Meta meta, String spellings) {
-    try {
-      return spellings.isEmpty() ? meta : meta.header(RecordFormat.SPELLING, spellings);
-    } catch (KaikuException.Misconfigured full) {
-      if (!reportedSpelling.getAndSet(true)) {
-        LOG.warn(
-            "the bridge {} copies a record without the spelling of its headers: {}",
-            hop,
-            full.getMessage());
-      }
-      return meta;
-    }
+    meta = subject == null ? meta : meta.subject(subject);
+    String spellings = content.spellings();
+    return spellings.isEmpty() ? meta : meta.header(RecordFormat.SPELLING, spellings);
   }
 
   /**

@@ -166,7 +166,7 @@ final class RecordSender {
    * Returns whether the fault lies in the record. All other failures, also those of authorization
    * or of a missing topic, would hit the next record too.
    */
-  static boolean isRefusalOfRecord(Exception failure) {
+  private static boolean isRefusalOfRecord(Exception failure) {
     return failure instanceof RecordTooLargeException
         || failure instanceof RecordBatchTooLargeException
         || failure instanceof InvalidRecordException

@@ -47,7 +47,6 @@ final class ToKafka implements KafkaBridge {
               .consumer(route.name())
               .maxUnacknowledged(MAX_IN_FLIGHT)
               .retry(Integer.MAX_VALUE, BACKOFF)
-              .giveUpOn(RecordSender::isRefusalOfRecord)
               .timeout(HANDLER_TIMEOUT)
               .onMissed(route.onMissed())
               .startAcknowledging(new Sender(route, route.newMapping(), producer)));
@@ -81,8 +80,6 @@ final class ToKafka implements KafkaBridge {
       if (failure == null) {
         route.counters().count("to_kafka.copied");
         event.acknowledge();
-      } else if (RecordSender.isRefusalOfRecord(failure)) {
-        event.giveUp(failure.toString());
       } else {
         event.retry(failure.toString());
       }

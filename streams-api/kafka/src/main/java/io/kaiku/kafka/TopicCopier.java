@@ -292,8 +292,10 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
         consumer.pause(Set.of(partition));
         // The consumer demands a position even for a paused partition.
         Position.ZERO.seek(consumer, partition);
-        Position saved = Position.of(offset);
-        checker.check(partition, saved.epoch(), isForeign -> resume(partition, saved, isForeign));
+        checker.check(
+            partition,
+            Position.of(offset).epoch(),
+            isForeign -> resume(partition, offset, isForeign));
       } else {
         LOG.warn(
             "the bridge {} copies {} from the beginning, because its offset is from another topic",
@@ -304,18 +306,24 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     }
   }
 
-  private void resume(TopicPartition partition, Position saved, boolean isForeign) {
-    if (isForeign) {
+  /**
+   * Continues at a committed offset. If the partition has not reached the leader epoch of the
+   * bridge's own commit, it was restored, and earlier offsets can have new records.
+   */
+  private void resume(TopicPartition partition, OffsetAndMetadata saved, boolean isForeign) {
+    if (!isForeign) {
+      Position.of(saved).seek(consumer, partition);
+    } else if (saved.metadata().isEmpty()) {
+      // An operator has chosen this offset.
+      new Position(saved.offset(), Optional.empty()).seek(consumer, partition);
+    } else {
       LOG.warn(
-          "the bridge {} continues {} at the offset {}, which is from a leader epoch that the"
-              + " partition has not reached; if the topic was restored or replaced, reset the"
-              + " offsets of the bridge's group",
+          "the bridge {} copies {} from the beginning, because the partition has been restored or"
+              + " replaced",
           route.name(),
-          describe(partition),
-          saved.offset());
+          describe(partition));
+      consumer.seekToBeginning(Set.of(partition));
     }
-    Position start = isForeign ? new Position(saved.offset(), Optional.empty()) : saved;
-    start.seek(consumer, partition);
     consumer.resume(Set.of(partition));
   }
 

@@ -10,7 +10,7 @@ import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.bus.DeadLetter;
+import io.kaiku.streams.bus.BlockedEvent;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
@@ -70,23 +70,26 @@ class KafkaBridgeTest extends BridgeFixture {
   }
 
   @Test
-  void onlyARecordThatKafkaRefusesBecomesADeadLetter() {
-    kafka.create(name, 1, Map.of("max.message.bytes", "20000", "cleanup.policy", "compact"));
+  void aRecordThatKafkaRefusesHoldsBackItsKeyUntilItIsSkipped() {
+    kafka.create(name, 1, Map.of("max.message.bytes", "20000"));
     publish("x".repeat(30_000), Meta.key("k1"));
-    publish("a compacted topic needs a key", Meta.none());
-    publish("?", Meta.key("k1").header("kaiku-base64", "digest").header("digest", "?"));
+    publish("?", Meta.key("k2").header("kaiku-base64", "digest").header("digest", "?"));
     publishNumbers(1, 200);
 
     closedAfterTest(bridge(keeper).startToKafka());
 
+    BlockedEvent large = network.awaitBlocked(topic(), name, "k1");
+    BlockedEvent invalid = network.awaitBlocked(topic(), name, "k2");
+    assertThat(large.error()).contains("RecordTooLargeException");
+    assertThat(invalid.error()).contains("digest, which is not in Base64");
+    assertThat(awaitRecords(196).stream().map(BridgeFixture::valueOf))
+        .doesNotContain("1", "2", "101", "102");
+    assertThat(deadLetters()).isEmpty();
+
+    Wait.value(topic().skip(name, large.id()));
+    Wait.value(topic().skip(name, invalid.id()));
     assertInOrder(awaitRecords(200).stream().map(BridgeFixture::valueOf).toList(), 200, KEYS);
-    Wait.until("there are three dead letters", () -> deadLetters().size() >= 3);
-    assertThat(deadLetters())
-        .extracting(DeadLetter::reason)
-        .satisfiesExactlyInAnyOrder(
-            reason -> assertThat(reason).contains("RecordTooLargeException"),
-            reason -> assertThat(reason).contains("without key"),
-            reason -> assertThat(reason).contains("digest, which is not in Base64"));
+    Wait.until("there are two dead letters", () -> deadLetters().size() == 2);
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -232,7 +233,11 @@ class KafkaTruncationTest extends OneBrokerFixture {
     assertThat(inbox.take().value()).isEqualTo("2");
     assertWarned("restored or replaced");
 
-    EventBus keeper = network.start("keeper", builder -> builder.keep("copies"));
+    EventBus keeper =
+        network.start(
+            "keeper",
+            builder ->
+                builder.keep("copies").config("kaiku.durable.topic.deduplication-window = 0"));
     var description = Wait.result(kafka.admin.describeTopics(List.of(name)).allTopicNames());
     Map.of(
             "mirrored",
@@ -252,9 +257,13 @@ class KafkaTruncationTest extends OneBrokerFixture {
               Wait.until(group + " has reached the end", () -> kafka.committed(group) == 2);
               bridge.close();
             });
+    assertThat(replay(keeper.topic("copies", Codec.utf8()).durable(), Start.beginning()))
+        .filteredOn(copy -> copy.value().equals("1"))
+        .extracting(copy -> copy.headers().get("kaiku-via"))
+        .containsExactlyInAnyOrder("mirrored:copies:" + name, "restored:copies:" + name);
     assertWarned("bridge mirrored", "from the beginning");
-    assertWarned("bridge manual", "at the offset 1", "restored or replaced");
-    assertWarned("bridge restored", "at the offset 1", "restored or replaced");
+    assertWarned("bridge restored", "from the beginning");
+    assertThat(hasWarned("bridge manual")).isFalse();
   }
 
   private void commitForeignEpoch(String group, String metadata) {

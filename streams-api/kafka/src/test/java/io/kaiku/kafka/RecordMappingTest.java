@@ -1,8 +1,10 @@
 package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import java.lang.reflect.Proxy;
@@ -43,10 +45,11 @@ class RecordMappingTest {
   }
 
   @Test
-  void aRecordAtTheLimitOfHeadersIsCopiedWithoutItsSpellings() {
-    assertThat(fromKafka(IntStream.range(0, 60).mapToObj(i -> "Name" + i)).headers())
-        .hasSize(64)
-        .doesNotContainKey("kaiku-spelling");
+  void aRecordWithoutRoomForItsSpellingsIsRejected() {
+    assertThat(fromKafka(IntStream.range(0, 60).mapToObj(i -> "name" + i)).headers()).hasSize(64);
+
+    assertThatThrownBy(() -> fromKafka(IntStream.range(0, 60).mapToObj(i -> "Name" + i)))
+        .isInstanceOf(KaikuException.Misconfigured.class);
   }
 
   private static Meta fromKafka(Stream<String> names) {

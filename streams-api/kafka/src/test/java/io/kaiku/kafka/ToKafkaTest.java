@@ -72,7 +72,10 @@ class ToKafkaTest {
     Sent repeated = producer.await(keys);
     assertThat(repeated.value).isEqualTo("order 0");
     repeated.callback.onCompletion(null, new RecordTooLargeException());
-    Sent next = producer.await(keys + 1);
+    Sent refused = producer.await(keys + 1);
+    assertThat(refused.value).isEqualTo("order 0");
+    refused.callback.onCompletion(null, null);
+    Sent next = producer.await(keys + 2);
     assertThat(next.value).isEqualTo("order " + keys);
     next.callback.onCompletion(null, null);
     network.awaitCaughtUp(orders, "bridge");
