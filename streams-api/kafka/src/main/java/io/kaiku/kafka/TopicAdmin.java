@@ -225,10 +225,12 @@ final class TopicAdmin {
   private void declareDeadLetters() {
     TopicInfo letters = require(DeadLetterRecord.topicFor(name));
     if (letters.isCompacted()) {
-      LOG.warn(
-          "the Kafka topic {} keeps only the last dead letter of each key, and refuses those"
-              + " without a key; set its cleanup.policy to delete",
-          letters.kafkaTopic());
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          "the Kafka topic "
+              + letters.kafkaTopic()
+              + " would keep only the last dead letter of each key; set its cleanup.policy to"
+              + " delete");
     }
   }
 
@@ -315,15 +317,8 @@ final class TopicAdmin {
     }
     Map<String, Map<String, String>> changes = new LinkedHashMap<>();
     if (wanted.copies() != events.spec().copies()) {
-      try {
-        describe(name, control.topic())
-            .ifPresent(log -> plan(TopicProperties.ofChange(log, events, wanted), changes));
-      } catch (AuthorizationException e) {
-        LOG.warn(
-            "the Kafka topic {} keeps its min.insync.replicas, because this client lacks"
-                + " DescribeConfigs or AlterConfigs on it",
-            control.topic());
-      }
+      describe(name, control.topic())
+          .ifPresent(log -> plan(TopicProperties.ofChange(log, events, wanted), changes));
     }
     for (TopicInfo topic : List.of(require(DeadLetterRecord.topicFor(name)), events)) {
       plan(TopicProperties.ofChange(topic, events, wanted), changes);

@@ -55,11 +55,15 @@ class KafkaRestrictionsTest extends OneBrokerFixture {
     kafka.create(name, 1, Map.of("retention.ms", "3600000"));
     kafka.create(dead(), 1, Map.of("cleanup.policy", "compact"));
 
-    DurableTopic<String> topic = declare("shop");
+    EventBus shop = start("shop");
+    assertThat(Wait.failure(shop.catalogue().declare(TopicDefinition.of(name))))
+        .isInstanceOf(DurableException.Refused.class)
+        .hasMessageContainingAll(dead(), "set its cleanup.policy to delete");
+    kafka.configure(dead(), "cleanup.policy", "delete");
+    DurableTopic<String> topic = declare(shop);
 
     assertThat(kafka.configOf(control())).containsEntry("cleanup.policy", "compact");
     assertWarned("has segment.ms=604800000", "set it to 900000");
-    assertWarned(dead(), "set its cleanup.policy to delete");
     assertDelivers(topic);
   }
 
@@ -167,6 +171,17 @@ class KafkaRestrictionsTest extends OneBrokerFixture {
     Wait.value(topic.deleteSubscription("billing"));
     assertThat(Wait.value(operator.catalogue().delete(name))).isTrue();
     assertThat(hasWarned("this client")).isFalse();
+  }
+
+  @Test
+  void aChangeOfCopiesFailsWithoutTheRightsOnAllThreeTopics() throws IOException {
+    var unused = declare("operator");
+    for (String topic : List.of(name, dead())) {
+      kafka.allow("shop", ResourceType.TOPIC, topic, WRITE, DESCRIBE_CONFIGS, ALTER_CONFIGS);
+    }
+
+    assertThat(Wait.failure(startAs("shop").catalogue().change(name, it -> it.withCopies(0))))
+        .hasMessageContaining(control());
   }
 
   private DurableConsumer skipFirstEvent(DurableTopic<String> topic, Inbox<String> calls) {
