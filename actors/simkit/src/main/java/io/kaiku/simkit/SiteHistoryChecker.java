@@ -1,6 +1,7 @@
 package io.kaiku.simkit;
 
 import io.kaiku.simkit.DurableHistoryChecker.Event;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -20,12 +21,18 @@ import org.jspecify.annotations.Nullable;
  * <p>A site <em>knows</em> an event once a publisher there has its acknowledgement, or a reader
  * there has seen it. Every log must have an event after all that its site knew when it was
  * published. That is both the order in real time within a site, and the causal order between sites.
+ * The versions of the events must have that order too, and be the same everywhere.
  */
 public final class SiteHistoryChecker {
   private final Map<Event, Birth> births = new HashMap<>();
   private final Map<String, SequencedSet<Event>> known = new TreeMap<>();
   private final Set<Event> refused = new HashSet<>();
   private final Set<Event> expendable = new HashSet<>();
+
+  /** The first version that was reported for each event, and the events that have had another. */
+  private final Map<Event, String> versions = new HashMap<>();
+
+  private final Set<Event> ambiguous = new HashSet<>();
 
   /** Where an event was published, and how many events that site knew. */
   private record Birth(String site, int known) {}
@@ -39,11 +46,14 @@ public final class SiteHistoryChecker {
    * @param reordered the events that precede an earlier one of their publisher, or one of their
    *     site that they follow in the first log
    * @param premature the events that precede one which their site knew when they were published
+   * @param misversioned the events that have several versions or share one, and those whose version
+   *     is below that of an event which their site knew when they were published
    */
-  public record Verdict(long lost, long repeated, long invented, long reordered, long premature) {
+  public record Verdict(
+      long lost, long repeated, long invented, long reordered, long premature, long misversioned) {
     /** Returns whether each log is in order and has no event twice, even if it lacks some. */
     public boolean isOrdered() {
-      return repeated + invented + reordered + premature == 0;
+      return repeated + invented + reordered + premature + misversioned == 0;
     }
 
     public boolean isFlawless() {
@@ -59,6 +69,13 @@ public final class SiteHistoryChecker {
   /** Records that a site has acknowledged an event, or that a reader there has seen it. */
   public synchronized void known(Event event, String site) {
     knownIn(site).add(event);
+  }
+
+  /** Records the version that a publisher or a reader has seen, as a text that sorts like it. */
+  public synchronized void versioned(Event event, String version) {
+    if (!versions.computeIfAbsent(event, same -> version).equals(version)) {
+      ambiguous.add(event);
+    }
   }
 
   /** Records that the publisher was notified that an event is certainly not stored. */
@@ -93,7 +110,7 @@ public final class SiteHistoryChecker {
     required.removeAll(expendable);
     logs.forEach(required::addAll);
     Map<Event, Integer> reference = logs.isEmpty() ? new HashMap<>() : positionsIn(logs.getFirst());
-    var sum = new Verdict(0, 0, 0, 0, 0);
+    var sum = new Verdict(0, 0, 0, 0, 0, ambiguous.size());
     for (List<Event> log : logs) {
       Map<Event, Integer> positions = positionsIn(log);
       List<Event> valid = log.stream().distinct().filter(births::containsKey).toList();
@@ -106,9 +123,25 @@ public final class SiteHistoryChecker {
                   - valid.size()
                   + valid.stream().filter(refused::contains).count(),
               sum.reordered + reordered(valid, reference),
-              sum.premature + premature(valid, positions));
+              sum.premature + premature(valid, positions),
+              sum.misversioned + misversioned(valid));
     }
     return sum;
+  }
+
+  private long misversioned(List<Event> log) {
+    List<Event> sorted =
+        log.stream()
+            .filter(versions::containsKey)
+            .sorted(Comparator.comparing(this::versionOf))
+            .toList();
+    return sorted.size()
+        - sorted.stream().map(this::versionOf).distinct().count()
+        + premature(sorted, positionsIn(sorted));
+  }
+
+  private String versionOf(Event event) {
+    return Objects.requireNonNull(versions.get(event));
   }
 
   private static Map<Event, Integer> positionsIn(List<Event> log) {

@@ -128,10 +128,19 @@ public interface Message<T> {
   }
 
   /**
+   * Returns the version of a stored event in an {@linkplain DurableTopic ordered topic}. It is
+   * empty for a live event, on Kafka, and for an event that was stored while its topic had
+   * publisher order.
+   */
+  default Optional<Version> version() {
+    return Optional.empty();
+  }
+
+  /**
    * Returns when the event was sent, if it is numbered. That is the publisher's time for a live
    * event, and its estimate of the keepers' time for a stored one. An event with an {@link #offset}
    * has the time at which the keepers accepted it. In a replicated topic, those are the keepers of
-   * its {@link #site}.
+   * its {@link #site}. Clocks differ, so use the {@link #version} to find the later of two events.
    */
   Optional<Instant> publishedAt();
 

@@ -140,6 +140,11 @@ record PendingMessage<T, J extends Job<J>>(
   }
 
   @Override
+  public Optional<Version> version() {
+    return message.version();
+  }
+
+  @Override
   public Optional<Instant> publishedAt() {
     return message.publishedAt();
   }

@@ -150,6 +150,13 @@ record ReceivedMessage<T>(
   }
 
   @Override
+  public Optional<Version> version() {
+    return Optional.ofNullable(position)
+        .flatMap(at -> Optional.ofNullable(at.origin().version()).map(one -> one.plus(at.index())))
+        .map(Version::new);
+  }
+
+  @Override
   public Optional<Instant> publishedAt() {
     return Optional.ofNullable(position)
         .map(at -> Instant.ofEpochMilli(at.origin().publishedAtMs()));

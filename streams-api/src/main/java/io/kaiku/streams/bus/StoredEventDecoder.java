@@ -55,7 +55,8 @@ final class StoredEventDecoder<T> {
               from.firstSeqno(),
               from.site().isEmpty() ? from.timeMs() : from.siteTimeMs(),
               from.stream().author(),
-              System.currentTimeMillis());
+              System.currentTimeMillis(),
+              from.version());
     }
     var position =
         new NumberedEvent(

@@ -1,10 +1,12 @@
 package io.kaiku.streams.internal;
 
+import io.kaiku.durable.core.rpc.EventVersion;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An event of an event stream on its way to a subscriber.
@@ -22,6 +24,7 @@ public record NumberedEvent(Origin origin, int index, Bytes attributes, Bytes pa
    * @param first the number of the first event in its stream
    * @param firstSeqno the gossipsub sequence number of that event
    * @param from the peer from which the batch was received
+   * @param version that of the first event; null unless the batch is from an ordered topic's store
    */
   public record Origin(
       StreamId stream,
@@ -29,7 +32,8 @@ public record NumberedEvent(Origin origin, int index, Bytes attributes, Bytes pa
       long firstSeqno,
       long publishedAtMs,
       PeerId from,
-      long receivedAtMs) {
+      long receivedAtMs,
+      @Nullable EventVersion version) {
 
     /** Returns the header of a batch. */
     public static Origin of(Batch batch, PeerId from, long receivedAtMs) {
@@ -39,7 +43,8 @@ public record NumberedEvent(Origin origin, int index, Bytes attributes, Bytes pa
           batch.seqnoOf(0),
           batch.header().timeMs(),
           from,
-          receivedAtMs);
+          receivedAtMs,
+          null);
     }
   }
 

@@ -48,7 +48,7 @@ class OrderedTopicTest {
   }
 
   @Test
-  void aRepeatedIdUsesAnOffsetButReachesNoReader() {
+  void aRepeatedIdGetsTheOffsetOfItsOriginalAndReachesNoReader() {
     DurableTopic<String> topic = declare("ids");
     Meta meta = Meta.key("42").eventId("created");
     Stored first = Wait.value(topic.publish("created", meta));
@@ -57,7 +57,7 @@ class OrderedTopicTest {
 
     assertThat(List.of(first, copy, next))
         .extracting(Stored::offset, Stored::duplicate)
-        .containsExactly(tuple(1L, false), tuple(2L, true), tuple(3L, false));
+        .containsExactly(tuple(1L, false), tuple(1L, true), tuple(3L, false));
     List<Message<String>> handled = new CopyOnWriteArrayList<>();
     topic
         .consumer("billing")
@@ -80,11 +80,29 @@ class OrderedTopicTest {
               tuple("created", 1L, "created", shop.id(), 1L, 0L),
               tuple("paid", 3L, "", shop.id(), 2L, 0L));
       assertThat(read.getLast().publishedAt()).contains(next.publishedAt());
+      assertThat(read).map(Message::version).containsExactly(first.version(), next.version());
     }
     assertThat(Wait.value(topic.status()))
         .returns(true, LogStatus::ordered)
         .returns(Optional.of(keeper.id()), LogStatus::leader)
         .returns(3L, LogStatus::lastOffset);
+  }
+
+  @Test
+  void versionsRiseWithinAndBetweenBatchesAndSoDoTheirTexts() {
+    DurableTopic<String> topic = declare("versions");
+    List<Version> versions =
+        Stream.generate(() -> topic.publish("x")).limit(300).toList().stream()
+            .map(stored -> Wait.value(stored).version().orElseThrow())
+            .toList();
+
+    assertThat(versions).isSorted().doesNotHaveDuplicates();
+    assertThat(versions.getLast().isAfter(versions.getFirst())).isTrue();
+    assertThat(versions).map(Version::toString).isSorted().map(Version::parse).isEqualTo(versions);
+    assertThat(Orders.messagesOf(topic))
+        .map(event -> event.version().orElseThrow())
+        .isEqualTo(versions);
+    assertThatThrownBy(() -> Version.parse("7")).hasMessageContaining("is not a version");
   }
 
   @Test

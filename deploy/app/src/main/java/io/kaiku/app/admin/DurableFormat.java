@@ -11,6 +11,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
+import io.kaiku.streams.bus.Version;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -68,6 +69,7 @@ final class DurableFormat {
         .put("sequence", stored.sequence())
         .put("publishedMs", stored.publishedAt().toEpochMilli())
         .put("offset", EventFormat.zeroToNull(stored.offset()))
+        .put("version", stored.version().map(Version::toString).orElse(null))
         .put("duplicate", stored.duplicate());
   }
 

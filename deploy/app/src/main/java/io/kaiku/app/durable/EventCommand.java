@@ -3,6 +3,7 @@ package io.kaiku.app.durable;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Version;
 import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -47,6 +48,7 @@ public record EventCommand(String line, int attempts) {
         "EVENT_KEY", event.key(),
         "EVENT_ID", event.eventId(),
         "EVENT_OFFSET", Long.toString(event.offset()),
+        "EVENT_VERSION", event.version().map(Version::toString).orElse(""),
         "EVENT_ATTEMPT", Integer.toString(event.attempt()),
         "EVENT_SERVICE", event.service(),
         "EVENT_SITE", event.site(),

@@ -8,6 +8,7 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Version;
 import io.kaiku.streams.rpc.CallOptions;
 import java.time.Instant;
 import java.util.Base64;
@@ -57,6 +58,7 @@ public final class EventFormat {
         .put("epoch", message.ordered() ? message.epoch() : null)
         .put("sequence", message.ordered() ? message.sequence() : null)
         .put("offset", zeroToNull(message.offset()))
+        .put("version", message.version().map(Version::toString).orElse(null))
         .put("eventId", emptyToNull(message.eventId()));
   }
 

@@ -77,8 +77,13 @@ class ManagementApiTest {
                   .asInt())
           .isEqualTo(i);
     }
-    assertThat(node.call("POST", path + "/events?eventId=e2", "x").path("duplicate").asBoolean())
-        .isTrue();
+    JsonNode repeated = node.call("POST", path + "/events?eventId=e2", "x");
+    assertThat(repeated.path("duplicate") + " " + repeated.path("offset")).isEqualTo("true 2");
+    assertThat(
+            node.call("GET", path + "/events/page?from=beginning", "").findValuesAsText("version"))
+        .hasSize(3)
+        .doesNotHaveDuplicates()
+        .isSorted();
 
     JsonNode page = node.call("GET", path + "/events/page?from=offset:2&limit=1", "");
     assertThat(page.findValuesAsText("eventId")).containsExactly("e2");

@@ -16,6 +16,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.store.EventStore;
@@ -95,7 +96,9 @@ class OrderedSampleStoreTest {
       assertThat(commit(keeper, LEGACY, 0, 2)).containsExactly(BucketOffsets.of(1));
       assertThat(commit(keeper, ORDERS, 0, 2)).containsExactly(BucketOffsets.of(2));
       for (KeptBatch retried : keeper.batches(ORDERS)) {
-        assertThat(keeper.append(retried.signed())).containsExactly(retried.receipt());
+        assertThat(keeper.append(retried.signed()))
+            .map(Receipt::onlyPlace)
+            .containsExactly(retried.receipt(List.of()).onlyPlace());
       }
       keeper.publish(ORDERS, "a", "c", "d");
       assertThat(keeper.events(ORDERS)).containsExactly("1/1 a", "1/2 b", "2/5 c", "3/8 d");

@@ -202,7 +202,8 @@ class OrderedYearSimTest {
             request(
                 peer, new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
     assertThat(ack.receipts())
-        .isEqualTo(List.of(new Receipt(1, events, clockMs(nowMs), Bytes.EMPTY)));
+        .map(Receipt::onlyPlace)
+        .containsExactly(new Receipt(1, events, clockMs(nowMs), Bytes.EMPTY));
   }
 
   private Sizes measure() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.kaiku.durable.core.manage.SiteOperations;
+import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.OriginFilter;
@@ -35,7 +36,7 @@ class PlantedSiteBugsSimTest {
     sites.heal();
 
     assertThat(sites.verdict(sites.sites.keySet()))
-        .isEqualTo(new SiteHistoryChecker.Verdict(0, 0, 0, 0, 1));
+        .isEqualTo(new SiteHistoryChecker.Verdict(0, 0, 0, 0, 1, 0));
   }
 
   @Test
@@ -55,6 +56,7 @@ class PlantedSiteBugsSimTest {
     sites.heal();
 
     assertThat(sites.verdict(sites.sites.keySet()).repeated()).isEqualTo(3);
+    assertThat(sites.verdict(sites.sites.keySet()).misversioned()).isPositive();
   }
 
   private static Bytes withOtherOrigin(Bytes encoded) {
@@ -71,9 +73,20 @@ class PlantedSiteBugsSimTest {
                 0,
                 old.duplicates(),
                 old.previous(),
-                new Lineage(place, "us", List.of(), List.of())),
+                new Lineage(place, "us", List.of(), List.of()),
+                0),
             record.signed())
         .encoded();
+  }
+
+  @Test
+  void aSiteThatTakesVersionsFromItsClockAlone() {
+    SiteWorld skewed = SiteWorld.of(1, 1, 3);
+    skewed.reportLogVersion("us", LogEntry.SITES_VERSION);
+    VersionsSimTest.correctBehindTheClock(skewed, 20_000);
+
+    assertThat(skewed.verdict(skewed.sites.keySet()))
+        .isEqualTo(new SiteHistoryChecker.Verdict(0, 0, 0, 0, 0, 2));
   }
 
   @Test

@@ -206,7 +206,7 @@ class ReplicatedFaultsSimTest {
       if (story == Story.EXPIRY) {
         sites.converge(members);
         List<List<Event>> seen =
-            readers.values().stream().map(reader -> DurableWorld.eventsOf(reader.events)).toList();
+            readers.values().stream().map(reader -> sites.eventsOf(reader.events)).toList();
         assertThat(world.siteChecker.verdictOf(seen))
             .matches(SiteHistoryChecker.Verdict::isOrdered);
         return;

@@ -166,6 +166,10 @@ final class SimPublisher
           if (world.hasSites && !receipt.isDuplicate(at)) {
             world.siteChecker.known(acknowledged.getLast(), dataCentre);
           }
+          if (world.hasSites && receipt.version() != null) {
+            world.siteChecker.versioned(
+                acknowledged.getLast(), receipt.version().plus(at).toString());
+          }
         }
       }
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) -> {

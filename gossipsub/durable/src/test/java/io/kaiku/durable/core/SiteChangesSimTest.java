@@ -9,7 +9,6 @@ import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
-import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -292,20 +291,7 @@ class SiteChangesSimTest {
   @Test
   void aMemberOfAnEarlierReleasePreventsSites() {
     SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 3, 1);
-    sites.keeper("eu").onPulse =
-        pulse ->
-            new Pulse(
-                pulse.group(),
-                pulse.replica(),
-                1,
-                pulse.clockMs(),
-                pulse.status(),
-                pulse.synced(),
-                pulse.barrier(),
-                pulse.verdict(),
-                pulse.topics(),
-                pulse.servesListeners());
-    sites.world.run(1_000);
+    sites.reportLogVersion("eu", 1);
 
     assertThat(sites.refusalOf(SiteWorld.setSites(true, "eu", "us")))
         .contains("runs a release before 1.2");

@@ -17,6 +17,7 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
+import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Shipment;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
@@ -324,7 +325,40 @@ final class SiteWorld {
   }
 
   List<Event> log(String site) {
-    return DurableWorld.eventsOf(replay(site));
+    return eventsOf(replay(site));
+  }
+
+  /** Returns the events of a replay, and passes their versions to the checker. */
+  List<Event> eventsOf(List<Replay.Event> replay) {
+    for (Replay.Event event : replay) {
+      if (event instanceof Replay.Events(KeptBatch batch, int from)) {
+        for (int index = from; index < batch.count(); index++) {
+          world.siteChecker.versioned(
+              SimPublisher.eventAt(batch.signed(), index), batch.version().plus(index).toString());
+        }
+      }
+    }
+    return DurableWorld.eventsOf(replay);
+  }
+
+  /** Makes the keepers of a site take each other for a release with this version of the log. */
+  void reportLogVersion(String site, int version) {
+    for (SimKeeper keeper : sites.get(site)) {
+      keeper.onPulse =
+          pulse ->
+              new Pulse(
+                  pulse.group(),
+                  pulse.replica(),
+                  version,
+                  pulse.clockMs(),
+                  pulse.status(),
+                  pulse.synced(),
+                  pulse.barrier(),
+                  pulse.verdict(),
+                  pulse.topics(),
+                  pulse.servesListeners());
+    }
+    world.run(1_000);
   }
 
   /** Lets some sites converge, and judges their logs. */
@@ -335,7 +369,7 @@ final class SiteWorld {
 
   void assertFlawless(String... among) {
     assertThat(verdict(among.length == 0 ? sites.keySet() : List.of(among)))
-        .isEqualTo(new SiteHistoryChecker.Verdict(0, 0, 0, 0, 0));
+        .isEqualTo(new SiteHistoryChecker.Verdict(0, 0, 0, 0, 0, 0));
   }
 
   /** Returns a fault that alters what a keeper sends to other sites. */

@@ -1,10 +1,12 @@
 package io.kaiku.durable.core.consume;
 
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.EventVersion;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An event of a stored batch. It has its own copy of a small entry, so that an event that waits
@@ -22,6 +24,7 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
    * @param service see {@link Batch#service}
    * @param site where it was published; empty unless the topic was replicated when it was stored
    * @param siteTimeMs when that site stored it, or 0 without a site
+   * @param version that of the first event; null unless the batch is a record
    */
   public record Origin(
       StreamId stream,
@@ -31,11 +34,12 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
       EventRef place,
       String service,
       String site,
-      long siteTimeMs) {
-    /** Creates the origin of a batch in a topic that is not replicated. */
+      long siteTimeMs,
+      @Nullable EventVersion version) {
+    /** Creates the origin of a batch that is not a record. */
     public Origin(
         StreamId stream, long first, long firstSeqno, long timeMs, EventRef place, String service) {
-      this(stream, first, firstSeqno, timeMs, place, service, "", 0);
+      this(stream, first, firstSeqno, timeMs, place, service, "", 0, null);
     }
 
     public static Origin of(KeptBatch kept) {
@@ -49,7 +53,8 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
           new EventRef(kept.stream(), kept.first()),
           batch.service(),
           lineage == null ? "" : lineage.place().site(),
-          lineage == null ? 0 : lineage.place().timeMs());
+          lineage == null ? 0 : lineage.place().timeMs(),
+          kept.isRecord() ? kept.version() : null);
     }
   }
 

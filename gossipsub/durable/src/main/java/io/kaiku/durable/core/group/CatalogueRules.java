@@ -92,7 +92,7 @@ final class CatalogueRules {
             .anyMatch(
                 other ->
                     context.isFellow(other.getKey())
-                        && other.getValue().pulse().logVersion() < LogEntry.VERSION);
+                        && other.getValue().pulse().logVersion() < LogEntry.SITES_VERSION);
     return hasEarlierMember ? spec.with(TopicSpec.Options.NONE) : spec;
   }
 

@@ -4,12 +4,14 @@ import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.PathLatency;
+import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -198,7 +200,29 @@ final class Proposer {
       bytes += next.bytes();
       commands.add(next.command());
     } while (!queue.isEmpty() && bytes + queue.peek().bytes() <= maxBytes);
-    return new LogEntry(reign, ++number, clockMs, ageMs(), commands);
+    return new LogEntry(reign, ++number, clockMs, ageMs(), commands, allKnowLatestRules());
+  }
+
+  /**
+   * Returns whether all keepers that will apply the next entry know its latest version. One that
+   * has not responded to this leader is assumed to know what the previous entry has needed.
+   */
+  private boolean allKnowLatestRules() {
+    Roster roster = context.roster();
+    Sequencer sequencer = context.sequencer();
+    return roster != null
+        && Stream.concat(
+                Stream.concat(
+                    roster.members().keySet().stream(), roster.plan().keepers().keySet().stream()),
+                context.voters().stream().map(GroupLog.Voter::peer))
+            .filter(keeper -> !keeper.equals(context.self))
+            .allMatch(
+                keeper -> {
+                  GroupContext.Contact contact = context.contacts.get(keeper);
+                  return contact == null
+                      ? sequencer != null && sequencer.hasLatestRules()
+                      : contact.pulse().logVersion() >= LogEntry.VERSION;
+                });
   }
 
   void onCommitted(LogEntry entry) {

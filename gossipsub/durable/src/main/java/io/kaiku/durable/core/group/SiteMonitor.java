@@ -96,6 +96,8 @@ final class SiteMonitor {
       TopicTables tables = Objects.requireNonNull(tablesOf(topic));
       TopicEntry entry = tables.entry();
       if (entry.site().state() != TopicSite.State.ACTIVE && unrecovered(tables).isEmpty()) {
+        // The first event needs a higher stamp than those that the other sites have of this one.
+        entry.site().others().forEach(site -> confirm(site, tables, barriers));
         barriers.proposeOnce(
             List.of(topic, entry.version()),
             new LogCommand.Put(
@@ -163,7 +165,7 @@ final class SiteMonitor {
         .allMatch(tables.origins().held()::has);
   }
 
-  private void record(String site, TopicTables tables, Barriers barriers) {
+  private void confirm(String site, TopicTables tables, Barriers barriers) {
     TopicEntry entry = tables.entry();
     OriginVector confirmed = confirmedBy(site, tables);
     if (!confirmed.equals(tables.origins().confirmedBy(site))) {
@@ -171,6 +173,11 @@ final class SiteMonitor {
           List.of(entry.name(), site),
           new LogCommand.Confirm(entry.name(), entry.id(), site, confirmed));
     }
+  }
+
+  private void record(String site, TopicTables tables, Barriers barriers) {
+    TopicEntry entry = tables.entry();
+    confirm(site, tables, barriers);
     Wire.SiteReport report = reportOf(site, tables);
     if (report.getOldestMs() > 0
         && context.clockMs - report.getOldestMs() > entry.spec().retention().maxAgeMs() / 2) {

@@ -96,7 +96,7 @@ final class SiteRules {
     for (PeerId keeper : roster.plan().keepers().keySet()) {
       Pulse pulse = context.pulseOf(keeper);
       if (!keeper.equals(context.self)
-          && (pulse == null || pulse.logVersion() < LogEntry.VERSION)) {
+          && (pulse == null || pulse.logVersion() < LogEntry.SITES_VERSION)) {
         return "the keeper "
             + keeper
             + (pulse == null

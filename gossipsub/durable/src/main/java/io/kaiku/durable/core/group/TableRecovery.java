@@ -134,7 +134,12 @@ final class TableRecovery {
     if (closes || end == null || end.last() != last || present.highest() != last) {
       tables.setEnd(
           new StreamEnd(
-              stream, last, timeMs, end == null ? sequencer.ageMs() : end.ageMs(), Bytes.EMPTY));
+              stream,
+              last,
+              timeMs,
+              end == null ? sequencer.ageMs() : end.ageMs(),
+              Bytes.EMPTY,
+              end == null ? 0 : Math.max(0, end.stampMs() - timeMs)));
     }
     long missing = Ranges.of(1, last).minus(present).count();
     if (missing > 0

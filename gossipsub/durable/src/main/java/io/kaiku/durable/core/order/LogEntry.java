@@ -27,18 +27,29 @@ import org.jspecify.annotations.Nullable;
  * @param clockMs the time of day by the keepers' clocks
  * @param ageMs the running time of the log: how long it has had a leader, by monotonic clocks.
  *     Neither an outage nor a jump of the time of day shortens a window that is measured by it.
+ * @param hasLatestRules whether it has the third version. Under its rules, a stamp exceeds all that
+ *     the topic has, the tables hold the originals of duplicates, and a duplicate counts against no
+ *     quota.
  */
 public record LogEntry(
-    long reign, long number, long clockMs, long ageMs, List<LogCommand> commands) {
+    long reign,
+    long number,
+    long clockMs,
+    long ageMs,
+    List<LogCommand> commands,
+    boolean hasLatestRules) {
   /**
    * The latest version of entries and tables, and of the rules by which they are applied. A leader
    * may use a version once all members know it.
    */
-  public static final int VERSION = 2;
+  public static final int VERSION = 3;
 
-  /** Returns the version to write. Only replicated topics need the second. */
+  /** The version that has added replicated topics. */
+  public static final int SITES_VERSION = 2;
+
+  /** Returns the lowest version that can hold some data. */
   public static int versionFor(boolean hasSites) {
-    return hasSites ? VERSION : 1;
+    return hasSites ? SITES_VERSION : 1;
   }
 
   private static boolean hasSites(LogCommand command) {
@@ -74,7 +85,7 @@ public record LogEntry(
         batches.add(batch.message().encoded());
       }
     }
-    wire.setVersion(versionFor(hasSites));
+    wire.setVersion(hasLatestRules ? VERSION : versionFor(hasSites));
     return ProtoBytes.encodeDelimited(wire.build()).concat(batches.toArray(Bytes[]::new));
   }
 
@@ -165,7 +176,12 @@ public record LogEntry(
       commands.add(fromWire(command, batch));
     }
     return new LogEntry(
-        wire.getReign(), wire.getNumber(), wire.getClockMs(), wire.getAgeMs(), commands);
+        wire.getReign(),
+        wire.getNumber(),
+        wire.getClockMs(),
+        wire.getAgeMs(),
+        commands,
+        wire.getVersion() == VERSION);
   }
 
   /** Rejects stored data of a later release. */

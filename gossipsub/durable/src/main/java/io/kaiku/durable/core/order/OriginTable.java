@@ -8,7 +8,7 @@ import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.proto.LogWire;
-import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.Collections;
 import java.util.Comparator;
@@ -72,18 +72,33 @@ public final class OriginTable {
     return gap != null && gap.missed() > 0;
   }
 
-  /** Returns the place of the next batch that a publisher adds to a stream. */
-  OriginPlace nextPlace(StreamId stream, String site, long timeMs) {
-    long origin = OriginPlace.originOf(stream);
+  /**
+   * Returns the lowest stamp with which an origin's next event gets a higher version than all
+   * others. The confirmations can have stamps of this site that it has lost with its store.
+   */
+  long stampAboveOthers(long origin) {
+    long highestMs = held.stampBesides(origin);
+    for (OriginVector vector : confirmed.values()) {
+      highestMs = Math.max(highestMs, vector.stampBesides(origin));
+    }
+    return Math.min(highestMs + 1, Batch.MAX_NUMBER);
+  }
+
+  /**
+   * Returns the place of the next batch that a publisher adds to an origin.
+   *
+   * @param stampMs the lowest stamp that it may get
+   */
+  OriginPlace nextPlace(long origin, String site, long timeMs, long stampMs) {
     OriginEnd end = held.endOf(origin);
     return end == null
-        ? new OriginPlace(origin, site, 1, timeMs, Math.max(timeMs, held.stampOf(site) + 1), 0)
+        ? new OriginPlace(origin, site, 1, timeMs, Math.max(stampMs, held.stampOf(site) + 1), 0)
         : new OriginPlace(
             origin,
             site,
             end.last() + 1,
             timeMs,
-            Math.max(timeMs, end.stampMs()),
+            Math.max(stampMs, end.stampMs()),
             fingerprintOf(origin));
   }
 

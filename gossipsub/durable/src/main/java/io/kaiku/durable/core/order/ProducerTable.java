@@ -60,6 +60,11 @@ final class ProducerTable {
     return row == null ? 0 : row.last;
   }
 
+  /** Returns the receipt of the last batch of a stream that has a row. */
+  Receipt lastReceiptOf(StreamId stream) {
+    return Objects.requireNonNull(rows.get(stream)).open.getLast().receipt;
+  }
+
   boolean releasesBatch(StreamId stream, long stable) {
     Row row = rows.get(stream);
     return row != null && !row.open.isEmpty() && row.open.getFirst().receipt.first() <= stable;
@@ -91,7 +96,7 @@ final class ProducerTable {
     return new Ruling.Rejected(Refusal.TOO_LATE);
   }
 
-  void add(KeptBatch record) {
+  void add(KeptBatch record, List<Long> originals) {
     Row row = rows.computeIfAbsent(record.signed().stream(), same -> new Row());
     while (!row.open.isEmpty()
         && (row.open.getFirst().receipt.first() <= record.header().acknowledged()
@@ -99,7 +104,7 @@ final class ProducerTable {
       row.open.remove();
       size--;
     }
-    row.open.add(new Open(record.receipt(), fingerprintOf(record.signed())));
+    row.open.add(new Open(record.receipt(originals), fingerprintOf(record.signed())));
     row.last = record.signed().last();
     row.ageMs = record.header().ageMs();
     size++;
@@ -115,7 +120,17 @@ final class ProducerTable {
     size = rows.values().stream().mapToInt(row -> row.open.size()).sum();
   }
 
-  List<LogWire.Producer> toWire() {
+  /** Reduces the receipts to {@link Receipt#onlyPlace}. */
+  void forgetAdditions() {
+    for (Row row : rows.values()) {
+      for (int left = row.open.size(); left > 0; left--) {
+        Open open = row.open.remove();
+        row.open.add(new Open(open.receipt.onlyPlace(), open.fingerprint));
+      }
+    }
+  }
+
+  List<LogWire.Producer> toWire(boolean withAdditions) {
     List<LogWire.Producer> all = new ArrayList<>();
     rows.forEach(
         (stream, row) -> {
@@ -125,7 +140,10 @@ final class ProducerTable {
                   .setLast(row.last)
                   .setAgeMs(row.ageMs);
           row.open.forEach(
-              open -> wire.addReceipts(open.receipt.toWire()).addFingerprints(open.fingerprint));
+              open ->
+                  wire.addReceipts(
+                          (withAdditions ? open.receipt : open.receipt.onlyPlace()).toWire())
+                      .addFingerprints(open.fingerprint));
           all.add(wire.build());
         });
     return all;

@@ -61,6 +61,7 @@ public final class Sequencer {
   private long ageMs;
   private long ids;
   private long producers;
+  private boolean hasLatestRules;
 
   /** Receives the effects of an entry, in the order of its commands. */
   public interface Output {
@@ -113,6 +114,11 @@ public final class Sequencer {
   /** Returns the running time; see {@link LogEntry}. */
   public long ageMs() {
     return ageMs;
+  }
+
+  /** Returns whether the last entry {@linkplain LogEntry#hasLatestRules had the latest rules}. */
+  public boolean hasLatestRules() {
+    return hasLatestRules;
   }
 
   /** Returns the number of event IDs in all tables. */
@@ -191,6 +197,10 @@ public final class Sequencer {
         reigns.pollFirstEntry();
       }
     }
+    if (hasLatestRules != entry.hasLatestRules()) {
+      hasLatestRules = entry.hasLatestRules();
+      topics.values().forEach(TopicTables::forgetAdditions);
+    }
     index = entryIndex;
     timeMs =
         entry.clockMs() < timeMs - MAX_CLOCK_RETREAT_MS
@@ -235,7 +245,7 @@ public final class Sequencer {
     KeptBatch record = tables.append(command, step);
     account(tables, 1);
     output.onRecord(record, lost);
-    return new Ruling.Stored(record.receipt());
+    return new Ruling.Stored(tables.producers.lastReceiptOf(command.batch().stream()));
   }
 
   private @Nullable TopicTables replicated(String topic, long id) {
@@ -347,7 +357,10 @@ public final class Sequencer {
           .names()
           .forEach(
               name ->
-                  topics.computeIfAbsent(name, same -> new TopicTables(name, entry)).change(entry));
+                  topics
+                      .computeIfAbsent(
+                          name, same -> new TopicTables(name, entry, this::hasLatestRules))
+                      .change(entry));
     }
   }
 
@@ -370,6 +383,7 @@ public final class Sequencer {
     roster = next;
     revision = storedRevision;
     index = 0;
+    hasLatestRules = true;
     reigns.clear();
     count();
   }
@@ -407,6 +421,7 @@ public final class Sequencer {
             .setTimeMs(timeMs)
             .setAgeMs(ageMs)
             .setRevision(revision)
+            .setRules(hasLatestRules ? LogEntry.VERSION : 0)
             .setRoster(roster.toWire());
     reigns.forEach((first, reign) -> wire.addReigns(new Mark(first, reign).toWire()));
     entries.values().forEach(entry -> wire.addEntries(entry.toWire()));
@@ -424,6 +439,7 @@ public final class Sequencer {
     }
     LogEntry.checkVersion(wire.getVersion());
     var sequencer = new Sequencer(Roster.fromWire(wire.getRoster()));
+    sequencer.hasLatestRules = wire.getRules() == LogEntry.VERSION;
     sequencer.index = wire.getIndex();
     sequencer.timeMs = wire.getTimeMs();
     sequencer.ageMs = wire.getAgeMs();

@@ -18,19 +18,31 @@ import java.util.List;
  * @param timeMs the time of that event
  * @param ageMs the running time of the log at that event
  * @param hash the hash of its last record if the stream is open, and otherwise empty
+ * @param stampLeadMs see {@link io.kaiku.durable.core.rpc.KeptBatch.Header}
  */
-public record StreamEnd(StreamId stream, long last, long timeMs, long ageMs, Bytes hash) {
+public record StreamEnd(
+    StreamId stream, long last, long timeMs, long ageMs, Bytes hash, long stampLeadMs) {
+  /** Creates an end whose stamp is its time. */
+  public StreamEnd(StreamId stream, long last, long timeMs, long ageMs, Bytes hash) {
+    this(stream, last, timeMs, ageMs, hash, 0);
+  }
+
+  /** Returns the stamp of the last event, unless the topic was replicated by then. */
+  public long stampMs() {
+    return timeMs + stampLeadMs;
+  }
+
   public boolean isOpen() {
     return !hash.isEmpty();
   }
 
   public StreamEnd closed() {
-    return new StreamEnd(stream, last, timeMs, ageMs, Bytes.EMPTY);
+    return new StreamEnd(stream, last, timeMs, ageMs, Bytes.EMPTY, stampLeadMs);
   }
 
   /** Returns the origin of a stream that has no imports. */
   public OriginEnd asOrigin(String site) {
-    return new OriginEnd(OriginPlace.originOf(stream), site, last, timeMs);
+    return new OriginEnd(OriginPlace.originOf(stream), site, last, stampMs());
   }
 
   LogWire.StreamEnd toWire() {
@@ -40,6 +52,7 @@ public record StreamEnd(StreamId stream, long last, long timeMs, long ageMs, Byt
         .setTimeMs(timeMs)
         .setAgeMs(ageMs)
         .setHash(ProtoBytes.toByteString(hash))
+        .setStampLeadMs(stampLeadMs)
         .build();
   }
 
@@ -54,6 +67,7 @@ public record StreamEnd(StreamId stream, long last, long timeMs, long ageMs, Byt
                 wire.getLast(),
                 wire.getTimeMs(),
                 wire.getAgeMs(),
-                ProtoBytes.fromByteString(wire.getHash()).compact()));
+                ProtoBytes.fromByteString(wire.getHash()).compact(),
+                wire.getStampLeadMs()));
   }
 }

@@ -17,15 +17,19 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,10 +48,17 @@ public final class TopicTables {
   private final Map<Long, StreamId> heads = new HashMap<>();
 
   private final String name;
+  private final BooleanSupplier hasLatestRules;
   private TopicEntry entry;
   private int term;
 
-  TopicTables(String name, TopicEntry entry) {
+  /** The duplicates of a batch, and their {@linkplain Receipt#originals originals}. */
+  private record Repeats(Bytes bitmap, List<Long> originals) {
+    static final Repeats NONE = new Repeats(Bytes.EMPTY, List.of());
+  }
+
+  TopicTables(String name, TopicEntry entry, BooleanSupplier hasLatestRules) {
+    this.hasLatestRules = hasLatestRules;
     this.name = name;
     this.entry = entry;
   }
@@ -158,13 +169,34 @@ public final class TopicTables {
   KeptBatch append(LogCommand.Publish command, Sequencer.Step step) {
     Batch batch = command.batch();
     StreamEnd head = headFor(batch, step);
-    Bytes duplicates = addIds(batch, step.ageMs(), index -> false);
+    Repeats repeats =
+        addIds(
+            batch,
+            LogStream.offsetOf(head.stream(), head.last() + 1),
+            step.ageMs(),
+            index -> false);
+    long stampMs = Math.max(step.timeMs(), lowestStampIn(head.stream(), batch));
     OriginPlace place =
-        isReplicated() ? origins.nextPlace(head.stream(), home(), step.timeMs()) : null;
-    KeptBatch record = recordAfter(head, batch, command.stable(), duplicates, place, step);
+        isReplicated()
+            ? origins.nextPlace(OriginPlace.originOf(head.stream()), home(), step.timeMs(), stampMs)
+            : null;
+    KeptBatch record =
+        recordAfter(head, batch, command.stable(), repeats.bitmap, place, stampMs, step);
     remember(record);
-    rememberAuthor(record);
+    rememberAuthor(record, repeats);
     return record;
+  }
+
+  /** Returns the lowest stamp that gives a stream's next batch the highest version of its lane. */
+  private long lowestStampIn(StreamId stream, Batch batch) {
+    if (!hasLatestRules.getAsBoolean()) {
+      return 0;
+    }
+    if (isReplicated()) {
+      return origins.stampAboveOthers(OriginPlace.originOf(stream));
+    }
+    StreamEnd last = headOf(LogStream.laneOf(batch.stream()));
+    return last == null ? 0 : last.stampMs() + (last.stream().equals(stream) ? 0 : 1);
   }
 
   /** Makes the record of an import that {@linkplain OriginTable#takeTurn has its turn}. */
@@ -176,6 +208,7 @@ public final class TopicTables {
             command.acknowledged(),
             command.duplicates(),
             command.place(),
+            command.place().stampMs(),
             step);
     replay(record);
     return record;
@@ -197,6 +230,7 @@ public final class TopicTables {
       long acknowledged,
       Bytes duplicates,
       @Nullable OriginPlace place,
+      long stampMs,
       Sequencer.Step step) {
     long last = head.last();
     return KeptBatch.of(
@@ -209,7 +243,8 @@ public final class TopicTables {
             last - step.endsBefore().computeIfAbsent(head.stream(), same -> last),
             duplicates,
             head.hash(),
-            place == null ? null : origins.lineageOf(place, home(), last, batch.count())),
+            place == null ? null : origins.lineageOf(place, home(), last, batch.count()),
+            place == null ? stampMs - step.timeMs() : 0),
         batch);
   }
 
@@ -243,8 +278,7 @@ public final class TopicTables {
     remember(record);
     Lineage lineage = record.lineage();
     if (lineage == null || lineage.place().origin() == OriginPlace.originOf(record.stream())) {
-      var unused = addIds(record.signed(), record.header().ageMs(), record::isDuplicate);
-      rememberAuthor(record);
+      rememberAuthor(record, addIds(record));
     } else if (lineage.place().site().equals(lineage.home())) {
       rememberRecovered(record, record.timeMs() - lineage.place().timeMs());
     }
@@ -257,25 +291,38 @@ public final class TopicTables {
    */
   private void rememberRecovered(KeptBatch record, long elapsedMs) {
     Batch batch = record.signed();
-    if (elapsedMs <= entry.spec().deduplicationMs()) {
-      var unused = addIds(batch, record.header().ageMs(), record::isDuplicate);
-    }
+    Repeats repeats = elapsedMs <= entry.spec().deduplicationMs() ? addIds(record) : Repeats.NONE;
     if (batch.first() > producers.lastOf(batch.stream())
         && (producers.knows(batch.stream()) || elapsedMs <= ProducerTable.MEMORY_MS)) {
-      producers.add(record);
+      producers.add(record, repeats.originals);
     }
   }
 
-  /** Remembers the IDs of a batch, and returns the bitmap of those that were known. */
-  private Bytes addIds(Batch batch, long ageMs, IntPredicate isSkipped) {
+  /**
+   * Remembers the IDs of a stored record. Its bitmap decides which events are duplicates, because
+   * the tables may have forgotten or retained other IDs than when it was written.
+   */
+  private Repeats addIds(KeptBatch record) {
+    Repeats found =
+        addIds(
+            record.signed(),
+            LogStream.offsetOf(record.stream(), record.first()),
+            record.header().ageMs(),
+            record::isDuplicate);
+    return found.bitmap.equals(record.header().duplicates()) ? found : Repeats.NONE;
+  }
+
+  /** Remembers the IDs of a batch that begins at an offset, and returns those that were known. */
+  private Repeats addIds(Batch batch, long offset, long ageMs, IntPredicate isSkipped) {
     expireIds(ageMs);
     if (!batch.hasAttributes()) {
-      return Bytes.EMPTY;
+      return Repeats.NONE;
     }
     Bytes lane =
         Bytes.wrap(
             ByteBuffer.allocate(Long.BYTES).putLong(LogStream.laneOf(batch.stream())).array());
     var duplicates = new BitSet();
+    List<Long> originals = new ArrayList<>();
     for (int index = 0; index < batch.count(); index++) {
       Map<String, String> headers = identifyingHeadersOf(batch.entry(index));
       String id = headers.getOrDefault(TopicSpec.ID_HEADER, "");
@@ -285,12 +332,20 @@ public final class TopicTables {
       Bytes hash = Sha256.of(lane.concat(Bytes.utf8(id)));
       DeviceTable.Sender device = DeviceTable.Sender.of(headers);
       boolean isRepeat = device != null && devices.contains(device, hash.beLong(0));
-      duplicates.set(index, isRepeat || isSkipped.test(index) || !ids.add(hash, ageMs));
+      long original = ids.offsetOf(hash);
+      if (isRepeat || isSkipped.test(index) || original != IdTable.ABSENT) {
+        duplicates.set(index);
+        originals.add(Math.max(0, original));
+      } else {
+        ids.add(hash, offset + index, ageMs);
+      }
       if (device != null) {
         devices.add(device, hash.beLong(0), ageMs);
       }
     }
-    return duplicates.isEmpty() ? Bytes.EMPTY : Bytes.wrap(duplicates.toByteArray());
+    return duplicates.isEmpty()
+        ? Repeats.NONE
+        : new Repeats(Bytes.wrap(duplicates.toByteArray()), List.copyOf(originals));
   }
 
   private void remember(KeptBatch record) {
@@ -300,17 +355,22 @@ public final class TopicTables {
             record.last(),
             record.timeMs(),
             record.header().ageMs(),
-            record.hash()));
+            record.hash(),
+            record.header().stampLeadMs()));
     if (isReplicated()) {
       origins.add(record, home());
     }
   }
 
-  private void rememberAuthor(KeptBatch record) {
-    producers.add(record);
+  private void rememberAuthor(KeptBatch record, Repeats repeats) {
+    producers.add(record, repeats.originals);
     if (entry.spec().retention().maxEventsPerPublisher() > 0
         || DeadLetterRecord.isDeadLetters(name)) {
-      quotas.add(record.signed().stream().author(), record.count(), record.timeMs(), maxAgeMs());
+      long events =
+          IntStream.range(0, record.count())
+              .filter(index -> !(hasLatestRules.getAsBoolean() && record.isDuplicate(index)))
+              .count();
+      quotas.add(record.signed().stream().author(), events, record.timeMs(), maxAgeMs());
     }
   }
 
@@ -377,6 +437,17 @@ public final class TopicTables {
     heads.values().removeIf(head -> !ends.containsKey(head));
   }
 
+  /**
+   * Forgets what only the latest version of the tables holds. All keepers do so when the rules
+   * change, because those that have restarted under the earlier rules lack it.
+   */
+  void forgetAdditions() {
+    producers.forgetAdditions();
+    ids.forgetOffsets();
+    ends.replaceAll(
+        (stream, end) -> new StreamEnd(stream, end.last(), end.timeMs(), end.ageMs(), end.hash()));
+  }
+
   LogWire.TopicTables toWire() {
     var wire = LogWire.TopicTables.newBuilder();
     if (isReplicated()) {
@@ -385,8 +456,8 @@ public final class TopicTables {
     return wire.setName(name)
         .setTerm(term)
         .addAllStreams(ends.values().stream().map(StreamEnd::toWire).toList())
-        .addAllProducers(producers.toWire())
-        .addAllIds(ids.toWire())
+        .addAllProducers(producers.toWire(hasLatestRules.getAsBoolean()))
+        .addAllIds(ids.toWire(hasLatestRules.getAsBoolean()))
         .addAllAuthors(quotas.toWire())
         .addAllDevices(devices.toWire())
         .build();

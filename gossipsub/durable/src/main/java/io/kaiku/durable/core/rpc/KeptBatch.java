@@ -49,6 +49,8 @@ public final class KeptBatch {
    * @param duplicates a bit for each event that readers skip, the lowest first
    * @param previous the hash of the previous record; empty in the first of a stream
    * @param lineage null unless the topic was replicated when the record was written
+   * @param stampLeadMs how far the {@linkplain KeptBatch#stampMs stamp} is ahead of the time, if
+   *     there is no lineage
    */
   public record Header(
       StreamId stream,
@@ -59,7 +61,8 @@ public final class KeptBatch {
       long unsynced,
       Bytes duplicates,
       Bytes previous,
-      @Nullable Lineage lineage) {}
+      @Nullable Lineage lineage,
+      long stampLeadMs) {}
 
   private KeptBatch(Batch batch, @Nullable Header header, Bytes head) {
     this.batch = batch;
@@ -83,7 +86,8 @@ public final class KeptBatch {
             .setAcknowledged(header.acknowledged)
             .setUnsynced(header.unsynced)
             .setDuplicates(ProtoBytes.toByteString(header.duplicates))
-            .setPrevious(ProtoBytes.toByteString(header.previous));
+            .setPrevious(ProtoBytes.toByteString(header.previous))
+            .setStampLeadMs(header.stampLeadMs);
     ValueEncoder.setOptional(header.lineage, Lineage::toWire, wire::setLineage);
     return new KeptBatch(batch, header, PREFIX.concat(ProtoBytes.encodeDelimited(wire.build())));
   }
@@ -136,7 +140,8 @@ public final class KeptBatch {
             ValueDecoder.number(wire.getUnsynced()),
             ProtoBytes.fromByteString(wire.getDuplicates()).compact(),
             ProtoBytes.fromByteString(wire.getPrevious()),
-            wire.hasLineage() ? Lineage.fromWire(wire.getLineage()) : null);
+            wire.hasLineage() ? Lineage.fromWire(wire.getLineage()) : null,
+            ValueDecoder.number(wire.getStampLeadMs()));
     return new KeptBatch(batch, header, encoded.slice(0, headerEnd));
   }
 
@@ -209,6 +214,18 @@ public final class KeptBatch {
     return header == null ? batch.header().timeMs() : header.timeMs;
   }
 
+  /** Returns the stamp of a record; see {@link OriginPlace}. It has no part in expiry. */
+  public long stampMs() {
+    Lineage lineage = lineage();
+    return lineage == null ? timeMs() + header().stampLeadMs : lineage.place().stampMs();
+  }
+
+  /** Returns the version of a record's first event. */
+  public EventVersion version() {
+    OriginPlace place = OriginPlace.of(this, "");
+    return new EventVersion(place.stampMs(), place.origin(), place.first());
+  }
+
   public Batch.Entry entry(int index) {
     return batch.entry(index);
   }
@@ -227,10 +244,15 @@ public final class KeptBatch {
     return Sha256.of(head.concat(signature)).slice(0, HASH_BYTES);
   }
 
-  /** Returns the acknowledgement of a record. */
-  public Receipt receipt() {
+  /** Returns the acknowledgement of a record, whose duplicates have these originals. */
+  public Receipt receipt(List<Long> originals) {
     return new Receipt(
-        batch.first(), LogStream.offsetOf(stream(), first()), timeMs(), header().duplicates);
+        batch.first(),
+        LogStream.offsetOf(stream(), first()),
+        timeMs(),
+        header().duplicates,
+        version(),
+        originals);
   }
 
   public StoredBatch toStored() {

@@ -14,7 +14,8 @@ import java.util.Objects;
  * @param origin see {@link #originOf}
  * @param timeMs when the origin stored the batch
  * @param stampMs the same time, but raised if necessary so that it never falls within a site, and
- *     is higher in each new origin; see {@link OriginVector}
+ *     is higher than every stamp that the site has of another origin; see {@link OriginVector} and
+ *     {@link EventVersion}
  * @param previous the fingerprint of the origin's previous batch, or 0 if that is not known
  */
 public record OriginPlace(
@@ -34,7 +35,7 @@ public record OriginPlace(
     return lineage != null
         ? lineage.place()
         : new OriginPlace(
-            originOf(record.stream()), home, record.first(), record.timeMs(), record.timeMs(), 0);
+            originOf(record.stream()), home, record.first(), record.timeMs(), record.stampMs(), 0);
   }
 
   /** Returns the end of a batch with this many events. */

@@ -79,6 +79,18 @@ public final class OriginVector {
     return highestMs;
   }
 
+  /** Returns the highest stamp of all origins but one, or 0. */
+  public long stampBesides(long origin) {
+    long highestMs = 0;
+    for (long stampMs : forgottenMs.values()) {
+      highestMs = Math.max(highestMs, stampMs);
+    }
+    for (OriginEnd end : ends.values()) {
+      highestMs = end.origin() == origin ? highestMs : Math.max(highestMs, end.stampMs());
+    }
+    return highestMs;
+  }
+
   /** Removes an origin, whose events still count as present. */
   public void forget(OriginEnd end) {
     ends.remove(end.origin());

@@ -65,7 +65,7 @@ class LogFormatVectors {
     KeptBatch second = KeptBatch.decode(read("records").get(1));
     assertThat(second.header().previous()).isEqualTo(first.hash());
     assertThat(second.header().unsynced()).isEqualTo(2);
-    assertThat(second.receipt())
+    assertThat(second.receipt(List.of()).onlyPlace())
         .isEqualTo(new Receipt(1, 3, START_MS + 2_000, Bytes.fromHex("02")));
     assertThat(second.entry(0).payload().utf8()).isEqualTo("c");
   }
@@ -112,7 +112,12 @@ class LogFormatVectors {
 
   private static LogEntry entry(long second, LogCommand... commands) {
     return new LogEntry(
-        0x1122334455667788L, second, START_MS + 1_000 * second, 1_000 * second, List.of(commands));
+        0x1122334455667788L,
+        second,
+        START_MS + 1_000 * second,
+        1_000 * second,
+        List.of(commands),
+        false);
   }
 
   private static LogCommand put(String name, TopicEntry.Origin origin) {

@@ -45,6 +45,7 @@ final class SequencerFixture implements Sequencer.Output {
   long ageMs;
   long reign = 7;
   long lost;
+  boolean hasLatestRules = true;
   private Ruling result;
   private int writers;
 
@@ -72,7 +73,7 @@ final class SequencerFixture implements Sequencer.Output {
   }
 
   void apply(LogCommand... commands) {
-    apply(new LogEntry(reign, log.size(), clockMs, ageMs, List.of(commands)));
+    apply(new LogEntry(reign, log.size(), clockMs, ageMs, List.of(commands), hasLatestRules));
   }
 
   void apply(LogEntry entry) {

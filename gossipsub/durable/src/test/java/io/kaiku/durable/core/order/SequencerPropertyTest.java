@@ -6,6 +6,7 @@ import static io.kaiku.durable.core.order.SequencerFixture.WINDOW_MS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.core.store.Batches;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
@@ -26,6 +27,10 @@ class SequencerPropertyTest {
 
   /** Runs publishers whose batches arrive repeatedly and out of order. */
   private static SequencerFixture run(RandomGenerator random) {
+    return run(random, false);
+  }
+
+  private static SequencerFixture run(RandomGenerator random, boolean changesRules) {
     var log = new SequencerFixture();
     List<StreamWriter> writers = Stream.generate(() -> log.writer(TOPIC)).limit(4).toList();
     List<LogCommand> sent = new ArrayList<>();
@@ -37,6 +42,10 @@ class SequencerPropertyTest {
               .toArray(String[]::new);
       sent.add(new LogCommand.Publish(log.seal(writers.get(random.nextInt(4)), ids), 0));
       log.pass(random.nextInt(14_000));
+      if (changesRules && random.nextInt(8) == 0) {
+        log.hasLatestRules = !log.hasLatestRules;
+        log.clockMs -= random.nextInt(2) * 310_000L;
+      }
       log.apply(
           random
               .ints(5, Math.max(0, step - 4), step + 1)
@@ -72,6 +81,33 @@ class SequencerPropertyTest {
         });
   }
 
+  @Test
+  void eachDuplicateIsAcknowledgedWithTheOffsetOfItsOriginal() {
+    SeedRunner.each(
+        10,
+        seed -> {
+          var random = new SplittableRandom(seed);
+          var log = new SequencerFixture();
+          Map<String, Long> originals = new HashMap<>();
+          for (int batch = 0; batch < 10; batch++) {
+            String[] ids = random.ints(20, 0, 100).mapToObj(id -> "e" + id).toArray(String[]::new);
+            log = new SequencerFixture(decoded(Sequencer::decode, log.sequencer.encode()));
+            Receipt receipt =
+                ((Ruling.Stored)
+                        log.publish(log.seal(SequencerFixture.writer(TOPIC, batch + 1), ids), 0))
+                    .receipt();
+            Receipt received = decoded(unused -> Receipt.fromWire(receipt.toWire()), Bytes.EMPTY);
+            for (int index = 0; index < ids.length; index++) {
+              originals.putIfAbsent(ids[index], receipt.offsetOf(index));
+              assertThat(received.readableOffsetOf(index)).isEqualTo(originals.get(ids[index]));
+            }
+          }
+          assertThat(log.sequencer.tablesOf(TOPIC).eventsOf(SequencerFixture.PEER, 0))
+              .as("the events that count against the quota")
+              .isEqualTo(originals.size());
+        });
+  }
+
   private static void checkIds(KeptBatch record, Map<Bytes, Long> seenMs) {
     for (int index = 0; index < record.count(); index++) {
       Bytes id = record.entry(index).payload();
@@ -91,7 +127,7 @@ class SequencerPropertyTest {
         20,
         seed -> {
           var random = new SplittableRandom(seed);
-          SequencerFixture leader = run(random);
+          SequencerFixture leader = run(random, seed % 2 == 0);
           var sequencer = new Sequencer(ROSTER);
           List<Bytes> records = new ArrayList<>();
           for (LogEntry entry : leader.log) {
@@ -159,7 +195,10 @@ class SequencerPropertyTest {
             model.values().removeIf(addedMs -> addedMs < beforeMs);
             for (int left = random.nextInt(1 << random.nextInt(10)); left > 0; left--) {
               Bytes hash = Batches.noise(random.nextInt(1_000), 16);
-              assertThat(table.add(hash, ageMs)).isEqualTo(model.putIfAbsent(hash, ageMs) == null);
+              assertThat(table.offsetOf(hash)).isEqualTo(model.getOrDefault(hash, IdTable.ABSENT));
+              if (model.putIfAbsent(hash, ageMs) == null) {
+                table.add(hash, ageMs, ageMs);
+              }
             }
             assertThat(table.size()).isEqualTo(model.size());
           }

@@ -101,7 +101,8 @@ class SequencerTest {
     var deletion = new LogCommand.Delete(log.version(), TOPIC);
     log.apply(deletion, SequencerFixture.put(0, SPEC), deletion);
 
-    assertThat(log.publish(TOPIC, "a")).isEqualTo(new Receipt(1, 1, log.clockMs, Bytes.EMPTY));
+    assertThat(log.publish(TOPIC, "a").onlyPlace())
+        .isEqualTo(new Receipt(1, 1, log.clockMs, Bytes.EMPTY));
     assertThat(log.records)
         .extracting(record -> LogStream.of(record.stream()).topicId())
         .doesNotHaveDuplicates();

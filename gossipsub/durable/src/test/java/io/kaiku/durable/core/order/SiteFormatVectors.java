@@ -110,7 +110,7 @@ class SiteFormatVectors {
 
   private static LogEntry entry(long second, LogCommand... commands) {
     return new LogEntry(
-        REIGN, second, START_MS + 1_000 * second, 1_000 * second, List.of(commands));
+        REIGN, second, START_MS + 1_000 * second, 1_000 * second, List.of(commands), false);
   }
 
   private static Batch batch(long seed, int events) {
