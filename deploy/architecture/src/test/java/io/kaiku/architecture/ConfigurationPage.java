@@ -119,14 +119,7 @@ final class ConfigurationPage {
             """);
     DeprecatedSettings.table().stream()
         .sorted(Comparator.comparing(DeprecatedSettings.Entry::key))
-        .forEach(
-            entry ->
-                table.append(
-                    row(
-                        code(List.of(entry.key())),
-                        entry.successors().isEmpty()
-                            ? "none; ignored"
-                            : code(entry.successors()))));
+        .forEach(entry -> table.append(row(code(List.of(entry.key())), code(entry.successors()))));
     return table.toString();
   }
 

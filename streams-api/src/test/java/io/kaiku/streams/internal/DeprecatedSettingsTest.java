@@ -1,13 +1,16 @@
 package io.kaiku.streams.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.carrier.Requests;
 import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -22,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DeprecatedSettingsTest {
   private final List<String> warnings = new ArrayList<>();
@@ -46,10 +50,36 @@ class DeprecatedSettingsTest {
     assertThat(warnings).singleElement().asString().contains("overridden by kaiku.node.network");
   }
 
-  @Test
-  void aSettingWithoutASuccessorIsDroppedWithAWarning() {
-    assertThat(translate("kaiku.peers.forget = 1m").hasPath("kaiku.peers.forget")).isFalse();
-    assertThat(warnings).singleElement().asString().contains("kaiku.peers.forget", "no effect");
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "swarm.limits.prefix.ip6",
+        "swarm.limits.prefix.max-buckets",
+        "gossipsub.limits.send.max-control-bytes",
+        "gossipsub.limits.send.max-messages",
+        "gossipsub.limits.send.max-rpc-bytes",
+        "identify.push.all.burst",
+        "identify.push.all.per-second",
+        "identify.push.delay",
+        "identify.push.own.burst",
+        "identify.push.own.per-second",
+        "identify.push.peer.burst",
+        "identify.push.peer.per-second",
+        "peers.announce",
+        "peers.forget",
+        "ping.max-waiting",
+        "reach.observed.max-observations",
+        "reach.observed.max-per-listener",
+        "reach.observed.max-per-observer",
+        "reach.observed.retention",
+        "streams.publish.settle"
+      })
+  void aSettingWithoutASuccessorFailsTheStart(String key) {
+    PeerBuilder builder = Peer.builder().listen().config("kaiku." + key + " = 1");
+
+    assertThatThrownBy(() -> builder.startBlocking().close())
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining(key.replaceFirst("(send|push)\\..*", "$1"));
   }
 
   @Test

@@ -19,8 +19,8 @@ import java.util.function.Consumer;
 import org.slf4j.LoggerFactory;
 
 /**
- * The settings of earlier releases that have been renamed or removed. Each is translated to its
- * successors, or ignored if it has none.
+ * The settings of earlier releases that have been renamed or replaced. Each is translated to its
+ * successors.
  *
  * <p>Renamed keys keep their defaults in {@value #DEFAULTS_RESOURCE}, so that applications can
  * still read them, substitute them and append to them.
@@ -112,32 +112,12 @@ public final class DeprecatedSettings {
           converted(
               "swarm.limits.prefix.networks",
               DeprecatedSettings::exemptNetworks,
-              "swarm.limits.prefix.exempt"),
-          ignored("swarm.limits.prefix.ip6"),
-          ignored("swarm.limits.prefix.max-buckets"),
-          ignored("gossipsub.limits.send.max-control-bytes"),
-          ignored("gossipsub.limits.send.max-messages"),
-          ignored("gossipsub.limits.send.max-rpc-bytes"),
-          ignored("identify.push.all.burst"),
-          ignored("identify.push.all.per-second"),
-          ignored("identify.push.delay"),
-          ignored("identify.push.own.burst"),
-          ignored("identify.push.own.per-second"),
-          ignored("identify.push.peer.burst"),
-          ignored("identify.push.peer.per-second"),
-          ignored("peers.announce"),
-          ignored("peers.forget"),
-          ignored("ping.max-waiting"),
-          ignored("reach.observed.max-observations"),
-          ignored("reach.observed.max-per-listener"),
-          ignored("reach.observed.max-per-observer"),
-          ignored("reach.observed.retention"),
-          ignored("streams.publish.settle"));
+              "swarm.limits.prefix.exempt"));
 
   /**
    * One deprecated setting.
    *
-   * @param successors the keys that replace it; empty if it is ignored
+   * @param successors the keys that replace it
    * @param isAlias whether it was only renamed, so that its single successor takes the same values
    * @param values given the whole configuration and the deprecated key, returns the value for each
    *     successor key
@@ -288,10 +268,6 @@ public final class DeprecatedSettings {
       String... successors) {
     return new Entry(
         ROOT + key, Arrays.stream(successors).map(name -> ROOT + name).toList(), false, values);
-  }
-
-  private static Entry ignored(String key) {
-    return converted(key, (settings, old) -> Map.of());
   }
 
   /**
