@@ -11,7 +11,7 @@
   <artifactId>kaiku-compat</artifactId>
 
   <name>Kaiku compatibility</name>
-  <description>Checks the working tree against every release.</description>
+  <description>Checks the working tree against the newest release, and the stored data of all.</description>
 
   <dependencies>
     <dependency>
@@ -55,6 +55,19 @@
           <artifactId>*</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <!-- The examples of the release need these to compile. -->
+    <dependency>
+      <groupId>io.projectreactor</groupId>
+      <artifactId>reactor-core</artifactId>
+      <version>3.9.1</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.reactivex.rxjava3</groupId>
+      <artifactId>rxjava</artifactId>
+      <version>3.1.12</version>
+      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>com.github.siom79.japicmp</groupId>

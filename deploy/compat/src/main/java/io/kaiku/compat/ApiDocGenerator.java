@@ -75,7 +75,7 @@ final class ApiDocGenerator {
       return "<b>Internal.</b> Any release may change or remove these types.";
     }
     return whole
-        ? "<b>API.</b> Later releases keep these types compatible."
+        ? "<b>API.</b> What the manual shows of these types changes only with an upgrade step."
         : offered.stream()
             .map(name -> "{@code " + name + "}")
             .collect(

@@ -49,7 +49,7 @@ final class ApiTypes {
 
   /** Returns the internal names of the types in the list of a build. */
   static List<String> listed(Build build) throws IOException {
-    return SourceTree.entries(build.apiList()).stream()
+    return SourceTree.entries(build.source().resolve(Build.API_LIST)).stream()
         .map(name -> name.replace('.', '/'))
         .toList();
   }
@@ -73,15 +73,21 @@ final class ApiTypes {
   }
 
   private static List<String> reachableFrom(ClassNode type) {
-    List<String> names = new ArrayList<>(type.interfaces);
-    names.add(type.superName);
-    addTypes(type.signature, names);
+    List<String> names = namedBy(type);
     names.addAll(ApiText.orEmpty(type.permittedSubclasses));
     for (var nested : type.innerClasses) {
       if (type.name.equals(nested.outerName) && isAccessible(nested.access)) {
         names.add(nested.name);
       }
     }
+    return names;
+  }
+
+  /** Returns the supertypes of a type, and the types in the signatures of its members. */
+  static List<String> namedBy(ClassNode type) {
+    List<String> names = new ArrayList<>(type.interfaces);
+    names.add(type.superName);
+    addTypes(type.signature, names);
     for (var field : type.fields) {
       addTypes(field.desc, names);
       addTypes(field.signature, names);

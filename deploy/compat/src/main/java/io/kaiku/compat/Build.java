@@ -20,40 +20,35 @@ import java.util.stream.Stream;
  * One compiled version of Kaiku.
  *
  * @param source the root of its source tree
- * @param apiList the file that lists its API types
  * @param classPath its classes and its libraries
  */
-record Build(Path source, Path apiList, List<Path> classPath) {
+record Build(Path source, List<Path> classPath) {
   /** The list of API types within a source tree. */
   static final String API_LIST = "deploy/compat/api.txt";
 
   /** Returns the build that this JVM runs. */
   static Build current(Path source) {
     String[] entries = System.getProperty("java.class.path").split(File.pathSeparator);
-    return new Build(
-        source,
-        source.resolve(API_LIST),
-        Arrays.stream(entries).map(Path::of).filter(Files::exists).toList());
+    return new Build(source, Arrays.stream(entries).map(Path::of).filter(Files::exists).toList());
   }
 
   /** Returns the build in a directory that {@code build-release} has filled. */
-  static Build in(Path directory, Path apiList) throws IOException {
+  static Build in(Path directory) throws IOException {
     try (Stream<Path> libraries = Files.list(directory.resolve("lib"))) {
       return new Build(
           directory.resolve("source"),
-          apiList,
           Stream.concat(Stream.of(directory.resolve("classes")), libraries.sorted()).toList());
     }
   }
 
   /** Returns this build with another entry at the start of its class path. */
   Build with(Path entry) {
-    return new Build(source, apiList, Stream.concat(Stream.of(entry), classPath.stream()).toList());
+    return new Build(source, Stream.concat(Stream.of(entry), classPath.stream()).toList());
   }
 
   /** Returns this build with only some entries of its class path. */
   Build filter(Predicate<Path> kept) {
-    return new Build(source, apiList, classPath.stream().filter(kept).toList());
+    return new Build(source, classPath.stream().filter(kept).toList());
   }
 
   String classPathArgument() {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.URLClassLoader;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import picocli.CommandLine;
@@ -70,26 +71,45 @@ final class CliSurface implements Surface {
             });
   }
 
+  /** A line is shown if each word of its command is, and its option if it has one. */
+  @Override
+  public List<String> shown(List<String> released, UserDocs docs) {
+    Set<String> words = docs.words("[\\w-]+");
+    return released.stream()
+        .filter(line -> !line.contains(REQUIRES))
+        .filter(line -> words.containsAll(List.of(withoutValue(line).split(" "))))
+        .toList();
+  }
+
   /**
    * Reports removed commands and options, and arguments that have become required. A requirement
    * may be dropped, but not added.
    */
   @Override
-  public Comparison compare(Build current) throws IOException, ReflectiveOperationException {
+  public List<Break> breaks(List<String> released, Build current)
+      throws IOException, ReflectiveOperationException {
     List<String> offered = describe(current);
-    return released -> {
-      List<String> changes =
-          new ArrayList<>(
-              Surface.removed(
-                  released.stream().filter(line -> !line.contains(REQUIRES)).toList(), offered));
-      for (String line : offered) {
-        int at = line.indexOf(REQUIRES);
-        if (at >= 0 && released.contains(line.substring(0, at)) && !released.contains(line)) {
-          changes.add(line + ": added");
-        }
+    List<Break> breaks = new ArrayList<>();
+    for (String line : released) {
+      String command = line.replaceFirst(" (-|ARGUMENT).*", "");
+      if (!line.contains(REQUIRES)
+          && !offered.contains(line)
+          && (line.equals(command) || offered.contains(command))) {
+        String name = withoutValue(line);
+        breaks.add(Break.removed(line, name, name.replaceFirst(".* (?=-)", "")));
       }
-      return changes;
-    };
+    }
+    for (String line : offered) {
+      String command = line.replaceFirst(REQUIRES + ".*", "");
+      if (released.contains(command) && !released.contains(line)) {
+        breaks.add(new Break(command, line + ": added", List.of(command)));
+      }
+    }
+    return breaks;
+  }
+
+  private static String withoutValue(String line) {
+    return line.replaceFirst(" (VALUE|ARGUMENT).*", "");
   }
 
   /** Provides the JDK and this program's picocli, so that the model can be read directly. */

@@ -2,24 +2,27 @@ package io.kaiku.compat;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.compat.probe.StoredFiles;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 
 /** The program behind {@code deploy/compat/run}, which documents and validates its arguments. */
 public final class Compat {
-  private final Path home;
+  private final Release release;
   private final Build current;
-  private final List<Release> releases;
+  private final UpgradeSteps steps;
   private final PrintStream out;
   private boolean failed;
 
-  Compat(Path home, Build current, PrintStream out) throws Exception {
-    this.home = home;
+  Compat(Release release, Build current, UpgradeSteps steps, PrintStream out) {
+    this.release = release;
     this.current = current;
-    this.releases = Release.all(home);
+    this.steps = steps;
     this.out = out;
   }
 
@@ -30,8 +33,9 @@ public final class Compat {
   public static void main(String[] args) throws Exception {
     Path home = Path.of(args[0]).toAbsolutePath();
     String mode = args.length > 1 ? args[1] : "";
+    Release release = Release.newest(home);
     if (mode.equals("--record")) {
-      record(new Release(home, args[2]), args[3]);
+      record(release, args[2]);
       return;
     }
     Build current = Build.current(home.resolve("../..").normalize());
@@ -41,30 +45,40 @@ public final class Compat {
       }
       return;
     }
-    var check = new Compat(home, current, System.out);
+    var check = new Compat(release, current, release.upgradeSteps(), System.out);
     for (Surface surface : Surface.all()) {
       check.compare(surface);
     }
     if (!mode.equals("--quick")) {
-      check.runReleases(mode.equals("--full"));
+      Build released = release.build();
+      check.compileExamples(released.source().resolve("deploy/examples/src/main/java"));
+      check.runMixed(released);
+      if (mode.equals("--full")) {
+        check.runMixedInFull(released);
+        check.report("snapshots", staleSnapshots(release, released));
+      } else {
+        MixedGroup.run(current, released, MixedGroup.Variant.SHORT);
+        check.report("mixed keeper group", List.of());
+      }
       SampleProgramRunner.runModule(
           home.resolve("module-path"), current, home.resolve("target/programs/module"));
       System.out.println("ok      module path");
     }
     if (check.failed) {
-      System.out.println("Restore and deprecate what is listed: see deploy/compat/README.md.");
+      System.out.println(
+          "Undo each break, or give it an upgrade step in CHANGELOG.md: see"
+              + " deploy/compat/README.md.");
     }
     System.exit(check.failed ? 1 : 0);
   }
 
   private static void record(Release release, String database) throws Exception {
     Build build = release.build();
-    Files.createDirectories(release.directory());
-    if (!Files.exists(build.apiList())) {
-      Files.copy(build.source().resolve(Build.API_LIST), build.apiList());
-    }
+    UserDocs docs = UserDocs.of(build);
     for (Surface surface : Surface.all()) {
-      Files.write(release.snapshotFile(surface), surface.describe(build));
+      List<String> offered = surface.describe(build);
+      write(release.offeredFile(surface), offered);
+      write(release.documentedFile(surface), surface.shown(offered, docs));
     }
     // Keys are random, so the files are written only once.
     if (!Files.exists(release.files())) {
@@ -73,124 +87,99 @@ public final class Compat {
         child.finish();
       }
     }
-    boolean hasKeepers = ApiTypes.listed(build).contains("io/kaiku/streams/bus/DurableTopic");
-    if (hasKeepers && !release.samples().exist()) {
+    if (!release.samples().exist()) {
       try (var work = new WorkDirectory()) {
         release.samples().record(build, database, work.path());
       }
     }
   }
 
-  /** Compares one surface with every release, and returns whether all checks so far passed. */
+  private static void write(Path file, List<String> lines) throws IOException {
+    Files.createDirectories(file.getParent());
+    Files.write(file, lines);
+  }
+
+  /**
+   * Reports each break of a documented item that has no upgrade step, and returns whether all
+   * checks so far passed.
+   */
   boolean compare(Surface surface) throws Exception {
-    Surface.Comparison comparison = surface.compare(current);
-    String prefix = surface.name() + " ";
-    for (Release release : releases) {
-      List<String> changes =
-          comparison.incompatibleWith(release.snapshot(surface)).stream()
-              .map(change -> prefix + change)
-              .toList();
-      List<String> accepted = release.accepted();
-      List<String> faults = new ArrayList<>(changes);
-      faults.removeAll(accepted);
-      for (String line : accepted) {
-        if (line.startsWith(prefix) && !changes.contains(line)) {
-          faults.add("no longer occurs; remove it from accepted.txt: " + line);
-        }
-      }
-      report(release, surface.name(), faults);
-    }
-    return !failed;
+    Set<String> documented = Set.copyOf(release.documented(surface));
+    return report(
+        surface.name(),
+        surface.breaks(release.offered(surface), current).stream()
+            .filter(change -> documented.contains(change.item()) && !steps.cover(change.names()))
+            .map(
+                change ->
+                    change.description()
+                        + "; no upgrade step names `"
+                        + change.names().getFirst()
+                        + "`")
+            .toList());
   }
 
-  private void runReleases(boolean full) throws Exception {
-    for (Release release : releases) {
-      Path program = release.directory().resolve("Program.java");
-      if (Files.exists(program)) {
-        Path work = home.resolve("target/programs").resolve(release.commit());
-        SampleProgramRunner.runReleased(program, current, release.build(), work);
-        report(release, "program", List.of());
-      }
-      if (full || release.equals(releases.getFirst())) {
-        report(release, "mixed bus", MixedBus.faults(current, release.build(), ""));
-        if (release.samples().exist()) {
-          report(
-              release,
-              "mixed keepers, groups and calls",
-              MixedFleet.faults(current, release.build(), false));
-        }
-      }
-      if (release.hasGroups() && (full || release.equals(releases.getFirst()))) {
-        runGroups(release, full);
-      }
-      if (full && release.samples().exist()) {
-        report(
-            release,
-            "mixed bus with a policy",
-            MixedBus.faultsWithPolicy(current, release.build()));
-        report(
-            release,
-            "mixed keepers, groups and calls with a policy",
-            MixedFleet.faults(current, release.build(), true));
-        report(release, "client of a replicated topic", MixedSites.faults(current, release));
-        report(
-            release,
-            "mixed keepers and consumers with failing events",
-            MixedFailures.faults(current, release.build()));
-      }
-      // These expect a release that cannot use an ordered topic.
-      if (full && release.samples().exist() && !release.hasGroups()) {
-        report(
-            release,
-            "conversion of one keeper",
-            ConvertedTopic.faults(current, release.build(), List.of("a")));
-        report(
-            release,
-            "conversion of three keepers",
-            ConvertedTopic.faults(current, release.build(), List.of("a", "b", "c")));
-      }
-      Path networkKey = release.files().resolve("network.key");
-      if (full && Files.exists(networkKey)) {
-        String settings =
-            "kaiku.node.network-key-file = " + ConfigUtil.quoteString(networkKey.toString());
-        report(release, "private mixed bus", MixedBus.faults(current, release.build(), settings));
-      }
-      if (full) {
-        report(release, "snapshots", staleSnapshots(release));
-      }
-    }
+  /**
+   * Compiles the release's examples against the working tree, and returns whether all checks so far
+   * passed. An error is accepted if it concerns a Java type or member that an upgrade step names.
+   */
+  boolean compileExamples(Path sources) throws IOException {
+    List<String> announced =
+        steps.names().stream()
+            .filter(name -> name.matches("[A-Z]\\w*(\\.\\w+)*"))
+            .map(name -> name.substring(name.lastIndexOf('.') + 1))
+            .toList();
+    return report(
+        "examples",
+        SampleProgramRunner.compileErrors(SourceTree.files(sources), current).stream()
+            .filter(error -> Collections.disjoint(announced, List.of(error.split("\\W+"))))
+            .toList());
   }
 
-  private void runGroups(Release release, boolean full) throws Exception {
-    Build build = release.build();
-    if (!full) {
-      MixedGroup.run(current, build, MixedGroup.Variant.SHORT);
-      report(release, "mixed keeper group", List.of());
-      return;
-    }
-    MixedGroup.run(current, build, MixedGroup.Variant.SNAPSHOTS);
-    report(release, "mixed keeper group with snapshots", List.of());
-    MixedGroup.run(current, build, MixedGroup.Variant.POLICY);
-    report(release, "mixed keeper group with a policy", List.of());
-    MixedTrust.run(build, current, release.ineffectivePolicyLines());
-    MixedTrust.run(current, build, "");
-    report(release, "mixed certificates and policies", List.of());
+  private void runMixed(Build released) throws Exception {
+    report("mixed bus", MixedBus.faults(current, released, ""));
+    report("mixed keepers, groups and calls", MixedFleet.faults(current, released, false));
   }
 
-  private static List<String> staleSnapshots(Release release) throws Exception {
-    Build build = release.build();
+  private void runMixedInFull(Build released) throws Exception {
+    MixedGroup.run(current, released, MixedGroup.Variant.SNAPSHOTS);
+    report("mixed keeper group with snapshots", List.of());
+    MixedGroup.run(current, released, MixedGroup.Variant.POLICY);
+    report("mixed keeper group with a policy", List.of());
+    MixedTrust.run(released, current);
+    MixedTrust.run(current, released);
+    report("mixed certificates and policies", List.of());
+    report("mixed bus with a policy", MixedBus.faultsWithPolicy(current, released));
+    report(
+        "mixed keepers, groups and calls with a policy",
+        MixedFleet.faults(current, released, true));
+    report("mixed sites", MixedSites.faults(current, released));
+    report(
+        "mixed keepers and consumers with failing events", MixedFailures.faults(current, released));
+    String networkKey = ConfigUtil.quoteString(release.files().resolve("network.key").toString());
+    report(
+        "private mixed bus",
+        MixedBus.faults(current, released, "kaiku.node.network-key-file = " + networkKey));
+  }
+
+  private static List<String> staleSnapshots(Release release, Build build) throws Exception {
+    UserDocs docs = UserDocs.of(build);
     List<String> stale = new ArrayList<>();
     for (Surface surface : Surface.all()) {
-      if (!surface.describe(build).equals(release.snapshot(surface))) {
-        stale.add(release.snapshotFile(surface) + " differs from what the release contains");
+      List<String> offered = surface.describe(build);
+      if (!offered.equals(release.offered(surface))) {
+        stale.add(release.offeredFile(surface) + " differs from what the release contains");
+      }
+      if (!surface.shown(offered, docs).equals(release.documented(surface))) {
+        stale.add(release.documentedFile(surface) + " differs from what the release documents");
       }
     }
     return stale;
   }
 
-  private void report(Release release, String check, List<String> faults) {
-    out.println((faults.isEmpty() ? "ok      " : "FAILED  ") + release.commit() + "  " + check);
+  private boolean report(String check, List<String> faults) {
+    out.println((faults.isEmpty() ? "ok      " : "FAILED  ") + release.version() + "  " + check);
     faults.forEach(fault -> out.println("  " + fault));
     failed |= !faults.isEmpty();
+    return !failed;
   }
 }

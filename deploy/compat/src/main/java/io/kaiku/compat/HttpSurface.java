@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
@@ -27,11 +29,7 @@ final class HttpSurface implements Surface {
     JsonNode api;
     try (var loader = build.newClassLoader();
         InputStream in = loader.getResourceAsStream(DESCRIPTION)) {
-      if (in == null) {
-        // The first release has no OpenAPI description, and serves only this route.
-        return List.of("GET /metrics");
-      }
-      api = new ObjectMapper().readTree(in);
+      api = new ObjectMapper().readTree(Objects.requireNonNull(in, DESCRIPTION));
     }
     SortedSet<String> lines = new TreeSet<>();
     for (var path : api.path("paths").properties()) {
@@ -54,6 +52,38 @@ final class HttpSurface implements Surface {
       }
     }
     return List.copyOf(lines);
+  }
+
+  /**
+   * A route is shown if each fixed segment of its path is, because tables omit a common prefix. Its
+   * parameters and fields are shown if their names are.
+   */
+  @Override
+  public List<String> shown(List<String> released, UserDocs docs) {
+    Set<String> words = docs.words("[\\w-]+");
+    return released.stream()
+        .filter(line -> words.containsAll(List.of(routeOf(line).split("[ /.{}]+"))))
+        .filter(line -> line.equals(routeOf(line)) || words.contains(nameOf(line)))
+        .toList();
+  }
+
+  @Override
+  public List<Break> breaks(List<String> released, Build current) throws IOException {
+    Set<String> offered = Set.copyOf(describe(current));
+    return released.stream()
+        .filter(line -> !offered.contains(line))
+        .filter(line -> line.equals(routeOf(line)) || offered.contains(routeOf(line)))
+        .map(line -> Break.removed(line, nameOf(line)))
+        .toList();
+  }
+
+  private static String routeOf(String line) {
+    return line.replaceFirst("(\\S+ \\S+).*", "$1");
+  }
+
+  /** Returns the name of the parameter or field in a line, or else its route. */
+  private static String nameOf(String line) {
+    return line.equals(routeOf(line)) ? line : line.replaceFirst(".*[?.](\\w+).*", "$1");
   }
 
   private static void addFields(

@@ -13,14 +13,19 @@ import japicmp.model.JApiCompatibility;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 import org.objectweb.asm.ClassWriter;
@@ -32,6 +37,7 @@ import org.objectweb.asm.tree.ClassNode;
  * current classes of the same names, so types outside the API may change or move.
  */
 final class JavaSurface implements Surface {
+  private static final String CONSTRUCTOR = "<init>";
 
   @Override
   public String name() {
@@ -43,27 +49,89 @@ final class JavaSurface implements Surface {
     return ApiText.write(ApiTypes.of(build).values());
   }
 
+  /**
+   * A type is shown if its name is, or if it is a supertype of a shown type, or in the signature of
+   * a shown member. A member of such a type is shown if its name is. A constructor or the pattern
+   * of a record is shown if a parenthesis follows the name of the type.
+   */
   @Override
-  public Comparison compare(Build current) throws IOException {
-    Map<String, byte[]> classes = current.classFiles();
-    return released -> {
-      SortedSet<String> changes = new TreeSet<>();
-      Map<String, byte[]> before = new TreeMap<>();
-      Map<String, byte[]> after = new TreeMap<>();
-      for (ClassNode type : ApiText.read(released)) {
-        ClassWriter stub = new ClassWriter(0);
-        type.accept(stub);
-        before.put(type.name, stub.toByteArray());
-        byte[] now = classes.get(type.name);
-        if (now != null) {
-          after.put(type.name, now);
-          addPatternChanges(type, ApiTypes.read(now), changes);
-        }
+  public List<String> shown(List<String> released, UserDocs docs) {
+    Set<String> words = docs.words("\\w+");
+    Set<String> constructed = docs.words("\\w+(?=(<[^()\\n]*>)?\\(|::new)");
+    Map<String, ClassNode> types = new TreeMap<>();
+    ApiText.read(released).forEach(type -> types.put(type.name, type));
+    Deque<String> pending = new ArrayDeque<>(types.keySet());
+    pending.removeIf(name -> !words.contains(simpleName(name)));
+    SortedSet<String> shown = new TreeSet<>();
+    while (!pending.isEmpty()) {
+      ClassNode type = types.get(pending.remove());
+      if (type != null && shown.add(type.name.replace('/', '.'))) {
+        boolean isConstructed = constructed.contains(simpleName(type.name));
+        type.fields.removeIf(field -> !words.contains(field.name));
+        type.methods.removeIf(
+            method ->
+                method.name.equals(CONSTRUCTOR) ? !isConstructed : !words.contains(method.name));
+        membersOf(type).forEach(shown::add);
+        pending.addAll(ApiTypes.namedBy(type));
       }
-      japicmp(before, after, current).forEach(type -> addChanges(type, changes));
-      after.values().forEach(type -> allowDefaultedElements(ApiTypes.read(type), changes));
-      return List.copyOf(changes);
-    };
+    }
+    return List.copyOf(shown);
+  }
+
+  @Override
+  public List<Break> breaks(List<String> released, Build current) throws IOException {
+    Map<String, byte[]> classes = current.classFiles();
+    SortedSet<String> changes = new TreeSet<>();
+    Set<String> members = new HashSet<>();
+    Map<String, byte[]> before = new TreeMap<>();
+    Map<String, byte[]> after = new TreeMap<>();
+    for (ClassNode type : ApiText.read(released)) {
+      ClassWriter stub = new ClassWriter(0);
+      type.accept(stub);
+      before.put(type.name, stub.toByteArray());
+      membersOf(type).forEach(members::add);
+      byte[] now = classes.get(type.name);
+      if (now != null) {
+        after.put(type.name, now);
+        addPatternChanges(type, ApiTypes.read(now), changes);
+      }
+    }
+    japicmp(before, after, current).forEach(type -> addChanges(type, changes));
+    after.values().forEach(type -> allowDefaultedElements(ApiTypes.read(type), changes));
+    return changes.stream()
+        // The change of a supertype is reported for that type itself.
+        .filter(change -> !change.matches(".*_IN_(SUPERCLASS|IMPLEMENTED_INTERFACE)"))
+        .map(change -> breakOf(change, members))
+        .toList();
+  }
+
+  /** Attributes a change to its member if the release has that member, and else to its type. */
+  private static Break breakOf(String change, Set<String> releasedMembers) {
+    String element = change.replaceFirst("[(:].*", "");
+    String item = releasedMembers.contains(element) ? element : element.replaceFirst("#.*", "");
+    String name =
+        element
+            .substring(element.lastIndexOf('.') + 1)
+            .replace("#" + CONSTRUCTOR, "")
+            .replaceAll("[$#]", ".");
+    // A subtype that a sealed type has gained need not be nested in it.
+    return new Break(
+        item,
+        change,
+        change.endsWith("SEALED_SUBTYPE_ADDED")
+            ? List.of(name, name.replaceFirst(".*\\.", ""))
+            : List.of(name));
+  }
+
+  private static Stream<String> membersOf(ClassNode type) {
+    return Stream.concat(
+            type.fields.stream().map(field -> field.name),
+            type.methods.stream().map(method -> method.name))
+        .map(member -> type.name.replace('/', '.') + "#" + member);
+  }
+
+  private static String simpleName(String internalName) {
+    return internalName.replaceFirst(".*[/$]", "");
   }
 
   /**
@@ -116,7 +184,8 @@ final class JavaSurface implements Surface {
     type.getInterfaces().forEach(parent -> add(name, parent, changes));
     type.getFields().forEach(field -> add(name + "#" + field.getName(), field, changes));
     type.getGenericTemplates().forEach(variable -> add(name, variable, changes));
-    type.getConstructors().forEach(one -> addBehavior(name + parameters(one), one, changes));
+    type.getConstructors()
+        .forEach(one -> addBehavior(name + "#" + CONSTRUCTOR + parameters(one), one, changes));
     for (var method : type.getMethods()) {
       String element = name + "#" + method.getName() + parameters(method);
       addBehavior(element, method, changes);
@@ -152,12 +221,13 @@ final class JavaSurface implements Surface {
   private static void addPatternChanges(ClassNode old, ClassNode now, Collection<String> changes) {
     String name = old.name.replace('/', '.');
     if (old.recordComponents != null && !components(old).equals(components(now))) {
-      changes.add(name + ": RECORD_COMPONENTS_CHANGED");
+      changes.add(name + "#" + CONSTRUCTOR + ": RECORD_COMPONENTS_CHANGED");
     }
     if (old.permittedSubclasses != null) {
       orEmpty(now.permittedSubclasses).stream()
           .filter(subtype -> !old.permittedSubclasses.contains(subtype))
-          .forEach(subtype -> changes.add(subtype.replace('/', '.') + ": SEALED_SUBTYPE_ADDED"));
+          .forEach(
+              subtype -> changes.add(name + "#" + simpleName(subtype) + ": SEALED_SUBTYPE_ADDED"));
     } else if (now.permittedSubclasses != null && (old.access & Opcodes.ACC_FINAL) == 0) {
       changes.add(name + ": CLASS_NOW_SEALED");
     }

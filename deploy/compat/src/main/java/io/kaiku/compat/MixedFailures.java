@@ -8,9 +8,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Mixes a release with the current build while 300 keys fail. Their errors, and the events that are
- * finished between theirs, each take more than the 4 KiB of unknown fields that release 1.0
- * accepts. Events may repeat, but none may be skipped, and no step may stall.
+ * Mixes a release with the current build while 300 keys fail. Events may repeat, but none may be
+ * skipped, and no step may stall.
  */
 final class MixedFailures {
   private static final int ROUND = 10 * FailingMember.KEYS;

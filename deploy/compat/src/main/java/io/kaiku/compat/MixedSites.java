@@ -1,38 +1,56 @@
 package io.kaiku.compat;
 
-import io.kaiku.compat.probe.ConvertingMember;
+import io.kaiku.compat.probe.SiteKeeper;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
- * Lets a client of a release use a replicated topic of two current keepers. It must not read the
- * topic, because it would mistake imported events for local ones.
+ * Upgrades the two sites of a replicated topic one after the other. In each phase, both sites
+ * publish, and each must then have every event exactly once.
  */
 final class MixedSites {
   private static final int EVENTS = 10;
+  private static final String KEEPER = "kaiku.durable.catalogue { enabled = on, managers = all }\n";
 
-  private MixedSites() {}
+  private final Replicas sites;
+  private final List<String> faults = new ArrayList<>();
+  private int published;
 
-  /** Returns one line for each fault. Release 1.0 cannot publish to any ordered topic. */
-  static List<String> faults(Build current, Release release) throws Exception {
+  private MixedSites(Replicas sites) {
+    this.sites = sites;
+  }
+
+  /** Returns one line for each fault. */
+  static List<String> faults(Build current, Build release) throws Exception {
     try (var work = new WorkDirectory();
-        var replicas = new Replicas(ConvertingMember.class, work.path(), List.of())) {
-      String keeper = "kaiku.durable.catalogue { enabled = on, managers = all }\n";
-      ProbeProcess eu = replicas.start("eu", current, keeper + "kaiku.peers.data-centre = eu");
-      replicas.start("us", current, keeper + "kaiku.peers.data-centre = us");
-      eu.execute("replicate eu us");
-      ProbeProcess client =
-          replicas.start("client", release.build(), "kaiku.peers.data-centre = us");
-      if (release.hasGroups()) {
-        client.execute("publish 0 " + EVENTS);
-        eu.execute("await " + EVENTS);
-      }
-      List<String> causes =
-          client.execute(release.hasGroups() ? "try read" : "try publish 0 1", "refused");
-      // Release 1.1 knows no other cause of a refusal, and 1.0 finds no topic of a catalogue.
-      String expected = release.hasGroups() ? "access list" : "known to keep the topic";
-      return causes.stream().anyMatch(cause -> cause.contains(expected))
-          ? List.of()
-          : List.of("the client was not refused: " + causes);
+        var replicas = new Replicas(SiteKeeper.class, work.path(), List.of())) {
+      var check = new MixedSites(replicas);
+      check.start("eu", release);
+      check.start("us", release).execute("replicate eu us");
+      check.exchange("released");
+      check.start("eu", current);
+      check.exchange("mixed");
+      check.start("us", current);
+      check.exchange("upgraded");
+      return check.faults;
+    }
+  }
+
+  private ProbeProcess start(String site, Build build) throws Exception {
+    return sites.start(site, build, KEEPER + "kaiku.peers.data-centre = " + site);
+  }
+
+  private void exchange(String phase) throws Exception {
+    for (ProbeProcess site : sites.running().values()) {
+      site.execute("publish " + published + " " + (published + EVENTS));
+      published += EVENTS;
+    }
+    List<String> expected = IntStream.range(0, published).mapToObj(String::valueOf).toList();
+    for (var site : sites.running().entrySet()) {
+      List<String> stored = site.getValue().execute("replay " + published, "replayed");
+      MixedBus.differences(expected, stored)
+          .forEach(fault -> faults.add(phase + ", " + site.getKey() + ": " + fault));
     }
   }
 }

@@ -20,8 +20,7 @@ final class MixedTrust {
 
   private MixedTrust() {}
 
-  /** Runs the pair. The first policy also has {@code moreLines}. */
-  static void run(Build first, Build second, String moreLines) throws Exception {
+  static void run(Build first, Build second) throws Exception {
     try (var work = new WorkDirectory();
         var peers = new Replicas(CertifiedPeer.class, work.path(), List.of())) {
       var firstPki = new Pki(first.classPathArgument(), work.path().resolve("pki"));
@@ -29,7 +28,7 @@ final class MixedTrust {
       firstPki.create("billing");
       secondPki.issue("orders");
 
-      firstPki.sign(GRANTS + "orders, billing may publish earlier\n" + moreLines);
+      firstPki.sign(GRANTS + "orders, billing may publish earlier\n");
       peers.start("orders", first, firstPki.settingsWithPolicyOf("orders"));
       peers.start("billing", second, firstPki.settingsOf("billing"));
       check(peers, "earlier", "later");

@@ -2,27 +2,32 @@ package io.kaiku.compat;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kaiku.compat.probe.Pki;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
 /**
- * A line of {@code releases.txt}, and the files that are committed for it.
+ * A line of {@code releases.txt}, and the files that are committed for it. Every release has its
+ * stored data, but only the newest has snapshots of its interfaces.
  *
  * @param home the directory {@code deploy/compat}
  */
-record Release(Path home, String commit) {
+record Release(Path home, String commit, String version) {
 
   /** Returns all releases, the newest first. */
   static List<Release> all(Path home) throws IOException {
     return SourceTree.entries(home.resolve("releases.txt")).reversed().stream()
-        .map(commit -> new Release(home, commit))
+        .map(line -> line.split(" +"))
+        .map(words -> new Release(home, words[0], words[1]))
         .toList();
   }
 
-  Path directory() {
+  static Release newest(Path home) throws IOException {
+    return all(home).getFirst();
+  }
+
+  private Path directory() {
     return home.resolve("releases").resolve(commit);
   }
 
@@ -36,35 +41,27 @@ record Release(Path home, String commit) {
     return new StoredSamples(directory().resolve("samples"));
   }
 
-  /**
-   * Returns whether it has ordered topics, keeper groups and certificates, which came with 1.1.0.
-   */
-  boolean hasGroups() throws IOException {
-    return SourceTree.entries(directory().resolve("api.txt"))
-        .contains("io.kaiku.streams.bus.TopicCatalogue");
+  /** Returns the file that describes all that the release offers of a surface. */
+  Path offeredFile(Surface surface) {
+    return directory().resolve("offered").resolve(surface.name() + ".txt");
   }
 
-  /** Returns the lines without an effect that it signs. Releases after 1.1.0 refuse them. */
-  String ineffectivePolicyLines() {
-    return commit.equals("0fc4bb79") ? Pki.INEFFECTIVE_LINES : "";
+  /** Returns the file that lists the items of a surface that the release's documentation shows. */
+  Path documentedFile(Surface surface) {
+    return directory().resolve("documented").resolve(surface.name() + ".txt");
   }
 
-  Path snapshotFile(Surface surface) {
-    return directory().resolve(surface.name() + ".txt");
+  List<String> offered(Surface surface) throws IOException {
+    return Files.readAllLines(offeredFile(surface));
   }
 
-  List<String> snapshot(Surface surface) throws IOException {
-    Path file = snapshotFile(surface);
-    if (!Files.exists(file)) {
-      throw new IOException(file + " is missing; run deploy/compat/run --record " + commit);
-    }
-    return Files.readAllLines(file);
+  List<String> documented(Surface surface) throws IOException {
+    return Files.readAllLines(documentedFile(surface));
   }
 
-  /** Returns the incompatible changes that are accepted, as the report prints them. */
-  List<String> accepted() throws IOException {
-    Path file = directory().resolve("accepted.txt");
-    return Files.exists(file) ? SourceTree.entries(file) : List.of();
+  /** Returns the steps of all later versions, from the changelog of the working tree. */
+  UpgradeSteps upgradeSteps() throws IOException {
+    return UpgradeSteps.after(version, Files.readString(home.resolve("../../CHANGELOG.md")));
   }
 
   /** Builds the release from the git history, unless it is cached. */
@@ -77,6 +74,6 @@ record Release(Path home, String commit) {
     if (script.waitFor() != 0) {
       throw new IOException("release " + commit + " could not be built");
     }
-    return Build.in(Path.of(directory), directory().resolve("api.txt"));
+    return Build.in(Path.of(directory));
   }
 }

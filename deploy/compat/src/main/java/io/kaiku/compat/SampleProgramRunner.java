@@ -8,9 +8,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import javax.tools.Diagnostic;
+import javax.tools.DiagnosticCollector;
+import javax.tools.JavaFileObject;
 import javax.tools.ToolProvider;
 
 /**
@@ -29,16 +33,29 @@ final class SampleProgramRunner {
 
   private SampleProgramRunner() {}
 
-  /**
-   * Compiles {@code Program.java} against a release and runs these classes on the current build,
-   * then compiles it against the current build.
-   */
-  static void runReleased(Path program, Build current, Build release, Path work)
-      throws IOException, InterruptedException {
-    Path classes = work.resolve("released");
-    compile(List.of(program), classes, "-cp", release.classPathArgument());
-    run("-cp", current.with(classes).classPathArgument(), "Program");
-    compile(List.of(program), work.resolve("current"), "-cp", current.classPathArgument());
+  /** Compiles sources against a build, and returns each error with its line of code. */
+  static List<String> compileErrors(List<Path> sources, Build build) throws IOException {
+    var javac = ToolProvider.getSystemJavaCompiler();
+    var diagnostics = new DiagnosticCollector<JavaFileObject>();
+    try (var classes = new WorkDirectory();
+        var files = javac.getStandardFileManager(null, Locale.ROOT, UTF_8)) {
+      List<String> options =
+          List.of("-proc:none", "-cp", build.classPathArgument(), "-d", classes.path().toString());
+      var unused =
+          javac
+              .getTask(
+                  null,
+                  files,
+                  diagnostics,
+                  options,
+                  null,
+                  files.getJavaFileObjectsFromPaths(sources))
+              .call();
+    }
+    return diagnostics.getDiagnostics().stream()
+        .filter(diagnostic -> diagnostic.getKind() == Diagnostic.Kind.ERROR)
+        .map(error -> error.toString().replaceAll("\\s+", " "))
+        .toList();
   }
 
   /** Compiles and runs the module {@code sample} with the current jars on the module path. */

@@ -6,12 +6,16 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Set;
 
 /**
  * The settings below {@code kaiku}. A snapshot holds their defaults and is valid HOCON. A released
- * setting must remain in a {@code reference.conf} or in the table of deprecated settings.
+ * setting must keep its default, and remain in a {@code reference.conf} or in the table of
+ * deprecated settings.
  */
 final class SettingsSurface implements Surface {
+  /** Its default contains the version. */
+  private static final String AGENT_VERSION = "kaiku.identify.agent-version";
 
   @Override
   public String name() {
@@ -33,17 +37,45 @@ final class SettingsSurface implements Surface {
   }
 
   @Override
-  public Comparison compare(Build current) throws Exception {
-    List<String> accepted = new ArrayList<>(keys(describe(current)));
-    try (var loader = current.newClassLoader()) {
-      Class<?> table = loader.loadClass("io.kaiku.node.config.DeprecatedSettings");
-      ((Collection<?>) InternalMethodInvoker.call(table, "keys"))
-          .forEach(key -> accepted.add((String) key));
-    }
-    return released -> Surface.removed(keys(released), accepted);
+  public List<String> shown(List<String> released, UserDocs docs) {
+    return shownKeys(released.stream().map(SettingsSurface::keyOf).toList(), docs);
   }
 
-  private static List<String> keys(List<String> lines) {
-    return lines.stream().map(line -> line.substring(0, line.indexOf(" = "))).toList();
+  /** Returns the keys whose end the documentation shows, because its tables omit the sections. */
+  static List<String> shownKeys(List<String> keys, UserDocs docs) {
+    Set<String> words = docs.words("[a-z][a-z0-9-]*(\\.[a-z0-9-]+)*");
+    return keys.stream()
+        .filter(key -> words.stream().anyMatch(word -> ("." + key).endsWith("." + word)))
+        .toList();
+  }
+
+  @Override
+  public List<Break> breaks(List<String> released, Build current) throws Exception {
+    List<String> offered = describe(current);
+    Collection<?> deprecated;
+    try (var loader = current.newClassLoader()) {
+      Class<?> table = loader.loadClass("io.kaiku.node.config.DeprecatedSettings");
+      deprecated = (Collection<?>) InternalMethodInvoker.call(table, "keys");
+    }
+    List<Break> breaks = new ArrayList<>();
+    for (String line : released) {
+      String key = keyOf(line);
+      if (!offered.contains(line) && !deprecated.contains(key) && !key.equals(AGENT_VERSION)) {
+        breaks.add(
+            offered.stream()
+                .filter(now -> keyOf(now).equals(key))
+                .map(
+                    now ->
+                        new Break(
+                            key, line + ": is now" + now.substring(key.length() + 2), List.of(key)))
+                .findFirst()
+                .orElse(Break.removed(key, key)));
+      }
+    }
+    return breaks;
+  }
+
+  static String keyOf(String line) {
+    return line.substring(0, line.indexOf(" = "));
   }
 }

@@ -2,10 +2,7 @@ package io.kaiku.compat;
 
 import java.util.List;
 
-/**
- * A part of Kaiku that must stay backward compatible, such as the Java API, the CLI, the settings
- * or the metrics.
- */
+/** One kind of interface that programs use, such as the Java API, the CLI or the settings. */
 interface Surface {
 
   /** Returns all surfaces that are checked. */
@@ -13,6 +10,7 @@ interface Surface {
     return List.of(
         new JavaSurface(),
         new SettingsSurface(),
+        new SpringSurface(),
         new CliSurface(),
         new HttpSurface(),
         new MetricsSurface());
@@ -24,23 +22,22 @@ interface Surface {
   /** Describes what a build offers, as lines in a stable order. */
   List<String> describe(Build build) throws Exception;
 
-  /** Prepares the comparison of a build with any number of releases. */
-  default Comparison compare(Build current) throws Exception {
-    List<String> offered = describe(current);
-    return released -> removed(released, offered);
-  }
+  /** Returns the items of a described release that its documentation shows. */
+  List<String> shown(List<String> released, UserDocs docs);
 
-  /** Reports each released line that is no longer offered. */
-  static List<String> removed(List<String> released, List<String> offered) {
-    return released.stream()
-        .filter(line -> !offered.contains(line))
-        .map(line -> line + ": removed")
-        .toList();
-  }
+  /** Returns each change in a build that can break a user of the described release. */
+  List<Break> breaks(List<String> released, Build current) throws Exception;
 
-  /** Compares one build with releases. */
-  interface Comparison {
-    /** Returns one line for each change that can break a user of the described release. */
-    List<String> incompatibleWith(List<String> released) throws Exception;
+  /**
+   * A change that can break a program.
+   *
+   * @param item the affected item, as {@link #shown} would return it
+   * @param names the names by which an upgrade step can refer to it, the preferred one first
+   */
+  record Break(String item, String description, List<String> names) {
+
+    static Break removed(String item, String... names) {
+      return new Break(item, item + ": removed", List.of(names));
+    }
   }
 }

@@ -1,9 +1,10 @@
 /**
- * Checks that the working tree is compatible with every release.
+ * Checks that a program which follows the documentation of the newest release keeps working, and
+ * that the data of every release opens.
  *
  * <p>Each {@link io.kaiku.compat.Surface} describes one kind of interface as lines of text. The
- * lines of a release are committed under {@code releases/}, so comparing against it needs no build
- * of that release.
+ * lines of the release are committed under {@code releases/}, so comparing against it needs no
+ * build of that release.
  */
 @NullMarked
 package io.kaiku.compat;

@@ -1,7 +1,7 @@
 package io.kaiku.compat;
 
 import static io.kaiku.compat.WorkingTree.BUILD;
-import static io.kaiku.compat.WorkingTree.HOME;
+import static io.kaiku.compat.WorkingTree.RELEASE;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.zip.ZipEntry;
@@ -21,33 +20,67 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Each check fails when the compiled classes or resources lose something that a release has. */
-@Tag("long")
+/**
+ * Each check fails when the compiled classes or resources lose something that the release's
+ * documentation shows, and passes once an upgrade step names it.
+ */
 class IncompatibleChangesTest {
   @TempDir Path overlay;
 
-  @Test
-  void aRemovedMethodFails() throws Exception {
-    assertThat(failures(new JavaSurface(), renamed("withoutOwn", "withoutOwX")))
-        .containsExactly("java io.kaiku.streams.topic.Buffer#withoutOwn(): METHOD_REMOVED");
+  private interface Check {
+    boolean passes(Compat compat) throws Exception;
   }
 
+  @Tag("long")
+  @Test
+  void aRemovedMethodNeedsAStep() throws Exception {
+    assertNeedsStep(
+        new JavaSurface(),
+        renamed("withoutOwn", "withoutOwX"),
+        "io.kaiku.streams.topic.Buffer#withoutOwn(): METHOD_REMOVED",
+        "Buffer.withoutOwn");
+  }
+
+  @Tag("long")
+  @Test
+  void aMethodThatTheDocumentationDoesNotShowMayBeRemoved() throws Exception {
+    Build build = renamed("withOwn", "withOwX");
+
+    assertThat(descriptions(RELEASE.offered(new JavaSurface()), build))
+        .contains("io.kaiku.streams.topic.Buffer#withOwn(): METHOD_REMOVED");
+    assertThat(failures(new JavaSurface(), build)).isEmpty();
+  }
+
+  @Tag("long")
+  @Test
+  void anExampleThatNoLongerCompilesNeedsAStep(@TempDir Path examples) throws Exception {
+    Files.writeString(
+        examples.resolve("Example.java"),
+        "class Example { void run(io.kaiku.streams.Peer peer) { peer.former(); } }");
+    Check check = compat -> compat.compileExamples(examples);
+
+    assertThat(failures(check, BUILD)).singleElement().asString().contains("peer.former()");
+    assertThat(failures(check, BUILD, "Peer.former")).isEmpty();
+  }
+
+  @Tag("long")
   @Test
   void changesThatBreakPatternsFail() throws Exception {
     List<String> released =
-        WorkingTree.releases().getFirst().snapshot(new JavaSurface()).stream()
+        RELEASE.offered(new JavaSurface()).stream()
             .filter(line -> !line.startsWith("  field DROP_OLDEST Lio/kaiku/streams/topic/"))
             .filter(line -> !line.equals("  permits io/kaiku/streams/PeerChange$Connected"))
             .filter(line -> !line.equals("  component own Z -"))
             .toList();
 
-    assertThat(new JavaSurface().compare(BUILD).incompatibleWith(released))
+    assertThat(descriptions(released, BUILD))
         .contains(
             "io.kaiku.streams.topic.Overflow#DROP_OLDEST: ENUM_CONSTANT_ADDED",
-            "io.kaiku.streams.PeerChange$Connected: SEALED_SUBTYPE_ADDED",
-            "io.kaiku.streams.topic.Buffer: RECORD_COMPONENTS_CHANGED");
+            "io.kaiku.streams.PeerChange#Connected: SEALED_SUBTYPE_ADDED",
+            "io.kaiku.streams.topic.Buffer#<init>: RECORD_COMPONENTS_CHANGED");
   }
 
+  @Tag("long")
   @Test
   void aNewElementOfAnAnnotationNeedsADefault() throws Exception {
     var withoutElements =
@@ -55,10 +88,11 @@ class IncompatibleChangesTest {
             "type io/kaiku/spring/KaikuListener 2601 - java/lang/Object"
                 + " java/lang/annotation/Annotation");
 
-    assertThat(new JavaSurface().compare(BUILD).incompatibleWith(withoutElements))
+    assertThat(descriptions(withoutElements, BUILD))
         .containsExactly("io.kaiku.spring.KaikuListener#topic(): METHOD_ABSTRACT_ADDED_TO_CLASS");
   }
 
+  @Tag("long")
   @Test
   void anInternalPackageMayMove() throws Exception {
     Path jar = overlay.resolve("kaiku-moved.jar");
@@ -75,51 +109,88 @@ class IncompatibleChangesTest {
             .filter(entry -> Files.isRegularFile(entry))
             .filter(entry -> !entry.getFileName().toString().startsWith("kaiku-"))
             .toList();
-    Build moved = new Build(BUILD.source(), BUILD.apiList(), libraries).with(jar);
+    Build moved = new Build(BUILD.source(), libraries).with(jar);
 
     assertThat(moved.classFiles()).containsKey("io/kaiku/wire/moved/YamuxSession");
     assertThat(failures(new JavaSurface(), moved)).isEmpty();
   }
 
   @Test
-  void aRemovedSettingFails() throws Exception {
-    Files.writeString(overlay.resolve("reference.conf"), "kaiku.ping.serve.max-total = null");
+  void aRemovedSettingNeedsAStep() throws Exception {
+    write("reference.conf", "kaiku.ping.serve.max-total = null");
 
-    assertThat(failures(new SettingsSurface(), BUILD.with(overlay)))
-        .containsExactly("settings kaiku.ping.serve.max-total: removed");
+    assertNeedsStep(
+        new SettingsSurface(),
+        BUILD.with(overlay),
+        "kaiku.ping.serve.max-total: removed",
+        "kaiku.ping.serve.max-total");
   }
 
+  @Tag("long")
   @Test
-  void aRemovedDeprecatedSettingFails() throws Exception {
-    assertThat(failures(new SettingsSurface(), renamed("peers.forget", "peers.forgeX")))
-        .containsExactly("settings kaiku.peers.forget: removed");
+  void aChangedDefaultNeedsAStep() throws Exception {
+    write("reference.conf", "kaiku.services.timeout = 11s");
+
+    assertNeedsStep(
+        new SettingsSurface(),
+        BUILD.with(overlay),
+        "kaiku.services.timeout = \"10s\": is now \"11s\"",
+        "kaiku.services.timeout");
   }
 
+  @Tag("long")
   @Test
-  void aRemovedOptionOrCommandFails() throws Exception {
-    renamed("--echo", "--echX");
-
-    assertThat(failures(new CliSurface(), renamed("\6doctor", "\6doctoX")))
-        .contains("cli kaiku node --echo: removed", "cli kaiku doctor: removed");
+  void aRemovedSpringPropertyNeedsAStep() throws Exception {
+    assertNeedsStep(
+        new SpringSurface(),
+        renamed("getMembersFile", "getMembersFilX"),
+        "kaiku.bus.members-file: removed",
+        "kaiku.bus.members-file");
   }
 
+  @Tag("long")
   @Test
-  void aRemovedRouteOrResponseFieldFails() throws Exception {
+  void aRemovedCommandNeedsAStep() throws Exception {
+    assertNeedsStep(
+        new CliSurface(), renamed("\6doctor", "\6doctoX"), "kaiku doctor: removed", "kaiku doctor");
+  }
+
+  @Tag("long")
+  @Test
+  void oneStepCoversAnOptionOfAllCommands() throws Exception {
+    Build build = renamed("--network-key", "--network-keX");
+
+    assertThat(failures(new CliSurface(), build))
+        .contains(fault("kaiku node --network-key VALUE: removed", "kaiku node --network-key"));
+    assertThat(failures(new CliSurface(), build, "kaiku node --network-key")).isNotEmpty();
+    assertThat(failures(new CliSurface(), build, "--network-key")).isEmpty();
+  }
+
+  @Tag("long")
+  @Test
+  void aRemovedRouteOrResponseFieldNeedsAStep() throws Exception {
     try (var in = getClass().getResourceAsStream("/" + HttpSurface.DESCRIPTION)) {
       String api = new String(Objects.requireNonNull(in).readAllBytes(), UTF_8);
-      write(HttpSurface.DESCRIPTION, api.replace("/livez", "/live").replace("startedMs", "since"));
+      write(
+          HttpSurface.DESCRIPTION,
+          api.replace("/livez", "/live").replace("\"duplicate\"", "\"repeated\""));
     }
+    Build build = BUILD.with(overlay);
 
-    assertThat(failures(new HttpSurface(), BUILD.with(overlay)))
-        .contains("http GET /livez: removed", "http GET /api/peer 200 .startedMs integer: removed");
+    assertThat(failures(new HttpSurface(), build))
+        .contains(fault("GET /livez: removed", "GET /livez"))
+        .anyMatch(fault -> fault.endsWith("`duplicate`"));
+    assertThat(failures(new HttpSurface(), build, "GET /livez", "duplicate")).isEmpty();
   }
 
+  @Tag("long")
   @Test
-  void aRemovedMetricFails() throws Exception {
-    Build build = renamed("kaiku.topic.mesh", "kaiku.topic.mesX");
-
-    assertThat(failures(new MetricsSurface(Duration.ofSeconds(2)), build))
-        .contains("metrics kaiku.topic.mesh gauge none: removed");
+  void aRemovedMetricNeedsAStep() throws Exception {
+    assertNeedsStep(
+        new MetricsSurface(),
+        renamed("kaiku.topic.mesh", "kaiku.topic.mesX"),
+        "kaiku.topic.mesh gauge none: removed",
+        "kaiku_topic_mesh");
   }
 
   @Test
@@ -130,10 +201,11 @@ class IncompatibleChangesTest {
         .containsExactly("a b 2: received 0 times", "a b 3: received 2 times");
   }
 
+  @Tag("long")
   @Test
   void aKeeperThatReadsEventIdsDifferentlyFailsInAMixedGroup() throws Exception {
     Build changed = renamed("kaiku-event-id", "kaiku-event-iX");
-    Build release = WorkingTree.releases().getFirst().build();
+    Build release = RELEASE.build();
 
     assertThatThrownBy(() -> MixedGroup.run(changed, release, MixedGroup.Variant.SHORT))
         .hasMessageContaining("is a repeated ID dropped: expected [true]");
@@ -153,17 +225,43 @@ class IncompatibleChangesTest {
     return file;
   }
 
-  /** Runs one check against every release, and returns the distinct faults of its report. */
-  private static List<String> failures(Surface surface, Build build) throws Exception {
+  private static List<String> descriptions(List<String> released, Build build) throws IOException {
+    return new JavaSurface()
+        .breaks(released, build).stream().map(Surface.Break::description).toList();
+  }
+
+  private static void assertNeedsStep(Surface surface, Build build, String change, String name)
+      throws Exception {
+    assertThat(failures(surface, build)).containsExactly(fault(change, name));
+    assertThat(failures(surface, build, name)).isEmpty();
+  }
+
+  private static String fault(String change, String name) {
+    return change + "; no upgrade step names `" + name + "`";
+  }
+
+  private static List<String> failures(Surface surface, Build build, String... named)
+      throws Exception {
+    return failures(compat -> compat.compare(surface), build, named);
+  }
+
+  /** Returns the faults of a check, with the changelog's steps and one for each further name. */
+  private static List<String> failures(Check check, Build build, String... named) throws Exception {
+    var changelog = new StringBuilder("### Upgrade steps\n");
+    for (String name : named) {
+      changelog.append("- `").append(name).append("` has changed. **Upgrade:** Replace it.\n");
+    }
+    changelog.append(Files.readString(BUILD.source().resolve("CHANGELOG.md")));
+    UpgradeSteps steps = UpgradeSteps.after(RELEASE.version(), changelog.toString());
     var report = new ByteArrayOutputStream();
-    boolean passed = new Compat(HOME, build, new PrintStream(report, true, UTF_8)).compare(surface);
+    boolean passed =
+        check.passes(new Compat(RELEASE, build, steps, new PrintStream(report, true, UTF_8)));
     List<String> faults =
         report
             .toString(UTF_8)
             .lines()
             .filter(line -> line.startsWith("  "))
             .map(String::strip)
-            .distinct()
             .toList();
     assertThat(passed).isEqualTo(faults.isEmpty());
     return faults;

@@ -13,10 +13,13 @@ import io.kaiku.streams.RemotePeer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -25,11 +28,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ReleasedFilesTest {
   @TempDir Path files;
 
-  static List<Release> releases() throws IOException {
+  static List<Release> releases() {
     return WorkingTree.releases();
   }
 
-  static Stream<Release> releasesWithADataDirectory() throws IOException {
+  static Stream<Release> releasesWithADataDirectory() {
     return releases().stream().filter(release -> Files.exists(release.files().resolve("data")));
   }
 
@@ -50,10 +53,17 @@ class ReleasedFilesTest {
         });
   }
 
-  @ParameterizedTest
-  @MethodSource("releases")
-  void aPeerStartsWithEverySettingOfTheRelease(Release release) throws IOException {
-    String settings = String.join("\n", release.snapshot(new SettingsSurface()));
+  @Test
+  void aPeerStartsWithEverySettingOfTheNewestReleaseThatNeedsNoUpgradeStep() throws IOException {
+    Release release = WorkingTree.RELEASE;
+    var surface = new SettingsSurface();
+    List<String> keys = new ArrayList<>(release.documented(surface));
+    keys.removeAll(release.upgradeSteps().names());
+    String settings =
+        release.offered(surface).stream()
+            .filter(line -> keys.contains(SettingsSurface.keyOf(line)))
+            .collect(Collectors.joining("\n"));
+    assertThat(settings).contains("kaiku.node.listen");
 
     try (Peer peer = Peer.builder().config(settings).listen("/memory/0").startBlocking()) {
       assertThat(peer.addresses()).isNotEmpty();

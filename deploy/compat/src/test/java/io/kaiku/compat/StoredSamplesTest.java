@@ -27,7 +27,7 @@ class StoredSamplesTest {
     void apply() throws IOException;
   }
 
-  static Stream<Release> releases() throws IOException {
+  static Stream<Release> releases() {
     return WorkingTree.releases().stream().filter(release -> release.samples().exist());
   }
 
@@ -112,8 +112,8 @@ class StoredSamplesTest {
         .hasMessageFindingMatch("has failed: \\S*NoSuchMethodError");
   }
 
-  private static StoredSamples newest() throws IOException {
-    return WorkingTree.releases().getFirst().samples();
+  private static StoredSamples newest() {
+    return WorkingTree.RELEASE.samples();
   }
 
   private void check(StoredSamples samples, List<String> names, Build build, Damage damage)

@@ -1,6 +1,7 @@
 package io.kaiku.compat;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.util.List;
 final class WorkingTree {
   static final Path HOME = Path.of("").toAbsolutePath();
   static final Build BUILD = Build.current(HOME.resolve("../..").normalize());
+  static final Release RELEASE = releases().getFirst();
 
   private WorkingTree() {}
 
@@ -27,7 +29,11 @@ final class WorkingTree {
     return build;
   }
 
-  static List<Release> releases() throws IOException {
-    return Release.all(HOME);
+  static List<Release> releases() {
+    try {
+      return Release.all(HOME);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 }

@@ -2,7 +2,7 @@
  * A brokerless event bus with typed topics. Its entry point is {@link
  * io.kaiku.streams.bus.EventBus}.
  *
- * <p><b>API.</b> Later releases keep these types compatible.
+ * <p><b>API.</b> What the manual shows of these types changes only with an upgrade step.
  */
 @NullMarked
 package io.kaiku.streams.bus;

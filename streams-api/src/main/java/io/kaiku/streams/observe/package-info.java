@@ -1,7 +1,7 @@
 /**
  * Traces and metrics of what a service publishes, handles, calls and serves.
  *
- * <p><b>API.</b> Later releases keep these types compatible.
+ * <p><b>API.</b> What the manual shows of these types changes only with an upgrade step.
  */
 @NullMarked
 package io.kaiku.streams.observe;

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@code handled COUNT} waits until it has handled so many different events.
  *   <li>{@code stored COUNT} waits until all keepers are up to date and have so many events.
  *   <li>{@code lag COUNT} waits until the lag is at most that.
- *   <li>{@code blocked COUNT} waits for that number of blocked events. Release 1.0 lacks it.
+ *   <li>{@code blocked COUNT} waits for that number of blocked events.
  * </ul>
  */
 public final class FailingMember {

@@ -24,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * One replica of a service that keeps a durable topic, shares a subscription and a queue group with
- * the other replicas, and responds to their calls. It runs on releases from 1.0.0 on.
+ * the other replicas, and responds to their calls.
  *
  * <p>Arguments: its name, its data directory, settings, and seeds. It prints {@code address A} and
  * {@code ready}, and then {@code durable VALUE} or {@code group VALUE} for each event that it

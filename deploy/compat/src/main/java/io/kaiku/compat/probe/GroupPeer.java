@@ -21,8 +21,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A member or client of a keeper group. It takes the arguments of a {@link FleetMember}, runs on
- * releases from 1.1.0 on, and executes these lines. Events are printed as {@code VALUE@OFFSET}.
+ * A member or client of a keeper group. It takes the arguments of a {@link FleetMember} and
+ * executes these lines. Events are printed as {@code VALUE@OFFSET}.
  *
  * <ul>
  *   <li>{@code declare} creates the topic.

@@ -45,8 +45,8 @@ record KeeperOperations(EventBus bus) {
                 KeeperOperations::report));
   }
 
-  void convert(String topic, boolean isForced) {
-    await(catalogue().convert(topic, isForced, KeeperOperations::report));
+  void convert(String topic) {
+    await(catalogue().convert(topic, /* isForced= */ false, KeeperOperations::report));
   }
 
   /**

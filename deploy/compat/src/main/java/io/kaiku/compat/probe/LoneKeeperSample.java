@@ -34,7 +34,7 @@ record LoneKeeperSample(Path directory, String database) implements Samples.Samp
     for (String store : List.of(LOG, POSTGRES)) {
       try (EventBus keeper = builder(store).keep(CONVERTED).startBlocking()) {
         await(converted(keeper).publish("before"));
-        new KeeperOperations(keeper).convert(CONVERTED, false);
+        new KeeperOperations(keeper).convert(CONVERTED);
         await(converted(keeper).publish("after"));
         new CatalogueHistory(keeper).writeFirstPart();
       }

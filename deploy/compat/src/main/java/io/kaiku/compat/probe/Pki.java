@@ -10,20 +10,6 @@ import java.util.List;
 
 /** The directory of a CA, as the {@code kaiku} command on a class path manages it. */
 public record Pki(String classPath, Path directory) {
-  /**
-   * Lines that 1.1.0 has signed although they do not have the effect that their author meant. Such
-   * a policy must still load.
-   */
-  public static final String INEFFECTIVE_LINES =
-      """
-      reports may publish orders;
-      reports may publish 'orders'
-      reports may publish orders.
-      reports may subscribe orders.>
-      revoke certificate 17583055460752236699539738623704565158
-      billing.shop.svc may publish orders
-      revoke service billing.shop
-      """;
 
   /** Creates the CA, the administrator and the given services. */
   public void create(String... services) throws IOException, InterruptedException {

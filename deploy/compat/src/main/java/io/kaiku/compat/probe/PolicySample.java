@@ -20,7 +20,8 @@ import java.util.List;
 
 /**
  * The directory of a CA, a signed policy, and the data directory of a peer that has stored it. The
- * policy has every right and every kind of revocation, and lines without an effect.
+ * policy has every right and every kind of revocation. That of 1.1.0 also has lines without an
+ * effect, which later releases refuse to sign.
  */
 record PolicySample(Path directory) implements Samples.Sample {
   private static final String PEER = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
@@ -58,7 +59,7 @@ record PolicySample(Path directory) implements Samples.Sample {
   @Override
   public void write() throws Exception {
     pki().create("orders");
-    pki().sign(POLICY + Pki.INEFFECTIVE_LINES);
+    pki().sign(POLICY);
     try (Peer peer = start("stored", pki().settingsWithPolicyOf("orders"))) {
       awaitStored(peer);
     }

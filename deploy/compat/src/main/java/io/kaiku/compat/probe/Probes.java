@@ -1,10 +1,12 @@
 package io.kaiku.compat.probe;
 
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.TopicDefinition;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -65,6 +67,11 @@ final class Probes {
         () ->
             await(topic.status()).subscriptions().stream()
                 .anyMatch(status -> status.name().equals(subscription) && status.lag() == 0));
+  }
+
+  /** Declares a replicated topic, which fails until the keepers of its sites know each other. */
+  static void awaitDeclared(EventBus bus, TopicDefinition topic) throws Exception {
+    awaitUntil(() -> await(bus.catalogue().declare(topic).handle((done, error) -> error == null)));
   }
 
   static <T> List<Message<T>> replay(EventLog<T> topic) {

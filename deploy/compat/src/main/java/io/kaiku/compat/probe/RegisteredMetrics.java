@@ -30,19 +30,16 @@ public final class RegisteredMetrics {
       config = config.withValue(enabled, ConfigValueFactory.fromAnyRef(false));
     }
     Kamon.initWithoutAttaching(config);
-    String settings = config.hasPath("kaiku.dht") ? "kaiku.dht.mode = server" : "";
-    boolean hasKeepers = config.hasPath("kaiku.durable");
+    String settings = "kaiku.dht.mode = server";
     Set<String> printed = new HashSet<>();
     try (EventBus first = start(settings, "eu");
         EventBus second = start(settings, "us", first.peer().addresses().getFirst().toString());
-        EventBus keeper = hasKeepers ? Keeper.start(Path.of(args[0])) : null;
+        EventBus keeper = startKeeper(Path.of(args[0]));
         var timer = Executors.newSingleThreadScheduledExecutor()) {
       first.topic("orders", Codec.utf8()).subscribe(event -> {});
       var topic = second.topic("orders", Codec.utf8());
       topic.ready().thenCompose(peers -> topic.publish("1")).toCompletableFuture().join();
-      if (keeper != null) {
-        Keeper.use(keeper);
-      }
+      use(keeper);
       System.out.println("ready");
       var unused =
           timer.scheduleWithFixedDelay(() -> printNew(printed), 0, 100, TimeUnit.MILLISECONDS);
@@ -51,24 +48,21 @@ public final class RegisteredMetrics {
     var unusedStop = Kamon.stop();
   }
 
-  /** Uses features of 1.0.0. It is a class of its own, so that earlier releases do not load it. */
-  private static final class Keeper {
-    static EventBus start(Path data) {
-      return EventBus.builder()
-          .listen(Probes.LOOPBACK)
-          .dataFolder(data)
-          .keep("payments")
-          .startBlocking();
-    }
+  private static EventBus startKeeper(Path data) {
+    return EventBus.builder()
+        .listen(Probes.LOOPBACK)
+        .dataFolder(data)
+        .keep("payments")
+        .startBlocking();
+  }
 
-    static void use(EventBus bus) {
-      var payments = bus.topic("payments", Codec.utf8()).durable();
-      Probes.await(payments.consumer("billing").start(message -> {}).ready());
-      Probes.await(payments.publish("1"));
-      var prices = bus.requests("prices", Codec.utf8(), Codec.utf8());
-      prices.respond(request -> "1");
-      Probes.await(prices.request("tea"));
-    }
+  private static void use(EventBus bus) {
+    var payments = bus.topic("payments", Codec.utf8()).durable();
+    Probes.await(payments.consumer("billing").start(message -> {}).ready());
+    Probes.await(payments.publish("1"));
+    var prices = bus.requests("prices", Codec.utf8(), Codec.utf8());
+    prices.respond(request -> "1");
+    Probes.await(prices.request("tea"));
   }
 
   private static EventBus start(String settings, String dataCentre, String... seeds) {

@@ -20,14 +20,19 @@ public final class Samples {
   /** The samples that a new release records. */
   public static final List<String> NAMES =
       List.of(
+          "borders",
+          "codecs",
           "group",
           "kafka",
           "keepers",
           "leaf",
           "lone-keeper",
+          "nats",
           "personas",
           "policy",
           "records",
+          "retention",
+          "sites",
           "telemetry",
           "transactions");
 
@@ -67,6 +72,11 @@ public final class Samples {
       case "group" -> new GroupSample(directory);
       case "policy" -> new PolicySample(directory);
       case "kafka" -> new KafkaSample(directory, broker);
+      case "sites" -> new SiteSample(directory);
+      case "borders" -> new BorderSample(directory);
+      case "nats" -> new NatsSample(directory);
+      case "codecs" -> new CodecSample(directory);
+      case "retention" -> new RetentionSample(directory);
       default -> throw new IllegalArgumentException("unknown sample: " + name);
     };
   }

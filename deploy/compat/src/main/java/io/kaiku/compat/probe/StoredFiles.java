@@ -1,6 +1,5 @@
 package io.kaiku.compat.probe;
 
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.Peer;
@@ -40,15 +39,11 @@ public final class StoredFiles {
           Keys.encrypted(directory.resolve(name + ".encrypted"), PASSWORD.toCharArray());
       ids.add(name + ".encrypted " + encrypted.create(type).peerId());
     }
-    // The first release has only key files.
-    if (ConfigFactory.load().hasPath("kaiku.node.data-folder")) {
-      ids.add("data/key " + writePrivateNetwork(directory));
-    }
+    ids.add("data/key " + writePrivateNetwork(directory));
     Files.write(directory.resolve("peer-ids.txt"), ids);
   }
 
   /** Runs two members of a private network, and returns the id of the one with a data directory. */
-  @SuppressWarnings("deprecation") // it also runs on releases that lack dhtServer()
   private static String writePrivateNetwork(Path directory) throws IOException {
     Path networkKey = directory.resolve("network.key");
     Path members = directory.resolve("members");
@@ -67,7 +62,7 @@ public final class StoredFiles {
                 .networkKeyFile(networkKey)
                 .membersFile(members)
                 .dataCentre("us")
-                .dht(true)
+                .dhtServer()
                 .listen(REMEMBERED_ADDRESS)
                 .startBlocking();
         Peer peer =
@@ -75,7 +70,7 @@ public final class StoredFiles {
                 .dataFolder(data)
                 .networkKeyFile(networkKey)
                 .membersFile(members)
-                .dht(true)
+                .dhtServer()
                 .listen("/memory/7002")
                 .seeds(other.addresses().getFirst().toString())
                 .startBlocking()) {
