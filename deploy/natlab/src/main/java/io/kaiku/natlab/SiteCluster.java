@@ -47,7 +47,7 @@ final class SiteCluster extends WorkerCluster<String> {
     SEEDS,
     /**
      * Border nodes that are not running at first. The seed is then a service in eu, and the site ap
-     * runs release 1.1.0.
+     * runs the newest release.
      */
     LATER_BORDERS
   }
@@ -195,10 +195,11 @@ final class SiteCluster extends WorkerCluster<String> {
     return settings + nodes.trustOf(service);
   }
 
-  /** Returns the class path of release 1.1.0, and after it the classes of the lab. */
+  /** Returns the class path of the newest release, and after it the classes of the lab. */
   private static String releasedClassPath() {
     String release = System.getenv().getOrDefault("LAB_RELEASE", "");
-    Lab.require(!release.isEmpty(), "release 1.1.0 is not built; start with deploy/natlab/run");
+    Lab.require(
+        !release.isEmpty(), "the newest release is not built; start with deploy/natlab/run");
     return Stream.concat(
             Stream.of(release + "/classes", release + "/lib/*"),
             Stream.of(SiteProcess.class, HistoryFile.class, Worker.class)

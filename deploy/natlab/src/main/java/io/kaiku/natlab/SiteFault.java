@@ -21,7 +21,7 @@ enum SiteFault {
   LINK_CUT,
   /** A topic fills the link from eu to us. */
   LINK_FLOODED,
-  /** Border nodes join an open network, in which one of three sites runs release 1.1.0. */
+  /** Border nodes join an open network, in which one of three sites runs the newest release. */
   BORDERS_ADDED;
 
   private static final List<String> TWO_SITES = List.of("eu", "us");

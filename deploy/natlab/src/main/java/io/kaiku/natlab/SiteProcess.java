@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The services and keepers of one site of {@link SitesCase}, each with a bus of its own. It also
- * runs on release 1.1.0, where it must not get the commands {@code keepers}, {@code found}, {@code
- * term} and {@code borders}, which use internal types.
+ * runs on the newest release, where it must not get the commands {@code keepers}, {@code found},
+ * {@code term} and {@code borders}, which use internal types.
  */
 public final class SiteProcess implements Workload {
   static final int SERVICES = 2;
