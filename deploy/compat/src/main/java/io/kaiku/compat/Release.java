@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -39,6 +40,22 @@ record Release(Path home, String commit, String version) {
   /** Returns the event stores and other data that the release's code wrote, if it has keepers. */
   StoredSamples samples() {
     return new StoredSamples(directory().resolve("samples"));
+  }
+
+  /**
+   * Returns what the working tree must find in a sample: what the release itself has found, with
+   * those changes of {@code changed-findings.txt} whose item a later upgrade step names.
+   */
+  List<String> expectedIn(String sample) throws IOException {
+    List<String> lines = new ArrayList<>(samples().found(sample));
+    UpgradeSteps steps = upgradeSteps();
+    for (String entry : SourceTree.entries(home.resolve("changed-findings.txt"))) {
+      String[] columns = entry.split(" {2,}");
+      if (columns[0].equals(sample) && steps.names().contains(columns[1])) {
+        lines.replaceAll(line -> line.replaceFirst(columns[2], columns[3]));
+      }
+    }
+    return lines;
   }
 
   /** Returns the file that describes all that the release offers of a surface. */

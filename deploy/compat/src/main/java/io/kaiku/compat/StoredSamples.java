@@ -15,7 +15,8 @@ import java.util.Map;
 
 /**
  * The data that a release has written with {@link Samples}, and what that release has found when it
- * read the data again. Every later build must find the same.
+ * read the data again. Every later build must find the same, except where an upgrade step announces
+ * a change.
  *
  * <p>Events, records, grants, cards and certificates expire, so libfaketime sets the reader's clock
  * to an hour after the data was written.
@@ -67,7 +68,7 @@ record StoredSamples(Path directory) {
   }
 
   /** Returns what the release itself has found in a sample. */
-  List<String> expected(String name) throws IOException {
+  List<String> found(String name) throws IOException {
     return Files.readAllLines(fileOf(name));
   }
 

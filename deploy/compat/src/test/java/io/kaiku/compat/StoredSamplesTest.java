@@ -1,5 +1,6 @@
 package io.kaiku.compat;
 
+import static io.kaiku.compat.WorkingTree.RELEASE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -36,10 +37,10 @@ class StoredSamplesTest {
     for (Release release : releases().toList()) {
       for (String name : release.samples().names()) {
         assertThat(name).isIn(Samples.NAMES);
-        assertThat(release.samples().expected(name)).as(name).isNotEmpty();
+        assertThat(release.samples().found(name)).as(name).isNotEmpty();
       }
     }
-    assertThat(newest().names()).containsExactlyInAnyOrderElementsOf(Samples.NAMES);
+    assertThat(RELEASE.samples().names()).containsExactlyInAnyOrderElementsOf(Samples.NAMES);
   }
 
   /** Reads each sample in the oldest release that has it, except the one that needs a broker. */
@@ -53,14 +54,14 @@ class StoredSamplesTest {
       names.removeAll(older.samples().names());
     }
 
-    check(release.samples(), names, WorkingTree.BUILD, () -> {});
+    check(release, names, WorkingTree.BUILD, () -> {});
   }
 
   @Tag("long")
   @ParameterizedTest
   @MethodSource("releases")
   void theWorkingTreeFindsAllThatAReleaseHasStored(Release release) throws Exception {
-    check(release.samples(), release.samples().names(), WorkingTree.BUILD, () -> {});
+    check(release, release.samples().names(), WorkingTree.BUILD, () -> {});
   }
 
   /** The other members would repair this one, and the events alone would not show the fault. */
@@ -77,7 +78,7 @@ class StoredSamplesTest {
           }
         };
 
-    assertThatThrownBy(() -> check(newest(), List.of("group"), WorkingTree.BUILD, damage))
+    assertThatThrownBy(() -> check(RELEASE, List.of("group"), WorkingTree.BUILD, damage))
         .hasMessageContaining("the keeper ap has set its Raft log aside");
   }
 
@@ -97,7 +98,7 @@ class StoredSamplesTest {
     // This class calls a method of Kafka's client that has the name of a stored field.
     Files.deleteIfExists(overlay.resolve("io/kaiku/kafka/TopicInfo.class"));
 
-    assertThatThrownBy(() -> check(newest(), List.of(sample), changed, () -> {}))
+    assertThatThrownBy(() -> check(RELEASE, List.of(sample), changed, () -> {}))
         .hasMessageContaining(symptom);
   }
 
@@ -108,16 +109,13 @@ class StoredSamplesTest {
       throws IOException {
     Build changed = WorkingTree.renamed(overlay, "topicId", "topicIX");
 
-    assertThatThrownBy(() -> check(newest(), List.of("kafka"), changed, () -> {}))
+    assertThatThrownBy(() -> check(RELEASE, List.of("kafka"), changed, () -> {}))
         .hasMessageFindingMatch("has failed: \\S*NoSuchMethodError");
   }
 
-  private static StoredSamples newest() {
-    return WorkingTree.RELEASE.samples();
-  }
-
-  private void check(StoredSamples samples, List<String> names, Build build, Damage damage)
+  private void check(Release release, List<String> names, Build build, Damage damage)
       throws Exception {
+    StoredSamples samples = release.samples();
     var server = new PostgresServer(cluster);
     try {
       int port = server.dataSource("public").getPortNumbers()[0];
@@ -127,7 +125,7 @@ class StoredSamplesTest {
       damage.apply();
 
       for (var found : samples.read(build, names, database, work).entrySet()) {
-        assertThat(MixedBus.differences(samples.expected(found.getKey()), found.getValue()))
+        assertThat(MixedBus.differences(release.expectedIn(found.getKey()), found.getValue()))
             .as(found.getKey())
             .isEmpty();
       }
