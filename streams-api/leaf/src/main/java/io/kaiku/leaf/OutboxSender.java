@@ -125,9 +125,15 @@ final class OutboxSender {
       try {
         event = context.outbox.read(offered);
       } catch (IOException e) {
-        // The error may pass, so the file stays.
-        report("the event in outbox/" + offered + " cannot be read: " + Causes.describe(e));
-        continue;
+        // The error may pass, so the file stays. Its key is unknown, so no event may overtake it.
+        report(
+            "the event in outbox/"
+                + offered
+                + " cannot be read, and holds back the later ones: "
+                + Causes.describe(e)
+                + "; to give it up, delete that file");
+        offered = last;
+        return;
       }
       if (event == null) {
         context.onDamaged.run();

@@ -67,7 +67,7 @@ class LeafLossTest {
   }
 
   @Test
-  void anUnreadableEventStaysAndDoesNotBlockTheOthers() throws IOException {
+  void anUnreadableEventHoldsBackTheLaterOnesUntilItsFileIsDeleted() throws IOException {
     List<String> received = new CopyOnWriteArrayList<>();
     Script confirms =
         victim -> {
@@ -82,8 +82,14 @@ class LeafLossTest {
         Leaf leaf = leaf(server).open()) {
       leaf.publish("readings", "21.5");
       assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("outbox/1");
+      assertThat(received).isEmpty();
+      assertThat(leaf.pending()).isEqualTo(2);
+
+      Files.delete(directory.resolve("outbox/1/some content"));
+      Files.delete(directory.resolve("outbox/1"));
+      assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("1 events were damaged");
       assertThat(received).containsExactly("21.5");
-      assertThat(leaf.pending()).isEqualTo(1);
+      assertThat(leaf.pending()).isZero();
     }
   }
 
