@@ -152,6 +152,20 @@ tests:
           - {labels: '{alertname="KaikuStoreFailed"}', value: 1}
           - {labels: '{alertname="KaikuStoreDamaged"}', value: 1}
 
+  - name: events that are kept while they are needed raise the alert that names their holder, and none of a loss
+    interval: 1m
+    input_series:
+      - {series: 'kaiku_keeper_retention_seconds{topic="orders", instance="a"}', values: 604800x20}
+      - {series: 'kaiku_keeper_keeps_needed{topic="orders", instance="a"}', values: 1x20}
+      - {series: 'kaiku_subscription_oldest_age_seconds{topic="orders", subscription="billing", instance="a"}', values: 700000x20}
+      - {series: 'kaiku_site_oldest_age_seconds{topic="orders", site="us", instance="a"}', values: 700000x20}
+      - {series: 'kaiku_keeper_held_back_seconds{topic="orders", kind="subscription", holder="billing", instance="a"}', values: 700000x20}
+    promql_expr_test:
+      - expr: count by (alertname, holder) (ALERTS{alertstate="firing", alertname=~".*(NearRetention|HeldBack)"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="KaikuSpaceHeldBack", holder="billing"}', value: 1}
+
   - name: a failed scrape raises no alert for old events
     interval: 1m
     input_series:

@@ -166,10 +166,18 @@ groups:
         expr: >-
           max by (topic, subscription) (kaiku_subscription_oldest_age_seconds
           / ignoring (subscription) group_left kaiku_keeper_retention_seconds) > 0.8
+          unless on (topic) min by (topic) (kaiku_keeper_keeps_needed) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Events of {{ $labels.topic }} will soon be deleted, although the subscription {{ $labels.subscription }} has not handled them"
+
+      - alert: KaikuSpaceHeldBack
+        expr: max by (topic, kind, holder) (kaiku_keeper_held_back_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Old events of {{ $labels.topic }} cannot be deleted because of {{ $labels.holder }} ({{ $labels.kind }}); `kaiku topics status` names the remedy"
 
       - alert: KaikuDeadLetters
         expr: >-
@@ -214,6 +222,7 @@ groups:
       - alert: KaikuSiteNearRetention
         expr: >-
           max by (topic, site) (kaiku_site_oldest_age_seconds / ignoring (site) group_left kaiku_keeper_retention_seconds) > 0.5
+          unless on (topic) min by (topic) (kaiku_keeper_keeps_needed) == 1
         for: 5m
         labels: {severity: critical}
         annotations:

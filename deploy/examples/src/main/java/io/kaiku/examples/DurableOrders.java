@@ -47,7 +47,7 @@ public final class DurableOrders {
   }
 
   private static void declare(EventBus bus) {
-    TopicDefinition definition = TopicDefinition.of("orders").withMaxAge(Duration.ofDays(30));
+    TopicDefinition definition = TopicDefinition.of("orders");
     bus.catalogue().declare(definition).toCompletableFuture().join();
   }
 

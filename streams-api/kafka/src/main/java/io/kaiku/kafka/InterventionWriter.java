@@ -76,7 +76,9 @@ final class InterventionWriter {
     int room = 0;
     for (FailureState.Retry retry : request.retries()) {
       InterventionState state = stateOf(retry, starts);
-      if (state == InterventionState.OPEN && request.applies()) {
+      if (request.discards()) {
+        state = discard(retry, state);
+      } else if (state == InterventionState.OPEN && request.applies()) {
         room = (room == 0 ? awaitRoom() : room) - 1;
         String id = KafkaSubscription.idOf(retry.letter());
         if (log.mark(ControlLog.Kind.RESOLVED, name, id) != null) {
@@ -90,6 +92,14 @@ final class InterventionWriter {
       states.add(state);
     }
     return states;
+  }
+
+  private InterventionState discard(FailureState.Retry retry, InterventionState state) {
+    if (state != InterventionState.OPEN && state != InterventionState.PENDING) {
+      return state;
+    }
+    subscription.resolve(retry.letter(), retry.timeMs());
+    return InterventionState.RESOLVED;
   }
 
   private InterventionState stateOf(FailureState.Retry retry, List<Long> starts) {

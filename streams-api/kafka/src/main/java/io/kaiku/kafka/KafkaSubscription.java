@@ -209,7 +209,12 @@ record KafkaSubscription(TopicAdmin admin, ControlLog log, TopicInfo topic, Stri
   /** Ends the retry of a dead letter, with the next flush. */
   void resolve(EventRef letter) {
     ControlLog.Mark retry = log.mark(ControlLog.Kind.RETRY, name, idOf(letter));
-    var place = ControlLog.Mark.of(0, letter, retry == null ? 0 : retry.timeMs());
+    resolve(letter, retry == null ? 0 : retry.timeMs());
+  }
+
+  /** Resolves the dead letter of an event that has this timestamp, with the next flush. */
+  void resolve(EventRef letter, long eventMs) {
+    var place = ControlLog.Mark.of(0, letter, eventMs);
     log.put(ControlLog.Kind.RESOLVED, name, idOf(letter), place);
     log.remove(ControlLog.Kind.RETRY, name, idOf(letter));
   }

@@ -36,11 +36,11 @@ public final class DeadLetter {
 
   /** What has become of a dead letter; see {@link DurableTopic#retryDeadLetters}. */
   public enum State {
-    /** It has not been retried. */
+    /** It has been neither retried nor discarded. */
     OPEN,
     /** It waits for a consumer of its subscription, or that is handling it. */
     RETRYING,
-    /** Its retry has ended. If that has failed too, the event has a new dead letter. */
+    /** It is discarded, or its retry has ended. A retry that has failed makes a new dead letter. */
     RESOLVED,
     /**
      * It cannot be retried, because its event has expired or its subscription is deleted. Its

@@ -45,9 +45,9 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>An acknowledged event reaches every named subscription at least once, also one whose consumers
- * were down, as long as the topic's retention keeps it. Live subscribers of the topic receive each
- * event once it is stored, in the order of its publisher. The order of the stored events is a
- * property of the topic:
+ * were down, unless a stated limit of the topic has deleted it. Live subscribers of the topic
+ * receive each event once it is stored, in the order of its publisher. The order of the stored
+ * events is a property of the topic:
  *
  * <ul>
  *   <li>In an <em>ordered topic</em>, one keeper leads and gives each event an {@linkplain
@@ -239,7 +239,20 @@ public final class DurableTopic<T> extends EventLog<T> {
    */
   public CompletionStage<List<DeadLetter.State>> retryDeadLetters(
       List<? extends Message<DeadLetter>> letters) {
-    return new Interventions(this).retry(letters, true);
+    return new Interventions(this).apply(Interventions.LetterAction.RETRY, letters);
+  }
+
+  /**
+   * Resolves dead letters without a retry, so that they and their events can expire. An open dead
+   * letter {@linkplain TopicDefinition#withAutoMaxAge keeps} its event and all later ones. This
+   * call can be repeated, and needs the right to manage the topic.
+   *
+   * @param letters messages from {@link #deadLetters()}
+   * @return the state of each, once the keepers have stored the request
+   */
+  public CompletionStage<List<DeadLetter.State>> discardDeadLetters(
+      List<? extends Message<DeadLetter>> letters) {
+    return new Interventions(this).apply(Interventions.LetterAction.DISCARD, letters);
   }
 
   /**
@@ -248,7 +261,7 @@ public final class DurableTopic<T> extends EventLog<T> {
    */
   public CompletionStage<List<DeadLetter.State>> deadLetterStates(
       List<? extends Message<DeadLetter>> letters) {
-    return new Interventions(this).retry(letters, false);
+    return new Interventions(this).apply(Interventions.LetterAction.READ, letters);
   }
 
   private CompletionStage<Stored> publish(T event, Meta meta, long maxBlockMs) {

@@ -18,7 +18,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Translates the requests to skip events and to retry dead letters, and their results. */
+/**
+ * Translates the requests to skip events and to retry or discard dead letters, and their results.
+ */
 final class Interventions {
   private static final String SKIPPING = "skipping an event";
   private static final Pattern OFFSET = Pattern.compile("[1-9][0-9]{0,17}");
@@ -86,9 +88,22 @@ final class Interventions {
         DurableFailure.Kind.NOT_FOUND, "the subscription " + subscription + " does not exist");
   }
 
-  /** Retries dead letters, one subscription after the other, or only reads their states. */
-  CompletionStage<List<DeadLetter.State>> retry(
-      List<? extends Message<DeadLetter>> letters, boolean applies) {
+  /** What a request does with dead letters. */
+  enum LetterAction {
+    READ("reading the states of dead letters"),
+    RETRY("retrying dead letters"),
+    DISCARD("discarding dead letters");
+
+    private final String operation;
+
+    LetterAction(String operation) {
+      this.operation = operation;
+    }
+  }
+
+  /** Acts on dead letters, one subscription after the other, and returns their states. */
+  CompletionStage<List<DeadLetter.State>> apply(
+      LetterAction action, List<? extends Message<DeadLetter>> letters) {
     List<FailureState.Retry> retries = letters.stream().map(this::retryOf).toList();
     Map<String, List<Integer>> bySubscription =
         IntStream.range(0, letters.size())
@@ -100,7 +115,11 @@ final class Interventions {
       List<Integer> indexes = group.getValue();
       var request =
           new Intervention.Request(
-              group.getKey(), applies, null, indexes.stream().map(retries::get).toList());
+              group.getKey(),
+              action != LetterAction.READ,
+              null,
+              indexes.stream().map(retries::get).toList(),
+              action == LetterAction.DISCARD);
       done =
           done.thenCompose(previous -> send(request))
               .thenAccept(
@@ -108,9 +127,7 @@ final class Interventions {
                       IntStream.range(0, some.size())
                           .forEach(i -> states[indexes.get(i)] = stateOf(some.get(i))));
     }
-    return log.translated(
-        applies ? "retrying dead letters" : "reading the states of dead letters",
-        done.thenApply(last -> List.of(states)));
+    return log.translated(action.operation, done.thenApply(last -> List.of(states)));
   }
 
   private CompletionStage<List<InterventionState>> send(Intervention.Request request) {

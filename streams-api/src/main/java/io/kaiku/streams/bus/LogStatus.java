@@ -185,9 +185,17 @@ public final class LogStatus {
     return rules.dataCentres;
   }
 
-  /** Returns how long events are kept. */
+  /** Returns how long events are kept, or with {@link #autoMaxAge}, how long at least. */
   public Duration maxAge() {
-    return Duration.ofMillis(rules.retention.maxAgeMs());
+    return Duration.ofMillis(Manifest.Retention.shown(rules.retention.maxAgeMs()));
+  }
+
+  /**
+   * Returns whether events {@linkplain TopicDefinition#withAutoMaxAge stay while they are needed}.
+   * The {@linkplain Keeper#warnings warnings} of the keepers then name what needs old events.
+   */
+  public boolean autoMaxAge() {
+    return rules.retention.keepsNeeded();
   }
 
   /** Returns the size limit at each keeper, if there is one. */
@@ -352,8 +360,8 @@ public final class LogStatus {
 
     /**
      * Returns what its operator should act on, each with its remedy: the limits that are at least
-     * 80 % used, a clock that has jumped, and settings that are older than its store. The wording
-     * may change.
+     * 80 % used, the subscriptions, dead letters and sites that hold back the space of old events,
+     * a clock that has jumped, and settings that are older than its store. The wording may change.
      */
     public List<String> warnings() {
       return List.copyOf(

@@ -3,6 +3,8 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.error.Causes;
@@ -66,24 +68,23 @@ public final class TopicCatalogue {
    * time.
    *
    * <p>It never changes an existing topic, so a restart or a rollback of an old release cannot
-   * shorten the retention or undo a change of access. It logs a warning if a stated property
-   * differs, or if the topic has publisher order. To apply a definition, call {@code change(name,
-   * topic -> definition)}.
+   * shorten the retention or undo a change of access. To apply a definition, call {@code
+   * change(name, topic -> definition)}.
    *
    * @return a stage that completes when the topic can be used. It fails with {@link
-   *     DurableException.Refused} if the definition has an access list that the existing topic
-   *     lacks altogether.
+   *     DurableException.Refused} if the existing topic gives less than a stated property: a
+   *     shorter age or deduplication window, a lower limit, fewer copies or sites, or no access
+   *     list. A topic that gives more is accepted.
    */
   public CompletionStage<Done> declare(TopicDefinition definition) {
     String name = definition.name();
     PeerAccess.assumedNamesOf(peer).checkTopic(name);
     return call("declaring the topic " + name, name, () -> sendDeclaration(definition))
-        .thenApply(
-            actual -> {
-              actual.ifPresentOrElse(
-                  found -> compare(definition, found), () -> acceptPublisherOrder(definition));
-              return Done.getInstance();
-            });
+        .thenCompose(
+            actual ->
+                actual.isPresent()
+                    ? CompletableFuture.completedFuture(compare(definition, actual.get()))
+                    : compareWithPublisherOrder(definition));
   }
 
   private CompletionStage<Optional<TopicDefinition>> sendDeclaration(TopicDefinition definition) {
@@ -217,10 +218,13 @@ public final class TopicCatalogue {
   }
 
   /**
-   * Fails if the topic lacks a declared access list, and only warns of other differences, because
-   * the lists of two releases can differ during a deployment.
+   * Fails if the topic gives less than is declared. A topic that gives more is accepted, so that a
+   * service can be rolled back after a change. So are other access lists, because those of two
+   * releases can differ during a deployment.
    */
-  private void compare(TopicDefinition declared, TopicDefinition actual) {
+  private Done compare(TopicDefinition declared, TopicDefinition actual) {
+    requireNoShortfall(
+        declared, actual, "change the topic first, as with kaiku topics change, or declare less");
     List<String> missing = declared.listsMissingFrom(actual);
     if (!missing.isEmpty()) {
       throw new DurableException.Refused(
@@ -241,10 +245,25 @@ public final class TopicCatalogue {
               declared.name(),
               String.join(", ", differences));
     }
+    return Done.getInstance();
+  }
+
+  private static void requireNoShortfall(
+      TopicDefinition declared, TopicDefinition actual, String remedy) {
+    List<String> shortfalls = declared.shortfallsOf(actual);
+    if (!shortfalls.isEmpty()) {
+      throw new DurableException.Refused(
+          "the topic "
+              + declared.name()
+              + " exists, and gives less than is declared: "
+              + String.join(", ", shortfalls),
+          remedy,
+          false);
+    }
   }
 
   /** A service can be deployed with its declarations before its topics are converted. */
-  private static void acceptPublisherOrder(TopicDefinition declared) {
+  private CompletionStage<Done> compareWithPublisherOrder(TopicDefinition declared) {
     String name = declared.name();
     if (!declared.listsMissingFrom(TopicDefinition.of(name)).isEmpty()) {
       throw new DurableException.Refused(
@@ -254,13 +273,31 @@ public final class TopicCatalogue {
           "move them to the settings of its keepers, or convert it with kaiku topics convert",
           false);
     }
-    LOG.atWarn()
-        .addKeyValue("topic", name)
-        .log(
-            "the declared topic {} exists and has publisher order, so it has no offsets or"
-                + " deduplication, and the settings of its keepers apply; convert it with kaiku"
-                + " topics convert",
-            name);
+    if (declared.equals(TopicDefinition.of(name))) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+    return call(
+            "declaring the topic " + name,
+            name,
+            () -> module.inspect(name, new Inspection.Request(false)))
+        .thenApply(
+            reports -> {
+              Manifest manifest = reports.manifest();
+              var spec =
+                  new TopicSpec(
+                      manifest.retention(),
+                      manifest.access(),
+                      manifest.copies(),
+                      manifest.dataCentres(),
+                      0,
+                      0);
+              requireNoShortfall(
+                  declared,
+                  TopicDefinition.from(name, spec),
+                  "it has publisher order, so change the settings of its keepers, or convert it"
+                      + " with kaiku topics convert");
+              return Done.getInstance();
+            });
   }
 
   private static DurableException needsTopicOrder(String name) {

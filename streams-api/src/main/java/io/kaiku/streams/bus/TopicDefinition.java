@@ -41,7 +41,7 @@ public final class TopicDefinition {
   private static final Duration MAX_DURATION = Duration.ofMillis(Batch.MAX_NUMBER);
   private static final TopicSpec DEFAULTS =
       new TopicSpec(
-          new Manifest.Retention(Duration.ofDays(7).toMillis(), Long.MAX_VALUE, false),
+          new Manifest.Retention(Manifest.Retention.AUTO_AGE_MS, Long.MAX_VALUE, false),
           Manifest.Access.OPEN,
           0,
           0,
@@ -69,7 +69,7 @@ public final class TopicDefinition {
     Object in(TopicSpec spec) {
       Manifest.Retention retention = spec.retention();
       return switch (this) {
-        case MAX_AGE -> Duration.ofMillis(retention.maxAgeMs());
+        case MAX_AGE -> new Age(retention.maxAgeMs());
         case MAX_BYTES -> retention.maxBytes() == Long.MAX_VALUE ? 0 : retention.maxBytes();
         case DISCARD_OLDEST -> retention.discardsOldest();
         case MAX_EVENTS_PER_PUBLISHER -> retention.maxEventsPerPublisher();
@@ -85,6 +85,27 @@ public final class TopicDefinition {
     @Override
     public String toString() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+  }
+
+  /** A max-age in the form in which keepers store it. */
+  private record Age(long storedMs) {
+    static final Age AUTO = new Age(Manifest.Retention.AUTO_AGE_MS);
+
+    Duration duration() {
+      return Duration.ofMillis(Manifest.Retention.shown(storedMs));
+    }
+
+    /** Returns whether it can delete an event that another age keeps. */
+    boolean isBelow(Age other) {
+      return other.equals(AUTO)
+          ? !equals(AUTO) && storedMs < Batch.MAX_NUMBER
+          : duration().compareTo(other.duration()) < 0;
+    }
+
+    @Override
+    public String toString() {
+      return equals(AUTO) ? "auto" : duration().toString();
     }
   }
 
@@ -150,12 +171,20 @@ public final class TopicDefinition {
   }
 
   /**
-   * Returns a copy that keeps events for this time, which is at least an hour. The default is 7
-   * days.
+   * Returns a copy that deletes events at this age, which is at least an hour, even if they are not
+   * yet handled. The default is {@link #withAutoMaxAge}.
    */
   public TopicDefinition withMaxAge(Duration maxAge) {
     require(maxAge.compareTo(MIN_AGE) >= 0, Property.MAX_AGE, maxAge, "at least an hour");
-    return with(Property.MAX_AGE, limited(maxAge));
+    return with(Property.MAX_AGE, new Age(Manifest.Retention.stated(limited(maxAge).toMillis())));
+  }
+
+  /**
+   * Returns a copy that keeps events for seven days, and then for as long as a subscription,
+   * another site or an open dead letter needs them. This is the default.
+   */
+  public TopicDefinition withAutoMaxAge() {
+    return with(Property.MAX_AGE, Age.AUTO);
   }
 
   /** Returns a copy with a size limit at each keeper. The default is 0, for no limit. */
@@ -274,9 +303,18 @@ public final class TopicDefinition {
     return name;
   }
 
-  /** Returns how long events are kept. */
+  /** Returns how long events are kept, or with {@link #autoMaxAge}, how long at least. */
   public Duration maxAge() {
-    return (Duration) valueOf(Property.MAX_AGE);
+    return age().duration();
+  }
+
+  /** Returns whether events {@linkplain #withAutoMaxAge stay while they are needed}. */
+  public boolean autoMaxAge() {
+    return age().equals(Age.AUTO);
+  }
+
+  private Age age() {
+    return (Age) valueOf(Property.MAX_AGE);
   }
 
   /** Returns the size limit at each keeper, or 0 if there is none. */
@@ -350,7 +388,7 @@ public final class TopicDefinition {
         "at most the max-age, " + maxAge());
     return new TopicSpec(
         new Manifest.Retention(
-            maxAge().toMillis(),
+            age().storedMs,
             maxBytes() == 0 ? Long.MAX_VALUE : maxBytes(),
             discardOldest(),
             maxEventsPerPublisher()),
@@ -370,6 +408,43 @@ public final class TopicDefinition {
         .filter(list -> listOf(list).peers != null && actual.listOf(list).peers == null)
         .map(Property::toString)
         .toList();
+  }
+
+  /** Describes each stated property of which the existing topic gives less. */
+  List<String> shortfallsOf(TopicDefinition actual) {
+    List<String> shortfalls = new ArrayList<>();
+    stated.forEach(
+        (property, value) -> {
+          if (givesLess(actual, property)) {
+            shortfalls.add(property + " is " + actual.valueOf(property) + " instead of " + value);
+          }
+        });
+    if (!actual.sites.containsAll(sites)) {
+      shortfalls.add("the sites are " + actual.sites + " instead of " + sites);
+    }
+    return shortfalls;
+  }
+
+  private boolean givesLess(TopicDefinition actual, Property property) {
+    return switch (property) {
+      case MAX_AGE -> actual.age().isBelow(age());
+      case MAX_BYTES -> isLower(actual.maxBytes(), maxBytes());
+      case DISCARD_OLDEST -> actual.discardOldest() && actual.maxBytes() != 0 && !discardOldest();
+      // Zero stands for the default, which a postbox replaces.
+      case MAX_EVENTS_PER_PUBLISHER ->
+          maxEventsPerPublisher() != 0
+              && isLower(actual.maxEventsPerPublisher(), maxEventsPerPublisher());
+      case DEDUPLICATION_WINDOW ->
+          actual.deduplicationWindow().compareTo(deduplicationWindow()) < 0;
+      case COPIES -> actual.copies() < copies();
+      case DATA_CENTRES -> actual.dataCentres() < dataCentres();
+      case PUBLISHERS, READERS, MANAGERS -> false;
+    };
+  }
+
+  /** Compares two limits, of which 0 is none. */
+  private static boolean isLower(long limit, long other) {
+    return limit != 0 && (other == 0 || limit < other);
   }
 
   /**

@@ -62,8 +62,8 @@ final class RoundedSettings {
   private static @Nullable String problemOf(ConfigValue value, String model, Object example) {
     if (SIZE.matcher(model).matches() || example.toString().matches("\\d+ ?[KMG]iB")) {
       return problemOfSize(value);
-    } else if (example.toString().matches("\\d+ ?(ms|[smhd])")) {
-      return isBelowAMillisecond(value)
+    } else if (model.endsWith(".max-age") || example.toString().matches("\\d+ ?(ms|[smhd])")) {
+      return !value.unwrapped().equals("auto") && isBelowAMillisecond(value)
           ? "the duration is less than 1ms; a number without a unit is in" + " milliseconds"
           : null;
     } else if (example instanceof Number || example.equals("auto")) {

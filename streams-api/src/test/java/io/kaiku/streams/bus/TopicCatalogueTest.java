@@ -13,6 +13,7 @@ import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -45,6 +46,7 @@ class TopicCatalogueTest {
             .keepOrdered("fixed")
             .keepOrdered()
             .config("kaiku.durable.keep = [unordered]")
+            .config("kaiku.durable.topics.unordered.order = publisher")
             .config("kaiku.durable.topics.configured.max-age = 30d")
             .config("kaiku.durable.catalogue.managers = [\"" + manager.id() + "\"]");
     builder.peer().system(BUSES.system());
@@ -147,6 +149,46 @@ class TopicCatalogueTest {
   }
 
   @Test
+  void aDeclarationFailsIfTheTopicGivesLess() {
+    TopicDefinition topic = TopicDefinition.of("modest");
+    Wait.value(
+        catalogue.declare(
+            topic
+                .withMaxAge(Duration.ofDays(7))
+                .withMaxBytes(1 << 20)
+                .withDiscardOldest(true)
+                .withMaxEventsPerPublisher(9)));
+
+    Map.of(
+            "max-age is PT168H instead of PT720H", topic.withMaxAge(MONTH),
+            "max-age is PT168H instead of auto", topic.withAutoMaxAge(),
+            "max-bytes is 1048576 instead of 0", topic.withMaxBytes(0),
+            "discard-oldest is true", topic.withDiscardOldest(false),
+            "max-events-per-publisher is 9", topic.withMaxEventsPerPublisher(10),
+            "deduplication-window is PT2M", topic.withDeduplicationWindow(Duration.ofHours(1)),
+            "copies is 0", topic.withCopies(2))
+        .forEach((text, wanted) -> assertRefused(catalogue.declare(wanted), false, text));
+  }
+
+  @Test
+  void aStatedWeekDiffersFromTheDefault() {
+    Duration week = Duration.ofDays(7);
+    Wait.value(catalogue.declare(TopicDefinition.of("week")));
+    assertThat(find("week"))
+        .returns(week, TopicDefinition::maxAge)
+        .matches(TopicDefinition::autoMaxAge);
+
+    Wait.value(catalogue.change("week", topic -> topic.withMaxAge(week)));
+    Wait.value(catalogue.change("week", topic -> topic.withCopies(1)));
+    assertThat(Wait.value(open(manager, "week").status()))
+        .returns(week, LogStatus::maxAge)
+        .returns(false, LogStatus::autoMaxAge);
+
+    assertThat(Wait.value(catalogue.change("week", TopicDefinition::withAutoMaxAge)))
+        .matches(TopicDefinition::autoMaxAge);
+  }
+
+  @Test
   void concurrentChangesAreAllApplied() {
     Wait.value(catalogue.declare(TopicDefinition.of("raced").withMaxAge(MONTH)));
 
@@ -229,12 +271,12 @@ class TopicCatalogueTest {
     assertRefused(catalogue.delete("fixed"), false, "in the settings of its keepers");
 
     TopicDefinition unordered = TopicDefinition.of("unordered");
-    try (var log = new CapturedLog()) {
-      Wait.value(catalogue.declare(unordered));
-      log.awaitLine("declared topic unordered", "kaiku topics convert");
-    }
+    Wait.value(catalogue.declare(unordered));
+    Wait.value(catalogue.declare(unordered.withMaxAge(Duration.ofDays(1))));
+    assertRefused(catalogue.declare(unordered.withMaxAge(MONTH)), false, "max-age is auto");
     Stream.of(
             catalogue.declare(unordered.withReaders(Set.of())),
+            catalogue.declare(unordered.withDeduplicationWindow(Duration.ofMinutes(1))),
             catalogue.find("unordered"),
             catalogue.change("unordered", same -> same),
             catalogue.delete("unordered"))

@@ -230,6 +230,15 @@ public final class MetricNames {
   /** Gauge of the age at which a keeper deletes events; tags {@code peer, topic}. */
   public static final String KEEPER_RETENTION = "kaiku.keeper.retention";
 
+  /** Gauge that is 1 if a keeper deletes no event that is needed; tags {@code peer, topic}. */
+  public static final String KEEPER_KEEPS_NEEDED = "kaiku.keeper.keeps.needed";
+
+  /**
+   * Gauge of the age of the oldest event that a subscription, its dead letters or a site keeps from
+   * being deleted; tags {@code peer, topic, kind, holder}.
+   */
+  public static final String KEEPER_HELD_BACK = "kaiku.keeper.held.back";
+
   /** Gauge of the acknowledged events that a keeper lacks; tags {@code peer, topic}. */
   public static final String KEEPER_BEHIND = "kaiku.keeper.behind";
 

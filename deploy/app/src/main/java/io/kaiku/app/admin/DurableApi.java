@@ -104,6 +104,8 @@ final class DurableApi {
             .forServices(DurableApi::consume),
         topicRoute("POST", SUBSCRIPTION + "/retry", recovery::retry)
             .withParameters("letter", "from"),
+        topicRoute("POST", SUBSCRIPTION + "/discard", recovery::discard)
+            .withParameters("letter", "from"),
         topicRoute("PUT", SUBSCRIPTION, DurableApi::create)
             .withParameters("from", "subject", "origins")
             .forServices(DurableApi::consume),

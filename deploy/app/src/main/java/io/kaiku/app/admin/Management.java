@@ -92,7 +92,7 @@ final class Management {
     // Another creation may have come first. Kafka adjusts the values, so they do not show that.
     boolean matches =
         before.isPresent()
-            ? TopicFormat.apply(given, topic).equals(topic)
+            ? TopicFormat.matches(given, topic)
             : groups.isOnKafka(name) || TopicFormat.resultsFrom(given, topic, bus.peer().id());
     if (!matches) {
       throw new HttpCall.Rejected(

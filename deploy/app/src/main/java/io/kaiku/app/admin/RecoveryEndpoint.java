@@ -67,6 +67,14 @@ final class RecoveryEndpoint {
   }
 
   void retry(HttpCall call, DurableTopic<Bytes> topic) {
+    apply(topic::retryDeadLetters, call, topic);
+  }
+
+  void discard(HttpCall call, DurableTopic<Bytes> topic) {
+    apply(topic::discardDeadLetters, call, topic);
+  }
+
+  private void apply(LetterSelection.Action action, HttpCall call, DurableTopic<Bytes> topic) {
     List<String> ids = call.parameters().all("letter");
     if (ids.isEmpty() == call.parameters().single("from").isEmpty()) {
       throw new IllegalArgumentException(
@@ -77,7 +85,7 @@ final class RecoveryEndpoint {
         call,
         () -> {
           var replay = topic.deadLetters().replay(selection.start()).onUnreadable(skipped -> {});
-          var counts = selection.retry(topic, replay);
+          var counts = selection.apply(action, replay);
           if (!ids.isEmpty() && counts.isEmpty()) {
             throw new HttpCall.NotFound(selection.describeMissing());
           }

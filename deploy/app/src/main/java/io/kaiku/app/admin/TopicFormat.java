@@ -33,6 +33,7 @@ final class TopicFormat {
           "readers",
           "managers");
 
+  private static final String AUTO = "auto";
   private static final String DISCARD = "discard-oldest";
   private static final String REFUSE = "refuse";
   private static final int MAX_COPIES = 9;
@@ -44,6 +45,7 @@ final class TopicFormat {
     return JsonFields.document()
         .put("name", topic.name())
         .put("maxAgeMs", topic.maxAge().toMillis())
+        .put("autoMaxAge", topic.autoMaxAge())
         .put("maxBytes", EventFormat.zeroToNull(topic.maxBytes()))
         .put("whenFull", topic.discardOldest() ? DISCARD : REFUSE)
         .put("deduplicationWindowMs", topic.deduplicationWindow().toMillis())
@@ -81,6 +83,16 @@ final class TopicFormat {
   }
 
   /**
+   * Returns whether a topic has the settings of a request. The age {@code auto} also stands for
+   * seven days, with which topics were stored before the two differed.
+   */
+  static boolean matches(HttpParameters given, TopicDefinition topic) {
+    TopicDefinition wanted = apply(given, topic);
+    return wanted.equals(topic)
+        || (topic.autoMaxAge() && wanted.equals(topic.withMaxAge(topic.maxAge())));
+  }
+
+  /**
    * Returns whether a topic is what keepers make of some parameters. They give a postbox without a
    * quota its default, and show a peer that is no manager only itself in each list.
    */
@@ -100,7 +112,10 @@ final class TopicFormat {
 
   private static TopicDefinition apply(HttpParameters given, String name, TopicDefinition topic) {
     return switch (name) {
-      case "maxAgeMs" -> topic.withMaxAge(duration(given, name));
+      case "maxAgeMs" ->
+          given.single(name).strip().equals(AUTO)
+              ? topic.withAutoMaxAge()
+              : topic.withMaxAge(duration(given, name));
       case "maxBytes" ->
           topic.withMaxBytes(
               given.parse(name, "a size, or 0 for no limit", NumberParser::size).orElseThrow());
@@ -140,7 +155,7 @@ final class TopicFormat {
 
   private static @Nullable Set<PeerId> peers(HttpParameters given, String name) {
     List<String> texts = given.all(name);
-    if (texts.equals(List.of("auto"))) {
+    if (texts.equals(List.of(AUTO))) {
       return null;
     }
     Set<PeerId> peers = new TreeSet<>();

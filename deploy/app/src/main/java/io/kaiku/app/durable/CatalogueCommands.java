@@ -238,7 +238,7 @@ final class CatalogueCommands {
         table.add(
             JsonFields.event("topicSettings").putAll(topic),
             topic.path("name").asText(),
-            Table.duration(topic.path("maxAgeMs").asLong()),
+            TopicSettingOptions.maxAgeOf(topic),
             TopicSettingOptions.sizeLimitOf(topic),
             topic.path("whenFull").asText(),
             Table.duration(topic.path("deduplicationWindowMs").asLong()),

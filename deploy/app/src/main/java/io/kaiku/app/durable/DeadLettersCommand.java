@@ -30,13 +30,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The {@code kaiku dead-letters} commands. They delete no dead letters, which expire by age. */
+/** The {@code kaiku dead-letters} commands. */
 @Command(
     name = "dead-letters",
-    description = "List the events that subscriptions have given up, and retry them.",
+    description = "List the events that subscriptions have given up, and retry or discard them.",
     subcommands = {
       DeadLettersCommand.ListLetters.class,
       DeadLettersCommand.Retry.class,
+      DeadLettersCommand.Discard.class,
       DeadLettersCommand.Republish.class
     },
     footer = {
@@ -215,7 +216,7 @@ public final class DeadLettersCommand extends ParentCommand {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
       LetterSelection selection = selection();
-      var counts = selection.retry(topic, replay(topic, selection, output));
+      var counts = selection.apply(topic::retryDeadLetters, replay(topic, selection, output));
       if (counts.isEmpty()) {
         var unused = SubscriptionCommand.find(ApiStages.join(topic.status()), subscription);
         requireFound(selection);
@@ -253,11 +254,33 @@ public final class DeadLettersCommand extends ParentCommand {
   }
 
   @Command(
+      name = "discard",
+      description =
+          "Resolve dead letters without a retry. Until then, the keepers hold their events and all"
+              + " later ones. Afterwards, only `republish` can deliver them again.")
+  static final class Discard extends Selecting {
+    @Override
+    int run(DurableTopic<Bytes> topic, Output output) {
+      LetterSelection selection = selection();
+      var counts = selection.apply(topic::discardDeadLetters, replay(topic, selection, output));
+      if (counts.isEmpty()) {
+        var unused = SubscriptionCommand.find(ApiStages.join(topic.status()), subscription);
+      }
+      long resolved = counts.getOrDefault(DeadLetter.State.RESOLVED, 0L);
+      output.event(
+          LogFormat.withRetries(JsonFields.event("discarded"), counts),
+          () -> "resolved " + Output.count(resolved, "dead letter") + " of " + subscription);
+      requireFound(selection);
+      return ExitCode.OK;
+    }
+  }
+
+  @Command(
       name = "republish",
       description =
           "Publish the events of dead letters again, with their keys, subjects and headers. Every"
-              + " subscription of the topic receives them again. The dead letters stay listed until"
-              + " they expire. --from omits those that are resolved or being retried. Prefer"
+              + " subscription of the topic receives them again. The dead letters stay open until"
+              + " you discard them. --from omits those that are resolved or being retried. Prefer"
               + " `retry` while the events are stored.")
   static final class Republish extends Selecting {
     /** The epochs of this run. Its events may fail again, and must not be published in a loop. */

@@ -139,7 +139,7 @@ public final class TopicCommand extends ParentCommand {
       String age = hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour");
       return (status.maxAge().compareTo(UNLIMITED_AGE) > 0
               ? "without a limit of age"
-              : "for " + age)
+              : "for " + age + (status.autoMaxAge() ? " and then while it is needed" : ""))
           + (maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : "");
     }
 

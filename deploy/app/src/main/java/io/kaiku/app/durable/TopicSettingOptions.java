@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.cli.TypedOnly;
+import io.kaiku.node.config.TimeParser;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,10 +21,12 @@ import picocli.CommandLine.Option;
 final class TopicSettingOptions {
   @Option(
       names = "--max-age",
-      paramLabel = "DURATION",
-      converter = TimeConverter.WithUnit.class,
-      description = "How long events are kept, at least 1h (new topics: 7d).")
-  private @Nullable Duration maxAge;
+      paramLabel = "DURATION|auto",
+      converter = AgeConverter.class,
+      description =
+          "The age, at least 1h, at which events are deleted even if they are not handled. With"
+              + " auto, they stay for 7d and then while they are needed (new topics: auto).")
+  private @Nullable String maxAge;
 
   @Option(
       names = "--max-bytes",
@@ -92,10 +95,17 @@ final class TopicSettingOptions {
       description = "The peers that may create, reset and delete subscriptions, in the same form.")
   private @Nullable List<String> managers;
 
+  /** Accepts {@code auto}, or a duration with a unit. */
+  static final class AgeConverter extends TimeConverter<String> {
+    AgeConverter() {
+      super(text -> text.equals("auto") ? text : TimeParser.duration(text, null).toString());
+    }
+  }
+
   /** Returns the options that are given, as the parameters of a request. */
   JsonFields parameters() {
     Map<String, @Nullable Object> given = new LinkedHashMap<>();
-    given.put("maxAgeMs", maxAge == null ? null : maxAge.toString());
+    given.put("maxAgeMs", maxAge);
     given.put("maxBytes", maxBytes);
     given.put("whenFull", whenFull);
     given.put(
@@ -116,7 +126,7 @@ final class TopicSettingOptions {
 
   /** Returns a line for each setting of a topic, under the name of its option. */
   static String describe(JsonNode topic) {
-    return line("max-age", Table.duration(topic.path("maxAgeMs").asLong()))
+    return line("max-age", maxAgeOf(topic))
         + line("max-bytes", sizeLimitOf(topic))
         + line("when-full", topic.path("whenFull").asText())
         + line("deduplication-window", Table.duration(topic.path("deduplicationWindowMs").asLong()))
@@ -127,6 +137,11 @@ final class TopicSettingOptions {
         + Stream.of("publishers", "readers", "managers")
             .map(list -> line(list, peersOf(topic.path(list))))
             .collect(Collectors.joining());
+  }
+
+  static String maxAgeOf(JsonNode topic) {
+    String age = Table.duration(topic.path("maxAgeMs").asLong());
+    return topic.path("autoMaxAge").asBoolean() ? "auto (" + age + ", or while needed)" : age;
   }
 
   static String sizeLimitOf(JsonNode topic) {

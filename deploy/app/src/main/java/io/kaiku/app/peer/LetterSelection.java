@@ -1,7 +1,6 @@
 package io.kaiku.app.peer;
 
 import io.kaiku.streams.bus.DeadLetter;
-import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
@@ -13,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
 /**
@@ -31,6 +31,12 @@ public final class LetterSelection {
   private final List<Message<DeadLetter>> portion = new ArrayList<>();
   private final List<String> expired = new ArrayList<>();
   private long portionBytes;
+
+  /** Retries or discards dead letters, and returns their states. */
+  @FunctionalInterface
+  public interface Action {
+    CompletionStage<List<DeadLetter.State>> apply(List<Message<DeadLetter>> letters);
+  }
 
   /**
    * Creates a selection.
@@ -95,13 +101,13 @@ public final class LetterSelection {
     return letters.isEmpty() || handler.test(letters);
   }
 
-  /** Retries the selected letters, and returns how many are in each state afterwards. */
-  public Map<DeadLetter.State, Long> retry(DurableTopic<?> topic, EventReplay<DeadLetter> replay) {
+  /** Retries or discards the selected letters, and returns how many are then in each state. */
+  public Map<DeadLetter.State, Long> apply(Action action, EventReplay<DeadLetter> replay) {
     Map<DeadLetter.State, Long> counts = new EnumMap<>(DeadLetter.State.class);
     forEachPortion(
         replay,
         letters -> {
-          List<DeadLetter.State> states = ApiStages.join(topic.retryDeadLetters(letters));
+          List<DeadLetter.State> states = ApiStages.join(action.apply(letters));
           for (int i = 0; i < states.size(); i++) {
             counts.merge(states.get(i), 1L, Long::sum);
             if (states.get(i) == DeadLetter.State.EXPIRED && expired.size() < MAX_EXPIRED_IDS) {

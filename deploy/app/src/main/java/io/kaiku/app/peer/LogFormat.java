@@ -130,6 +130,7 @@ public final class LogFormat {
         .put("copies", topic.copies())
         .put("dataCentres", topic.dataCentres())
         .put("maxAgeMs", topic.maxAge().toMillis())
+        .put("autoMaxAge", topic.autoMaxAge())
         .put("maxBytes", topic.maxBytes().isPresent() ? topic.maxBytes().getAsLong() : null);
   }
 

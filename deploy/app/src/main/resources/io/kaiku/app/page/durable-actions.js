@@ -159,6 +159,19 @@ export const retry = (topic, { id, subscription }) => ({
   onSuccess: describeRetries,
 });
 
+/** @type {(topic: string, letter: DeadLetter) => Action} */
+export const discard = (topic, { id, subscription }) => ({
+  title: 'Discard this dead letter?',
+  consequence: html`<bdi>${subscription}</bdi> can then no longer retry its event, and the keepers stop holding that event for it.`,
+  verb: 'Discard',
+  isDestructive: true,
+  request: () => ({
+    method: 'POST',
+    path: `${pathOf(topic, 'subscriptions', subscription, 'discard')}?${new URLSearchParams({ letter: id })}`,
+  }),
+  onSuccess: async () => 'The dead letter is resolved.',
+});
+
 /** @type {(topic: string, subscriptions: string[]) => Action} */
 export const retryAll = (topic, subscriptions) => ({
   title: html`Retry dead letters of <bdi>${topic}</bdi>`,
@@ -183,7 +196,7 @@ export const retryAll = (topic, subscriptions) => ({
 export const publishAgain = (topic, { id, subscription }) => ({
   title: 'Publish this event again?',
   consequence: html`Every subscription of <bdi>${topic}</bdi> receives it as a new event, not only
-    <bdi>${subscription}</bdi>. The dead letter stays until it expires.`,
+    <bdi>${subscription}</bdi>. The dead letter stays open until you discard it.`,
   verb: 'Publish again',
   isDestructive: true,
   request: () => ({ method: 'POST', path: pathOf(topic, 'dead-letters', id, 'publish') }),

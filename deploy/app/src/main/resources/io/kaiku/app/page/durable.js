@@ -56,6 +56,7 @@ import { bytes, count, duration, link, plural } from './words.js';
  * @property {number} copies
  * @property {number} dataCentres
  * @property {number} maxAgeMs
+ * @property {boolean} autoMaxAge
  * @property {number | null} maxBytes
  * @property {number} deadLetters
  * @property {string[]} deadLetterProblems
@@ -282,7 +283,8 @@ class DurableView extends HTMLElement {
     return html`
       <p>
         An event is acknowledged by ${plural(copies, 'keeper')} in ${plural(dataCentres, 'data centre')}, and kept for
-        ${duration(maxAgeMs)}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}. ${this.#order(status)}
+        ${duration(maxAgeMs)}${status.autoMaxAge ? ' and then while it is needed' : ''}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}.
+        ${this.#order(status)}
       </p>
       ${
         unavailable

@@ -84,12 +84,12 @@ function stateOf(subscription) {
  * @param {Controls} controls
  */
 export function subscriptionTable(status, { button }) {
-  const { name: topic, maxAgeMs } = status;
+  const { name: topic, maxAgeMs, autoMaxAge } = status;
   const subscriptions = allSubscriptions(status);
   /** @param {ListedSubscription} subscription */
   const row = (subscription) => {
     const { name, label, ofDeadLetters, consumers, lag, oldestMs, stalled } = subscription;
-    const isAtRisk = oldestMs !== null && Date.now() - oldestMs > NEAR_RETENTION * maxAgeMs;
+    const isAtRisk = !autoMaxAge && oldestMs !== null && Date.now() - oldestMs > NEAR_RETENTION * maxAgeMs;
     return html`<tr>
       <th scope="row"><bdi>${label}</bdi></th>
       <td class=${stalled ? 'serious' : ''}>${stateOf(subscription)}</td>

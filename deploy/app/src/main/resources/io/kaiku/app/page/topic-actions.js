@@ -8,6 +8,7 @@ import { bytes, duration, link, plural } from './words.js';
 /**
  * @typedef {object} Settings
  * @property {number} maxAgeMs
+ * @property {boolean} autoMaxAge
  * @property {number | null} maxBytes
  * @property {string} whenFull
  * @property {number} deduplicationWindowMs
@@ -33,7 +34,8 @@ const quantity = (label, name, placeholder) =>
 /** @param {Settings | null} now */
 function settingsFields(now) {
   const size = now?.maxBytes ? bytes(now.maxBytes) : 'none';
-  return html`${quantity('Keep events for, such as 30d', 'maxAgeMs', now ? duration(now.maxAgeMs) : '')}
+  const age = now?.autoMaxAge === false ? duration(now.maxAgeMs) : 'auto';
+  return html`${quantity('Delete even unhandled events after, such as 30d, or auto to keep them', 'maxAgeMs', now ? age : '')}
     ${quantity('Size limit, such as 10GB, or 0 for none', 'maxBytes', now ? size : '')}
     <label>
       At the size limit

@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.actor.TopicGauges.Unit;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Mailbox;
@@ -43,6 +44,7 @@ final class KeeperMetrics {
   private final String topic;
   private final TopicGauges gauges;
   private final SiteGauges sites;
+  private final HoldGauges holds;
   private final Counters acknowledged;
   private final Counters duplicates;
 
@@ -74,6 +76,7 @@ final class KeeperMetrics {
     this.retention = retention;
     this.gauges = new TopicGauges(self, topic, isSparse);
     this.sites = new SiteGauges(gauges);
+    this.holds = new HoldGauges(gauges);
     this.acknowledged = gauges.counter(MetricNames.KEEPER_ACKNOWLEDGED);
     this.duplicates = gauges.counter(MetricNames.KEEPER_DUPLICATES);
     acknowledged.count(topic, 0);
@@ -82,6 +85,8 @@ final class KeeperMetrics {
     gauges.add(MetricNames.KEEPER_SIZE, Unit.BYTES, none, () -> report.getBytes());
     gauges.add(MetricNames.KEEPER_OLDEST_AGE, Unit.SECONDS, none, () -> ageS(report.getOldestMs()));
     gauges.add(MetricNames.KEEPER_RETENTION, Unit.SECONDS, none, this::retentionS);
+    gauges.add(
+        MetricNames.KEEPER_KEEPS_NEEDED, Unit.NONE, none, () -> this.retention.mayLose() ? 0 : 1);
     gauges.add(
         MetricNames.KEEPER_CLOCK_LEAD,
         Unit.SECONDS,
@@ -143,6 +148,7 @@ final class KeeperMetrics {
     refusal = sample.refusal();
     backlogs = current;
     sites.update(sample.report().getSitesList());
+    holds.update(Hold.allOf(sample.report().getHealth()));
     List<Limit.Usage> used = sample.usage();
     if (!used.isEmpty()) {
       // A manager can remove a limit.

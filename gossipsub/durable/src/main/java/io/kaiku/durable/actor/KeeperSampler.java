@@ -127,7 +127,9 @@ final class KeeperSampler {
     } else {
       Rest rest = restOf(topic);
       rest.sum.add(topic, status);
-      rest.leastAgeMs = Math.min(rest.leastAgeMs, retention.maxAgeMs());
+      if (!retention.keepsNeeded()) {
+        rest.leastAgeMs = Math.min(rest.leastAgeMs, retention.maxAgeMs());
+      }
     }
   }
 

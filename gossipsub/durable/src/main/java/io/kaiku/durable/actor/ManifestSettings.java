@@ -64,8 +64,11 @@ record ManifestSettings(
             path + ".keepers lists " + keeper + " twice");
       }
     }
-    long maxAgeMs = topic.getDuration("max-age").toMillis();
-    require(maxAgeMs >= TopicSpec.MIN_AGE_MS, path + ".max-age must be at least 1h");
+    long maxAgeMs =
+        isAuto(topic, "max-age")
+            ? Manifest.Retention.AUTO_AGE_MS
+            : Manifest.Retention.stated(topic.getDuration("max-age").toMillis());
+    require(maxAgeMs >= TopicSpec.MIN_AGE_MS, path + ".max-age must be auto or at least 1h");
     long maxBytes = topic.getBytes("max-bytes");
     String whenFull = topic.getString("when-full");
     require(

@@ -21,6 +21,7 @@ final class StatusSum {
   private final Wire.Report.Builder sum = Wire.Report.newBuilder().setUpToDate(true);
   private final Map<Limit, Limit.Usage> usage = new EnumMap<>(Limit.class);
   private @Nullable Refusal refusal;
+  private final Wire.Health.Builder health = Wire.Health.newBuilder();
   private long clockLeadMs;
 
   void add(String topic, KeeperStatus status) {
@@ -46,6 +47,7 @@ final class StatusSum {
           BinaryOperator.maxBy(
               Comparator.comparingDouble(each -> (double) each.used() / each.max())));
     }
+    health.addAllHolds(report.getHealth().getHoldsList());
     sum.addAllSites(report.getSitesList());
     if (!Mailbox.isPostbox(topic)) {
       sum.addAllSubscriptions(report.getSubscriptionsList());
@@ -54,7 +56,7 @@ final class StatusSum {
 
   KeeperStatus toStatus() {
     List<Wire.Usage> highest = ValueEncoder.usage(List.copyOf(usage.values()));
-    sum.setHealth(Wire.Health.newBuilder().setClockLeadMs(clockLeadMs).addAllUsage(highest));
+    sum.setHealth(health.setClockLeadMs(clockLeadMs).clearUsage().addAllUsage(highest));
     return new KeeperStatus(0, refusal, sum.build());
   }
 }

@@ -256,6 +256,12 @@ final class DurableWorld {
     return this;
   }
 
+  /** Lets days pass in which all processes are suspended, and then a minute in which they run. */
+  DurableWorld skipDays(int days) {
+    processes.forEach(process -> process.suspend(days * DAY_MS));
+    return run(days * DAY_MS + 60_000);
+  }
+
   /** Runs while each publisher publishes about ten events a second. */
   DurableWorld publishFor(long durationMs) {
     for (long ms = 0; ms < durationMs; ms += 200) {
@@ -337,11 +343,11 @@ final class DurableWorld {
 
   /** Skips an event, or else retries dead letters. */
   List<InterventionState> intervene(EventRef skip, List<FailureState.Retry> retries) {
-    var client =
-        new SimClient<>(
-            this,
-            (config, own) -> new Intervention(config),
-            new Intervention.Request("billing", true, skip, retries));
+    return intervene(new Intervention.Request("billing", true, skip, retries));
+  }
+
+  List<InterventionState> intervene(Intervention.Request request) {
+    var client = new SimClient<>(this, (config, own) -> new Intervention(config), request);
     runUntil("an intervention has a result", () -> !client.events.isEmpty());
     client.kill();
     assertThat(client.events.getFirst()).isInstanceOf(RequestEvent.Done.class);

@@ -60,6 +60,7 @@ abstract class SimProcess<C, T, E> {
   private boolean frozen;
   private int incarnation;
   private long busyUntilMs;
+  private long suspendedUntilMs;
 
   /** Resumes a frozen process. */
   private record Thaw() {}
@@ -168,7 +169,11 @@ abstract class SimProcess<C, T, E> {
 
   /** Delivers a message at once, without the network. */
   void receive(PeerId from, DurableMessage message) {
-    world.net.command(peer(), new Injected(new In.Received<>(from, new Envelope(topic, message))));
+    receive(from, topic, message);
+  }
+
+  void receive(PeerId from, String name, DurableMessage message) {
+    world.net.command(peer(), new Injected(new In.Received<>(from, new Envelope(name, message))));
   }
 
   void command(C command) {
@@ -181,10 +186,22 @@ abstract class SimProcess<C, T, E> {
     world.net.after(
         delayMs,
         () -> {
-          if (incarnation == current && isAlive()) {
+          if (incarnation != current || !isAlive()) {
+            return;
+          }
+          if (world.net.nowMs() < suspendedUntilMs) {
+            later(suspendedUntilMs - world.net.nowMs(), action);
+          } else {
             action.run();
           }
         });
+  }
+
+  /** Freezes the process together with its later actions, so that a long time costs no steps. */
+  void suspend(long durationMs) {
+    freeze();
+    suspendedUntilMs = world.net.nowMs() + durationMs;
+    later(durationMs, this::thaw);
   }
 
   void start() {

@@ -165,6 +165,15 @@ final class CatalogueRules {
     return isTooShort(spec) ? tooShort() : create(name, spec, site, sequencer);
   }
 
+  /** Returns whether a topic has the age {@code auto}, while the settings state seven days. */
+  boolean overridesAuto(String name, TopicSpec spec) {
+    TopicSpec settings =
+        spec.retention().keepsNeeded() ? context.config.policy().defaultsOf(name) : null;
+    return settings != null
+        && settings.retention().maxAgeMs()
+            == Manifest.Retention.stated(Manifest.Retention.AUTO_AGE_MS);
+  }
+
   private static boolean isTooShort(TopicSpec spec) {
     return spec.retention().maxAgeMs() < TopicSpec.MIN_AGE_MS;
   }
@@ -243,6 +252,13 @@ final class CatalogueRules {
     Decision objection = objectionToChange(entry, request);
     if (objection != null) {
       return objection;
+    }
+    if (overridesAuto(entry.name(), spec)) {
+      return Decision.refused(
+          "the max-age of the topic "
+              + entry.name()
+              + " cannot be auto while the settings of its keepers state seven days for it; remove"
+              + " max-age from those settings");
     }
     return isTooShort(spec)
         ? tooShort()

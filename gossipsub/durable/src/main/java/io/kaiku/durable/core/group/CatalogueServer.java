@@ -50,6 +50,9 @@ final class CatalogueServer {
   private final Set<Caller> changing = new HashSet<>();
   private final Set<Caller> listing = new HashSet<>();
 
+  /** The revision of the catalogue in which no age was left to restate. */
+  private long restatedRevision = -1;
+
   private record Caller(PeerId peer, @Nullable PeerId via, long client, long request) {}
 
   CatalogueServer(
@@ -265,6 +268,31 @@ final class CatalogueServer {
     if (sequencer != null
         && (context.leads() || context.storedRevision() == sequencer.revision())) {
       context.config.configured().forEach((name, configured) -> apply(name, configured, sequencer));
+      if (context.leads() && restatedRevision != sequencer.revision()) {
+        restateAges(sequencer);
+      }
+    }
+  }
+
+  /**
+   * Turns a stored {@code auto} into the seven days that the settings state. The two were one value
+   * when the topic was stored.
+   */
+  private void restateAges(Sequencer sequencer) {
+    List<TopicEntry> stated =
+        sequencer.entries().values().stream()
+            .filter(entry -> entry.isOrdered() && rules.overridesAuto(entry.name(), entry.spec()))
+            .limit(MAX_OPEN_CHANGES)
+            .toList();
+    restatedRevision = stated.isEmpty() ? sequencer.revision() : -1;
+    for (TopicEntry entry : stated) {
+      Manifest.Retention week = entry.spec().retention();
+      barriers.proposeOnce(
+          entry.name(),
+          new LogCommand.Put(
+              entry.version(),
+              entry.with(
+                  entry.spec().with(week.withAge(Manifest.Retention.stated(week.maxAgeMs()))))));
     }
   }
 
@@ -275,7 +303,9 @@ final class CatalogueServer {
       if (configured.isOrdered() && context.leads()) {
         carryOut(name, rules.create(name, spec, TopicSite.NONE, sequencer));
       }
-    } else if (entry.isOrdered() && !entry.spec().equals(spec)) {
+    } else if (entry.isOrdered()
+        && !entry.spec().equals(spec)
+        && !rules.overridesAuto(name, entry.spec())) {
       String objection = objectionTo(spec, entry.spec());
       if (objection != null) {
         context.warn(name, "its settings are ignored, because they differ from " + objection);

@@ -380,6 +380,12 @@ final class GroupContext implements GroupView {
   }
 
   @Override
+  public long logTimeMs() {
+    Sequencer sequencer = sequencer();
+    return sequencer == null ? 0 : sequencer.timeMs();
+  }
+
+  @Override
   public @Nullable TopicTables tablesOf(String topic) {
     Sequencer sequencer = sequencer();
     return sequencer == null ? null : sequencer.tablesOf(topic);

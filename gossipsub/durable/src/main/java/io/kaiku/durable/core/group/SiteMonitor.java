@@ -81,12 +81,12 @@ final class SiteMonitor {
     remote.latest = pull.held();
   }
 
-  /** Returns what another site has of this site's events. */
+  /** Returns what another site has of the events that are not its own. */
   private OriginVector confirmedBy(String site, TopicTables tables) {
     OriginVector latest = remoteOf(tables.entry().name(), site).latest;
     return latest == null
         ? tables.origins().confirmedBy(site)
-        : latest.copyOf(tables.entry().site().name()::equals);
+        : latest.copyOf(origin -> !origin.equals(site));
   }
 
   void tick(Barriers barriers) {
@@ -180,13 +180,14 @@ final class SiteMonitor {
     confirm(site, tables, barriers);
     Wire.SiteReport report = reportOf(site, tables);
     if (report.getOldestMs() > 0
+        && !entry.spec().retention().keepsNeeded()
         && context.clockMs - report.getOldestMs() > entry.spec().retention().maxAgeMs() / 2) {
       context.warn(
           entry.name(),
           "the site "
               + site
               + " lacks events that are older than half of the topic's retention; restore its link"
-              + " or raise max-age, or it will miss them");
+              + " or set max-age to auto, or it will miss them");
     }
     // A problem must last for an interval, because each start and each change has a brief one.
     Remote remote = remoteOf(entry.name(), site);

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
@@ -142,8 +143,9 @@ final class TableRecovery {
               end == null ? 0 : Math.max(0, end.stampMs() - timeMs)));
     }
     long missing = Ranges.of(1, last).minus(present).count();
+    Manifest.Retention retention = context.host.manifest(topic).retention();
     if (missing > 0
-        && context.clockMs - timeMs < context.host.manifest(topic).retention().maxAgeMs()) {
+        && (retention.keepsNeeded() || context.clockMs - timeMs < retention.maxAgeMs())) {
       context.emit(
           topic,
           new KeeperEvent.Loss(

@@ -8,7 +8,8 @@ import java.util.Map;
 
 /**
  * Moves the horizon, and deletes what lies before it. The horizon advances only as far as a
- * majority of the keepers proposes, and each proposes by its {@link RetentionClock}.
+ * majority of the keepers proposes, and each proposes by its {@link RetentionClock} and its {@link
+ * Holds}.
  */
 final class Expiry {
 
@@ -26,6 +27,7 @@ final class Expiry {
   private final RetentionClock clock;
   private final SubscriptionTable subscriptions;
   private final StreamIndex streams;
+  private final Holds holds;
 
   /** When the horizon was last seen not to lie in the future. */
   private long plausibleMs;
@@ -34,7 +36,9 @@ final class Expiry {
       KeeperContext context,
       RetentionClock clock,
       StreamIndex streams,
-      SubscriptionTable subscriptions) {
+      SubscriptionTable subscriptions,
+      Holds holds) {
+    this.holds = holds;
     this.context = context;
     this.clock = clock;
     this.streams = streams;
@@ -48,7 +52,9 @@ final class Expiry {
 
   long proposalAt(long clockMs) {
     Manifest.Retention retention = context.manifest.retention();
-    long byAge = Math.max(0, Math.min(clockMs, clock.timeMs()) - retention.maxAgeMs());
+    long byAge =
+        Math.clamp(
+            Math.min(clockMs, clock.timeMs()) - retention.maxAgeMs(), 0, holds.neededFromMs());
     long excess = context.store.bytes() - retention.maxBytes();
     return retention.discardsOldest() && excess > 0
         ? Math.max(byAge, Math.min(context.store.horizonToFree(excess), clockMs))
@@ -65,6 +71,7 @@ final class Expiry {
 
   void run() {
     advanceClock();
+    holds.update(Math.min(context.clockMs, clock.timeMs()));
     Manifest.Retention retention = context.manifest.retention();
     context.store.limitDeletionUnit(
         retention.discardsOldest() ? retention.maxBytes() / DISCARD_UNITS : Long.MAX_VALUE);
@@ -89,11 +96,12 @@ final class Expiry {
   }
 
   private void advanceClock() {
-    if (!context.isFuture(context.horizonMs)) {
+    if (!context.isFuture(context.earliestMs())) {
       plausibleMs = context.nowMs;
     }
     if (clock.advance() || context.nowMs - plausibleMs >= RETREAT_MS) {
       clock.step();
+      context.expiredByClockMs = 0;
       subscriptions.onClockStepped();
     }
   }

@@ -115,7 +115,11 @@ final class FailureTable {
   List<InterventionState> onIntervene(DurableMessage.Intervene request) {
     EventRef skip = request.skip();
     if (skip == null) {
-      request.retries().forEach(retry -> markIf(request.applies() && retries.add(retry)));
+      if (request.discards()) {
+        markIf(retries.discard(request.retries()));
+      } else if (request.applies()) {
+        request.retries().forEach(retry -> markIf(retries.add(retry)));
+      }
       return request.retries().stream().map(retries::stateOf).toList();
     }
     if (!failingIn(-1).contains(skip)) {

@@ -39,6 +39,9 @@ public interface GroupView {
    */
   long medianClockMs();
 
+  /** Returns the time of the last entry that this keeper has applied, or 0. */
+  long logTimeMs();
+
   /** Returns the tables of a topic, or null until they are known. */
   @Nullable TopicTables tablesOf(String topic);
 

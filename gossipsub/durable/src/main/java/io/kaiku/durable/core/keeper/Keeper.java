@@ -22,6 +22,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -85,6 +86,7 @@ public final class Keeper {
   final SubscriptionTable subscriptions;
   private final RequestGuard requests;
   private final RetentionClock retentionClock;
+  final Holds holds;
   private final Expiry expiry;
   private final WarningLog warnings;
   final ReadServer reads;
@@ -184,7 +186,8 @@ public final class Keeper {
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
     requests = new RequestGuard(context, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
-    expiry = new Expiry(context, retentionClock, streams, subscriptions);
+    holds = new Holds(context, streams, subscriptions, replicator);
+    expiry = new Expiry(context, retentionClock, streams, subscriptions, holds);
     warnings = new WarningLog(context, this::health);
     reads =
         new ReadServer(
@@ -556,6 +559,7 @@ public final class Keeper {
         .addAllUsage(ValueEncoder.usage(appender.usage()))
         .addAllUsage(ValueEncoder.usage(subscriptions.usage()))
         .addAllUsage(ValueEncoder.usage(List.of(reads.usage())))
+        .addAllHolds(holds.oldest().stream().map(Hold::toWire).toList())
         .setClockLeadMs(retentionClock.leadMs())
         .setIgnoredVersion(context.order.ignoredVersion())
         .build();

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -38,6 +39,14 @@ final class KeeperContext {
   /** The time before which events have expired. It falls only if it lies in the future. */
   long horizonMs;
 
+  /**
+   * The time before which the stored {@link RetentionClock} would expire new events, if the system
+   * clock was behind that time at the start. It deletes nothing.
+   */
+  long expiredByClockMs;
+
+  private final KeeperHost host;
+
   // Valid during a step.
   long nowMs;
   long clockMs;
@@ -57,6 +66,7 @@ final class KeeperContext {
 
   KeeperContext(Keeper.Config config, KeeperHost host, Order order) {
     this.out = new TopicOutbox(config.topic(), host.out);
+    this.host = host;
     this.order = order;
     this.topic = config.topic();
     this.self = config.self();
@@ -115,7 +125,22 @@ final class KeeperContext {
 
   /** Returns whether new events would get a time that has already expired. */
   boolean isClockBehind() {
-    return isFuture(horizonMs) && horizonMs > order.clockMs() + DurableMessage.MAX_CLOCK_LEAD_MS;
+    return isFuture(earliestMs())
+        && earliestMs() > order.clockMs() + DurableMessage.MAX_CLOCK_LEAD_MS;
+  }
+
+  /** Returns the earliest time that a new event may have. */
+  long earliestMs() {
+    return Math.max(horizonMs, expiredByClockMs);
+  }
+
+  /** Returns the keeper of its dead letters, or if it keeps those, the keeper of their topic. */
+  @Nullable Keeper sibling() {
+    String other =
+        DeadLetterRecord.isDeadLetters(topic)
+            ? DeadLetterRecord.originOf(topic)
+            : DeadLetterRecord.topicFor(topic);
+    return host.keeps(other) ? host.keeperOf(other) : null;
   }
 
   long forgetBeforeMs() {

@@ -7,8 +7,10 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -23,6 +25,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The state of one named subscription at a keeper, and the report on it. */
@@ -101,6 +104,39 @@ final class KeptSubscription {
         .setIdleMs(context.nowMs - Math.max(Math.max(progressMs, changedMs), leases.heardMs()))
         .setUnfinishedOffset(unfinishedOffset())
         .build();
+  }
+
+  /** Returns the {@linkplain Hold#sinceMs time} of its oldest unfinished event. */
+  long neededFromMs() {
+    return readStreams().mapToLong(this::neededFromMs).min().orElse(Hold.NONE_MS);
+  }
+
+  private long neededFromMs(StreamIndex.KeptStream stream) {
+    Ranges unfinished = unfinishedIn(stream);
+    if (unfinished.isEmpty()) {
+      return Hold.NONE_MS;
+    }
+    // The keepers must remember a stream whose events it has missed, so that it can count them.
+    Ranges kept = unfinished.minus(stream.gone);
+    return kept.isEmpty()
+        ? stream.lastMs
+        : Math.max(Hold.UNKNOWN_MS, context.store.timeOf(stream.id, kept.first(0)));
+  }
+
+  /** Returns whether events are gone that it has not finished. */
+  boolean hasMissed() {
+    return readStreams().anyMatch(stream -> !unfinishedIn(stream).intersect(stream.gone).isEmpty());
+  }
+
+  private Stream<StreamIndex.KeptStream> readStreams() {
+    Predicate<StreamId> isRead = context.readBy(definition.name());
+    return streams.all().stream().filter(stream -> isRead.test(stream.id));
+  }
+
+  /** Includes the events that only other keepers have yet. */
+  private Ranges unfinishedIn(StreamIndex.KeptStream stream) {
+    return Ranges.of(
+        positionIn(stream.id).lowest(-1) + 1, Math.max(stream.stable, stream.reported));
   }
 
   private long unfinishedOffset() {

@@ -61,7 +61,9 @@ final class ManifestGuard {
       }
       return;
     }
-    if (previous != null) {
+    if (previous != null && isRestated(previous)) {
+      confirmed.addAll(saved.confirmed);
+    } else if (previous != null) {
       check(previous, saved.confirmed, succession != Keeper.Succession.CHECKED);
     }
     save();
@@ -89,6 +91,15 @@ final class ManifestGuard {
                 || restricts.test(stored.publishers(), access.publishers())
                 || restricts.test(stored.readers(), access.readers())
                 || restricts.test(stored.managers(), access.managers())));
+  }
+
+  /**
+   * Returns whether the settings state the seven days that were stored as the default. Settings
+   * that have not changed need no higher version.
+   */
+  private boolean isRestated(Manifest previous) {
+    return previous.retention().isStatedBy(configured.retention())
+        && previous.with(configured.retention()).equals(configured);
   }
 
   private Manifest implicitSuccessor(Manifest previous) {
@@ -154,7 +165,9 @@ final class ManifestGuard {
     if (other == null) {
       return;
     }
-    if (other.version() == context.manifest.version() && !other.equals(context.manifest)) {
+    if (other.version() == context.manifest.version()
+        && !other.equals(context.manifest)
+        && !isRestated(other)) {
       context.out.emit(new KeeperEvent.ConflictingManifest(keeper));
       return;
     }

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
@@ -45,6 +46,11 @@ sealed interface Order permits PublisherOrder, TopicOrder {
 
   /** Returns the state of the other sites, if it leads a replicated topic. */
   default List<Wire.SiteReport> sites() {
+    return List.of();
+  }
+
+  /** Returns the events that the other sites of a replicated topic have yet to import. */
+  default List<Hold> holdsOfSites() {
     return List.of();
   }
 

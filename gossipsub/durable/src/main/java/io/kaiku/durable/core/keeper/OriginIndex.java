@@ -2,6 +2,7 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.StreamEnd;
 import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
@@ -9,6 +10,7 @@ import io.kaiku.durable.core.rpc.OriginEnd;
 import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kernel.bytes.Bytes;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -62,6 +64,11 @@ public final class OriginIndex {
     this.streams = streams;
     this.tables = tables;
     this.home = tables.entry().site().name();
+    // The tables forget old streams, whose events a site that was cut off may still need.
+    streams.all().stream()
+        .filter(stream -> !Ranges.of(1, stream.stable).minus(stream.gone).isEmpty())
+        .map(stream -> new StreamEnd(stream.id, stream.stable, stream.lastMs, 0, Bytes.EMPTY))
+        .forEach(end -> ends.put(LogStream.termOf(end.stream()), end));
     tables.ends().forEach(end -> ends.put(LogStream.termOf(end.stream()), end));
     ends.remove(0);
   }
@@ -191,20 +198,33 @@ public final class OriginIndex {
 
   /** Returns the time of the oldest retained event of this site that another lacks, or 0. */
   public long oldestMsBeyond(OriginVector confirmed) {
-    Predicate<OriginEnd> has = end -> !end.site().equals(home) || confirmed.has(end);
+    return firstBeyond(end -> !end.site().equals(home) || confirmed.has(end)) instanceof Held held
+        ? held.record.timeMs()
+        : 0;
+  }
+
+  /**
+   * Returns the {@linkplain Hold#sinceMs time} of the oldest record that another site has not
+   * confirmed. That includes the events of third sites, which may be lost before it has them.
+   */
+  long neededFromMs(String site) {
+    OriginVector confirmed = tables.origins().confirmedBy(site);
+    Found first = firstBeyond(end -> end.site().equals(site) || confirmed.has(end));
+    if (first instanceof Held held) {
+      return held.record.timeMs();
+    }
+    return first == Missing.END ? Hold.NONE_MS : Hold.UNKNOWN_MS;
+  }
+
+  /** Returns the first record that a site lacks, or that follows events which it lacks. */
+  private Found firstBeyond(Predicate<OriginEnd> has) {
     for (Place place = skip(has); ; ) {
       switch (find(place)) {
         case Gone(Place next) -> place = next;
-        case Held held when !has.test(held.end()) -> {
-          return held.origin.timeMs();
-        }
-        // The events that it lacks are gone, and so are older than this one.
-        case Held held when !endsAfter(held).stream().allMatch(has) -> {
-          return held.record.timeMs();
-        }
-        case Held held -> place = held.next;
-        case Missing missing -> {
-          return 0;
+        case Held held when has.test(held.end()) && endsAfter(held).stream().allMatch(has) ->
+            place = held.next;
+        case Found other -> {
+          return other;
         }
       }
     }

@@ -189,6 +189,20 @@ final class Replicator {
         && isUpToDateSince(context.order.validSinceMs());
   }
 
+  /** Returns whether it has the present subscriptions of a majority, which includes itself. */
+  boolean isInformed() {
+    Stream<PeerId> current =
+        replicas.values().stream()
+            .filter(replica -> replica.completeAsOfMs != Long.MIN_VALUE)
+            .filter(replica -> context.order.mayRespond(replica.id))
+            .filter(
+                replica ->
+                    context.nowMs - replica.completeAsOfMs <= TIMEOUTS.maxMs()
+                        || !needsPoll(replica))
+            .map(replica -> replica.id);
+    return context.manifest.isMajority(Stream.concat(Stream.of(context.self), current).toList());
+  }
+
   /** Returns whether all of them have completely answered a poll that was sent after a time. */
   boolean isUpToDateSince(long timeMs) {
     return isUpToDateSince(timeMs, keeper -> true);

@@ -46,7 +46,7 @@ final class RetentionClock {
     // far behind would acknowledge events that expire once the clock is corrected.
     long horizonMs = timeMs - retention.maxAgeMs();
     if (context.manifest.keepers().size() == 1 && context.isFuture(horizonMs)) {
-      context.horizonMs = Math.max(context.horizonMs, horizonMs);
+      context.expiredByClockMs = horizonMs;
     }
   }
 

@@ -74,14 +74,22 @@ final class RetryTable {
   }
 
   InterventionState stateOf(Retry retry) {
-    if (isResolved(retry)) {
+    if (isResolved(retry.letter())) {
       return InterventionState.RESOLVED;
     }
-    StreamIndex.KeptStream stream = streams.get(retry.event().stream());
-    if (stream == null || retry.event().number() > stream.stable || isExpired(retry)) {
+    if (!isOpen(retry.letter(), retry.event())) {
       return InterventionState.NO_EVENT;
     }
     return pending.contains(retry) ? InterventionState.PENDING : InterventionState.OPEN;
+  }
+
+  /** Returns whether a dead letter is not resolved, and the topic still has its event. */
+  boolean isOpen(EventRef letter, EventRef event) {
+    StreamIndex.KeptStream stream = streams.get(event.stream());
+    return !isResolved(letter)
+        && stream != null
+        && event.number() <= stream.stable
+        && !stream.gone.contains(event.number());
   }
 
   /** Adds the retry that a manager requests, if that is possible, and returns whether it has. */
@@ -91,6 +99,16 @@ final class RetryTable {
         && pending.add(retry);
   }
 
+  /** Resolves open dead letters without a retry, and returns whether there were any. */
+  boolean discard(List<Retry> letters) {
+    return merge(
+        List.of(),
+        letters.stream()
+            .filter(retry -> isOpen(retry.letter(), retry.event()))
+            .map(Retry::resolved)
+            .toList());
+  }
+
   /**
    * Merges what another peer knows, and forgets what has expired. Returns whether anything has
    * changed.
@@ -98,12 +116,12 @@ final class RetryTable {
   boolean merge(List<Retry> retries, List<Resolved> ended) {
     List<Resolved> before = resolved();
     ended.forEach(some -> resolved.merge(some.stream(), some, RetryTable::union));
-    resolved.values().removeIf(some -> some.timeMs() < context.forgetBeforeMs());
-    boolean changed = pending.removeIf(retry -> isResolved(retry) || isExpired(retry));
+    resolved.values().removeIf(some -> some.timeMs() < context.forgetBeforeMs() && areGone(some));
+    boolean changed = pending.removeIf(retry -> isResolved(retry.letter()) || isExpired(retry));
     for (Retry retry : retries) {
       changed |=
           pending.size() < 2 * FailureState.MAX_RETRIES
-              && !isResolved(retry)
+              && !isResolved(retry.letter())
               && !isExpired(retry)
               && pending.add(retry);
     }
@@ -166,14 +184,22 @@ final class RetryTable {
     return batches;
   }
 
-  private boolean isResolved(Retry retry) {
-    Resolved some = resolved.get(retry.letter().stream());
-    return some != null && some.letters().contains(retry.letter().number());
+  private boolean isResolved(EventRef letter) {
+    Resolved some = resolved.get(letter.stream());
+    return some != null && some.letters().contains(letter.number());
+  }
+
+  /** The time of an imported event does not show when its dead letter expires. */
+  private boolean areGone(Resolved some) {
+    Keeper dead = context.sibling();
+    return dead != null
+        && dead.context.store.held(some.stream()).intersect(some.letters()).isEmpty();
   }
 
   private boolean isExpired(Retry retry) {
     StreamIndex.KeptStream stream = streams.get(retry.event().stream());
-    return retry.timeMs() < context.forgetBeforeMs()
-        || (stream != null && stream.gone.contains(retry.event().number()));
+    return stream == null
+        ? retry.timeMs() < context.forgetBeforeMs()
+        : stream.gone.contains(retry.event().number());
   }
 }

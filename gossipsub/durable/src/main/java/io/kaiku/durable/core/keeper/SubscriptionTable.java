@@ -93,6 +93,7 @@ final class SubscriptionTable {
   private final StreamIndex streams;
   private final Map<String, KeptSubscription> entries = new TreeMap<>();
   private final long votesFromMs;
+  private long generations;
 
   SubscriptionTable(
       KeeperContext context, StreamIndex streams, SavedState saved, long leaseDelayMs) {
@@ -173,7 +174,12 @@ final class SubscriptionTable {
     return reservedBytes() >= MAX_RESERVED_BYTES ? Refusal.RESERVED_STATE_LIMIT : null;
   }
 
-  private Stream<KeptSubscription> live() {
+  /** Returns how often a subscription has been created, reset or deleted since the start. */
+  long generations() {
+    return generations;
+  }
+
+  Stream<KeptSubscription> live() {
     return entries.values().stream().filter(entry -> !entry.definition.deleted());
   }
 
@@ -235,6 +241,7 @@ final class SubscriptionTable {
       return;
     }
     SavedState.putDefinition(context.store, definition);
+    generations++;
     if (entry == null) {
       entries.put(name, new KeptSubscription(context, streams, definition));
     } else {
@@ -521,6 +528,26 @@ final class SubscriptionTable {
   long nextUseMs(KeptSubscription entry) {
     long ageMs = context.manifest.retention().maxAgeMs();
     return context.horizonMs + ageMs - entry.usedMs > ageMs / 64 ? context.horizonMs + ageMs : 0;
+  }
+
+  /**
+   * Counts a subscription as read up to a time, so that it does not lapse while its events wait for
+   * it. That excludes one which has lapsed or has missed events, because the keepers will forget
+   * how many it has missed.
+   */
+  void keepAlive(KeptSubscription entry, long timeMs) {
+    long ageMs = context.manifest.retention().maxAgeMs();
+    if (timeMs - entry.usedMs > ageMs / 64
+        && entry.usedMs >= context.horizonMs - ageMs
+        && !entry.hasMissed()) {
+      var unused =
+          commit(
+              new Progress(
+                  entry.definition.name(),
+                  entry.definition.generation(),
+                  timeMs,
+                  Collections.emptyMap()));
+    }
   }
 
   /** Stores the progress of a member. Returns why some of it is not stored, or null. */

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
@@ -93,6 +94,21 @@ final class TopicOrder implements Order {
   @Override
   public List<Wire.SiteReport> sites() {
     return group.sitesOf(context.topic);
+  }
+
+  @Override
+  public List<Hold> holdsOfSites() {
+    TopicTables tables = group.tablesOf(context.topic);
+    return context.manifest.site().others().stream()
+        .map(
+            site ->
+                new Hold(
+                    Hold.Kind.SITE,
+                    site,
+                    tables == null
+                        ? Hold.UNKNOWN_MS
+                        : new OriginIndex(context, streams, tables).neededFromMs(site)))
+        .toList();
   }
 
   @Override
@@ -182,9 +198,21 @@ final class TopicOrder implements Order {
     return stream.stable;
   }
 
+  /**
+   * The tables forget a stream twice the topic's age after its last event, although its events may
+   * still be needed. The other keepers then know where it has ended.
+   */
   @Override
   public long stableOf(StreamIndex.KeptStream stream, long reported) {
-    return stream.stable;
+    if (reported <= stream.stable) {
+      return stream.stable;
+    }
+    TopicTables tables = group.tablesOf(context.topic);
+    return tables != null
+            && tables.endOf(stream.id) == null
+            && stream.lastMs < context.manifest.forgetBeforeMs(group.logTimeMs())
+        ? reported
+        : stream.stable;
   }
 
   @Override

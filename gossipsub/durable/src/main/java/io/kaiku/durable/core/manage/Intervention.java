@@ -29,10 +29,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores the skip of an event, or the retries of dead letters, at a majority of the keepers, or
- * reads their states. It sends retries in portions, and waits for room for as long as the members
- * make progress. The result is the state of the skip, or of each retry. After a failure, a part of
- * the request may have been stored.
+ * Stores the skip of an event, or the retries or discards of dead letters, at a majority of the
+ * keepers, or reads their states. It sends retries in portions, and waits for room for as long as
+ * the members make progress. The result is the state of the skip, or of each retry. After a
+ * failure, a part of the request may have been stored.
  */
 public final class Intervention extends RequestLoop<Intervention.Request, List<InterventionState>> {
   private static final int PORTION = 256;
@@ -44,7 +44,16 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
 
   /** The only command, which must be given once. See {@link Intervene}. */
   public record Request(
-      String name, boolean applies, @Nullable EventRef skip, List<Retry> retries) {
+      String name,
+      boolean applies,
+      @Nullable EventRef skip,
+      List<Retry> retries,
+      boolean discards) {
+    /** Creates a request that discards nothing. */
+    public Request(String name, boolean applies, @Nullable EventRef skip, List<Retry> retries) {
+      this(name, applies, skip, retries, false);
+    }
+
     int size() {
       return skip == null ? retries.size() : 1;
     }
@@ -65,7 +74,14 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
               ? given.retries.subList(states.size(), states.size() + portionOf(given))
               : List.of();
       var message =
-          new Intervene(view.client, states.size(), given.name, given.applies, given.skip, portion);
+          new Intervene(
+              view.client,
+              states.size(),
+              given.name,
+              given.applies,
+              given.skip,
+              portion,
+              given.discards);
       view.keepers().forEach(keeper -> out.send(keeper, message));
     }
     return result;
@@ -116,11 +132,13 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
         .filter(
             state ->
                 switch (state) {
-                  case RESOLVED -> true;
+                  case RESOLVED ->
+                      !given.discards || view.isMajority(keepers.getOrDefault(state, List.of()));
                   case PENDING ->
                       !given.applies
                           || given.skip != null
-                          || view.isMajority(keepers.getOrDefault(state, List.of()));
+                          || (!given.discards
+                              && view.isMajority(keepers.getOrDefault(state, List.of())));
                   case NO_EVENT, NO_SUBSCRIPTION ->
                       view.isMajority(keepers.getOrDefault(state, List.of()));
                   case OPEN -> !given.applies;
@@ -141,6 +159,7 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
     }
     boolean isFull =
         given.applies
+            && !given.discards
             && responses.values().stream()
                 .anyMatch(portion -> portion.contains(InterventionState.OPEN));
     return RequestEvent.unavailable(
@@ -148,7 +167,8 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
             ? FailureState.MAX_RETRIES
                 + " dead letters already wait for their retry; repeat the request when a consumer"
                 + " has handled them"
-            : "no majority of the keepers has confirmed it, which needs a release after 1.0: "
+            : "no majority of the keepers has confirmed it, which all of them must be upgraded for:"
+                + " "
                 + Diagnosis.explain(view, nowMs));
   }
 }

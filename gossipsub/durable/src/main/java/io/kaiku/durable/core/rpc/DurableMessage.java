@@ -461,7 +461,7 @@ public sealed interface DurableMessage {
   record Inspect(long client, boolean givesUp, boolean extended) implements Request {}
 
   /**
-   * Requests that a subscription skip a failing event, or else retry dead letters.
+   * Requests that a subscription skip a failing event, or else retry or discard dead letters.
    *
    * @param applies false if it only asks for their states
    */
@@ -471,7 +471,8 @@ public sealed interface DurableMessage {
       String name,
       boolean applies,
       @Nullable EventRef skip,
-      List<FailureState.Retry> retries)
+      List<FailureState.Retry> retries,
+      boolean discards)
       implements Request {}
 
   /**

@@ -308,7 +308,13 @@ public record Envelope(String topic, DurableMessage message) {
         EventRef skip = body.hasSkip() ? values.event(body.getSkip()) : null;
         List<FailureState.Retry> retries = each(body.getRetriesList(), values::retry);
         yield new DurableMessage.Intervene(
-            client, request, body.getName(), body.getApplies(), skip, retries);
+            client,
+            request,
+            body.getName(),
+            body.getApplies() || body.getDiscards(),
+            skip,
+            retries,
+            body.getDiscards());
       }
       case INTERVENED ->
           new DurableMessage.Intervened(

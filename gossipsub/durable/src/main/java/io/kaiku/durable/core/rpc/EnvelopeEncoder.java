@@ -122,7 +122,10 @@ final class EnvelopeEncoder {
               wire.setExtended(request.extended()).setInspect(request.givesUp());
           case DurableMessage.Intervene request -> {
             var body =
-                Wire.Intervene.newBuilder().setName(request.name()).setApplies(request.applies());
+                Wire.Intervene.newBuilder()
+                    .setName(request.name())
+                    .setApplies(request.applies() && !request.discards())
+                    .setDiscards(request.discards());
             setOptional(request.skip(), ValueEncoder::event, body::setSkip);
             request.retries().forEach(retry -> body.addRetries(ValueEncoder.retry(retry)));
             yield wire.setIntervene(body);

@@ -58,6 +58,7 @@ public record KeeperStatus(long version, @Nullable Refusal refusal, Wire.Report 
         .filter(Limit.Usage::isHigh)
         .forEach(
             one -> warnings.put(one.limit() + (one.isReached() ? " reached" : ""), one.text()));
+    Hold.allOf(health).forEach(hold -> warnings.put(hold.kind() + " " + hold.name(), hold.text()));
     long clockLeadMs = health.getClockLeadMs();
     long hours = Math.round(Math.abs((double) clockLeadMs) / HOUR_MS);
     if (clockLeadMs >= 2 * HOUR_MS) {

@@ -51,6 +51,8 @@ public record Manifest(
   /**
    * Limits what a keeper holds.
    *
+   * @param maxAgeMs {@link #AUTO_AGE_MS}, or the {@linkplain #stated form} of an age at which
+   *     events are deleted even if they are still needed
    * @param discardsOldest whether old events are deleted at the size limit; otherwise new ones are
    *     refused
    * @param maxEventsPerPublisher the number of kept events of one peer at which its new ones are
@@ -58,6 +60,44 @@ public record Manifest(
    */
   public record Retention(
       long maxAgeMs, long maxBytes, boolean discardsOldest, long maxEventsPerPublisher) {
+    /**
+     * The age {@code auto}: events stay for seven days, and then for as long as a subscription,
+     * another site or an open dead letter needs them. It is a value and not a further field,
+     * because the members of a group must store the same bytes whatever their release, and because
+     * topics were stored with this value when it was a hard limit by default.
+     */
+    public static final long AUTO_AGE_MS = 7 * 86_400_000L;
+
+    /** Returns the form of an age that the user has stated. Seven days gain a millisecond. */
+    public static long stated(long ageMs) {
+      return ageMs == AUTO_AGE_MS ? ageMs + 1 : ageMs;
+    }
+
+    /** Returns an age as it is shown to the user, who may have {@linkplain #stated stated} it. */
+    public static long shown(long maxAgeMs) {
+      return maxAgeMs == stated(AUTO_AGE_MS) ? AUTO_AGE_MS : maxAgeMs;
+    }
+
+    /** Returns whether events stay beyond their age while they are needed. */
+    public boolean keepsNeeded() {
+      return maxAgeMs == AUTO_AGE_MS;
+    }
+
+    /** Returns whether a stated age or size can delete an event that is still needed. */
+    public boolean mayLose() {
+      return (!keepsNeeded() && maxAgeMs < Batch.MAX_NUMBER)
+          || (discardsOldest && maxBytes < Long.MAX_VALUE);
+    }
+
+    /** Returns whether it is {@code auto}, and another one differs only by stating seven days. */
+    public boolean isStatedBy(Retention other) {
+      return keepsNeeded() && other.equals(withAge(stated(AUTO_AGE_MS)));
+    }
+
+    public Retention withAge(long ageMs) {
+      return new Retention(ageMs, maxBytes, discardsOldest, maxEventsPerPublisher);
+    }
+
     /** Creates the limits without a quota. */
     public Retention(long maxAgeMs, long maxBytes, boolean discardsOldest) {
       this(maxAgeMs, maxBytes, discardsOldest, 0);
@@ -162,6 +202,11 @@ public record Manifest(
   public Manifest withVersion(long other) {
     return new Manifest(
         other, keepers, retired, copies, dataCentres, retention, access, topicId, site);
+  }
+
+  public Manifest with(Retention other) {
+    return new Manifest(
+        version, keepers, retired, copies, dataCentres, other, access, topicId, site);
   }
 
   /** Returns the manifest of the topic's dead letters, which its readers publish. */

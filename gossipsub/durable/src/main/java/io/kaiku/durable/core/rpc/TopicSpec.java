@@ -114,6 +114,11 @@ public record TopicSpec(
         retention, lists, copies, dataCentres, deduplicationMs, settingsVersion, options);
   }
 
+  public TopicSpec with(Manifest.Retention other) {
+    return new TopicSpec(
+        other, access, copies, dataCentres, deduplicationMs, settingsVersion, options);
+  }
+
   public TopicSpec with(Options other) {
     return new TopicSpec(
         retention, access, copies, dataCentres, deduplicationMs, settingsVersion, other);

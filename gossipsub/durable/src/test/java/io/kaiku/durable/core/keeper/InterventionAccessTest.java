@@ -121,8 +121,14 @@ class InterventionAccessTest {
   void onlyAManagerSkipsAndRetries(boolean skips) {
     var query =
         new Intervene(
-            1, 0, "billing", false, skips ? event : null, skips ? List.of() : List.of(retry));
-    var change = new Intervene(1, 0, "billing", true, query.skip(), query.retries());
+            1,
+            0,
+            "billing",
+            false,
+            skips ? event : null,
+            skips ? List.of() : List.of(retry),
+            false);
+    var change = new Intervene(1, 0, "billing", true, query.skip(), query.retries(), false);
 
     assertThat(keeper.request(READER, change))
         .isEqualTo(new DurableMessage.Refused(1, 0, Refusal.DENIED));

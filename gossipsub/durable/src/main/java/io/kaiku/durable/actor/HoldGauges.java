@@ -1,0 +1,52 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.rpc.Hold;
+import io.kaiku.node.metrics.MetricNames;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Exports what holds back the space of one topic. A holder gets its series when it is first
+ * reported, and then stays at zero, because reporters repeat the last value of a series. Only one
+ * thread at a time may call it.
+ */
+final class HoldGauges {
+  /** The holders with series of their own. Later ones share a series for each kind. */
+  private static final int MAX_HOLDERS = 2 * Hold.MAX_REPORTED;
+
+  private final TopicGauges gauges;
+  private final Set<Map<String, String>> exported = new HashSet<>();
+  private volatile Map<Map<String, String>, Long> sinceMs = Map.of();
+
+  HoldGauges(TopicGauges gauges) {
+    this.gauges = gauges;
+  }
+
+  /** Replaces the sample, and registers the series of new holders. */
+  void update(List<Hold> holds) {
+    Map<Map<String, String>, Long> current = new HashMap<>();
+    holds.forEach(hold -> current.merge(seriesOf(hold), hold.sinceMs(), Math::min));
+    sinceMs = current;
+  }
+
+  private Map<String, String> seriesOf(Hold hold) {
+    String kind = hold.kind().name().toLowerCase(Locale.ROOT);
+    Map<String, String> own = Map.of("kind", kind, "holder", hold.name());
+    Map<String, String> tags =
+        exported.contains(own) || exported.size() < MAX_HOLDERS
+            ? own
+            : Map.of("kind", kind, "holder", "other");
+    if (exported.add(tags)) {
+      gauges.add(
+          MetricNames.KEEPER_HELD_BACK,
+          TopicGauges.Unit.SECONDS,
+          tags,
+          () -> KeeperMetrics.ageS(sinceMs.getOrDefault(tags, 0L)));
+    }
+    return tags;
+  }
+}

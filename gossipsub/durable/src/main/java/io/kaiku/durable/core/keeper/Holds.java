@@ -1,0 +1,123 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Hold;
+import io.kaiku.durable.core.rpc.Manifest;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/**
+ * Finds the oldest event of a topic that a subscription, another site or an open dead letter still
+ * needs. If the topic {@linkplain Manifest.Retention#keepsNeeded keeps such events}, its horizon
+ * does not pass that event.
+ *
+ * <p>A lower result applies at once. One of several keepers applies a higher result only when a
+ * later survey has confirmed it, because such a keeper can learn of a commit before it has the dead
+ * letter that preceded the commit.
+ */
+final class Holds {
+  /** The time between two surveys, and the least delay of a higher result. */
+  private static final long SURVEY_MS = 10_000;
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final SubscriptionTable subscriptions;
+  private final Replicator replicator;
+  private final OpenLetters letters;
+
+  private List<Hold> oldest = List.of();
+  private long neededFromMs;
+
+  /** The lowest result since {@link #neededFromMs} could last rise. */
+  private long unconfirmedMs;
+
+  private boolean isKnown;
+  private long dueMs = Long.MIN_VALUE;
+  private long surveyedGenerations;
+
+  Holds(
+      KeeperContext context,
+      StreamIndex streams,
+      SubscriptionTable subscriptions,
+      Replicator replicator) {
+    this.context = context;
+    this.streams = streams;
+    this.subscriptions = subscriptions;
+    this.replicator = replicator;
+    this.letters = new OpenLetters(context, subscriptions);
+  }
+
+  /** Returns a time before which no event is needed. */
+  long neededFromMs() {
+    if (!context.manifest.retention().keepsNeeded()) {
+      return Long.MAX_VALUE;
+    }
+    return isKnown && surveyedGenerations == subscriptions.generations() ? neededFromMs : 0;
+  }
+
+  /** Returns the oldest holds that have lasted for half of the topic's age, the oldest first. */
+  List<Hold> oldest() {
+    return oldest;
+  }
+
+  /**
+   * Surveys the topic if that is due.
+   *
+   * @param timeMs the time of the {@link RetentionClock}
+   */
+  void update(long timeMs) {
+    if (!context.manifest.retention().keepsNeeded()) {
+      oldest = List.of();
+      isKnown = false;
+      neededFromMs = 0;
+      unconfirmedMs = 0;
+      return;
+    }
+    letters.scan();
+    boolean isDue = context.nowMs >= dueMs;
+    if (!isDue && surveyedGenerations == subscriptions.generations()) {
+      return;
+    }
+    dueMs = isDue ? context.nowMs + SURVEY_MS : dueMs;
+    surveyedGenerations = subscriptions.generations();
+    long reportedBeforeMs = timeMs - context.manifest.retention().maxAgeMs() / 2;
+    List<Hold> holds = survey(timeMs, reportedBeforeMs);
+    holds.sort(Comparator.comparingLong(Hold::sinceMs));
+    oldest =
+        holds.stream()
+            .filter(hold -> hold.isKnown() && hold.sinceMs() < reportedBeforeMs)
+            .limit(Hold.MAX_REPORTED)
+            .toList();
+    // A keeper that was absent may not know a subscription, or its reset.
+    isKnown = holds.stream().allMatch(Hold::isKnown) && replicator.isInformed();
+    if (isKnown) {
+      long foundMs = holds.isEmpty() ? timeMs : Math.min(timeMs, holds.getFirst().sinceMs());
+      boolean isAlone = context.manifest.keepers().size() == 1;
+      unconfirmedMs = isAlone ? foundMs : Math.min(unconfirmedMs, foundMs);
+      neededFromMs = isDue ? unconfirmedMs : Math.min(neededFromMs, foundMs);
+      unconfirmedMs = isDue ? foundMs : unconfirmedMs;
+    }
+  }
+
+  private List<Hold> survey(long timeMs, long reportedBeforeMs) {
+    List<Hold> holds = new ArrayList<>();
+    for (KeptSubscription subscription : subscriptions.live().toList()) {
+      long sinceMs = subscription.neededFromMs();
+      holds.add(new Hold(Hold.Kind.SUBSCRIPTION, subscription.definition.name(), sinceMs));
+      subscriptions.keepAlive(subscription, Math.min(timeMs, sinceMs));
+    }
+    if (DeadLetterRecord.isDeadLetters(context.topic)) {
+      Keeper origin = context.sibling();
+      holds.addAll(origin == null ? List.of() : origin.holds.letters.holdsOnLetters());
+    } else {
+      holds.addAll(letters.holdsOnEvents());
+      // The search of a site's place reads records, which a young topic is spared.
+      if (context.manifest.site().isReplicated()
+          && streams.oldestMsAfter(stream -> 0) < reportedBeforeMs) {
+        holds.addAll(context.order.holdsOfSites());
+      }
+    }
+    return holds;
+  }
+}
