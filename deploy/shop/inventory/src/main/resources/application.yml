@@ -8,9 +8,6 @@ server:
 kaiku:
   bus:
     network: shop
-    codecs:
-      application-mapper: true
-      raw-bytes: true
     data-centre: eu
     listen: 127.0.0.1:0
     seeds: 127.0.0.1:4001

@@ -1,8 +1,5 @@
 package io.kaiku.json;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
@@ -12,7 +9,6 @@ import com.fasterxml.jackson.databind.exc.InvalidDefinitionException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.BasicPolymorphicTypeValidator;
 import com.fasterxml.jackson.databind.jsontype.TypeSerializer;
-import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.fasterxml.jackson.module.paramnames.ParameterNamesModule;
@@ -21,9 +17,9 @@ import java.io.IOException;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
 import java.util.EnumSet;
+import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,54 +46,47 @@ public final class Jackson2Mapping implements JsonMapping {
               .polymorphicTypeValidator(BasicPolymorphicTypeValidator.builder().build())
               .build());
 
-  /** Kaiku's mapping, without the checks of {@link #checked}. */
-  public static final JsonMapping UNCHECKED = new Jackson2Mapping(DEFAULT_MAPPER);
-
   /** The mapping of the default JSON codec. */
-  public static final JsonMapping DEFAULT = checked(null);
+  public static final JsonMapping DEFAULT = new Jackson2Mapping(DEFAULT_MAPPER.copy(), true);
 
   private final ObjectMapper mapper;
   private final ObjectMapper erasedMapper;
+  private final Jackson2Checks checks = new Jackson2Checks();
 
-  private Jackson2Mapping(ObjectMapper mapper) {
-    this.mapper = mapper;
-    this.erasedMapper = mapper.copy().registerModule(ErasedSubtypes.module());
+  private Jackson2Mapping(ObjectMapper copy, boolean namesSubtypes) {
+    this.mapper = checks.addTo(copy);
+    this.erasedMapper = namesSubtypes ? copyOf(copy).registerModule(ErasedSubtypes.module()) : copy;
   }
 
-  /** Returns Kaiku's mapping with a {@link ReadBackCheck}. */
-  public static JsonMapping checked(@Nullable JsonMapping application) {
-    return new Jackson2Mapping(
-        DEFAULT_MAPPER
-            .copy()
-            .registerModule(
-                new SimpleModule(ReadBackCheck.class.getName())
-                    .setSerializerModifier(new ReadBackCheck(application))));
+  /** Returns the mapping of a mapper that keeps its own forms, and gains only the checks. */
+  public static JsonMapping withoutConventions(ObjectMapper application) {
+    return new Jackson2Mapping(copyOf(application), false);
   }
 
-  /**
-   * Returns the mapping of an application's mapper, which is not modified.
-   *
-   * @param loadsClasses whether the mapper may load the classes that the data names
-   */
-  public static JsonMapping of(ObjectMapper application, boolean loadsClasses) {
-    ObjectMapper copy = withConventions(application.copy());
+  /** Returns the mapping of an application's mapper, which is not modified. */
+  public static JsonMapping of(ObjectMapper application) {
+    ObjectMapper copy = withConventions(copyOf(application));
     var sealed =
         new SealedTypeIntrospector(
             type -> SealedTypes.isSealed(type) && !findsSubtypes(application, type));
     copy.setConfig(copy.getSerializationConfig().withAppendedAnnotationIntrospector(sealed));
     copy.setConfig(copy.getDeserializationConfig().withAppendedAnnotationIntrospector(sealed));
-    if (!loadsClasses) {
-      copy.deactivateDefaultTyping()
-          .setPolymorphicTypeValidator(DEFAULT_MAPPER.getPolymorphicTypeValidator());
-    }
-    return new Jackson2Mapping(copy);
+    return new Jackson2Mapping(copy, true);
+  }
+
+  /** Copies a mapper even if it is of a subclass that does not override {@code copy}. */
+  private static ObjectMapper copyOf(ObjectMapper mapper) {
+    return new ObjectMapper(mapper) {
+      private static final long serialVersionUID = 1;
+    };
   }
 
   private static ObjectMapper withConventions(ObjectMapper mapper) {
     return mapper
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
         .disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
-        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+        .disable(SerializationFeature.WRITE_DATES_WITH_CONTEXT_TIME_ZONE)
+        .enable(SerializationFeature.WRITE_DATES_WITH_ZONE_ID)
         .disable(SerializationFeature.INDENT_OUTPUT)
         .registerModule(new Jackson3Trees())
         .registerModule(KotlinDefaults.module())
@@ -125,88 +114,39 @@ public final class Jackson2Mapping implements JsonMapping {
   @Override
   public <T> Reader<T> reader(Type type) {
     ObjectReader reader = mapper.readerFor(mapper.constructType(type));
-    var log = new RoundingLog(type);
+    boolean isText = !mapper.getFactory().canHandleBinaryNatively();
     return json -> {
+      if (isText) {
+        ExactScalars.requireUtf8(json);
+      }
       try (var parser =
-          new RoundingParser(reader.createParser(json.array(), json.offset(), json.size()), log)) {
+          checks.wrap(reader.createParser(json.array(), json.offset(), json.size()))) {
         return reader.readValue(parser);
       }
     };
   }
 
   @Override
-  public Set<String> propertyNames(Class<?> type) throws IOException {
-    Set<String> names = new TreeSet<>();
+  public Map<String, String> properties(Class<?> type) throws IOException {
+    Map<String, String> members = new TreeMap<>();
     SerializerProvider provider = mapper.getSerializerProviderInstance();
+    TypeSerializer types = provider.findTypeSerializer(mapper.constructType(type));
+    if (types != null) {
+      members.put(Objects.requireNonNullElse(types.getPropertyName(), ""), "");
+    }
     provider
         .findValueSerializer(type)
         .properties()
-        .forEachRemaining(property -> names.add(property.getName()));
-    TypeSerializer types = provider.findTypeSerializer(mapper.constructType(type));
-    if (types != null) {
-      names.add(Objects.requireNonNullElse(types.getPropertyName(), ""));
-    }
-    return names;
+        .forEachRemaining(
+            property ->
+                members.put(
+                    property.getName(),
+                    property.getMember() == null ? "" : property.getMember().getName()));
+    return members;
   }
 
-  /** Passes the numbers that may be rounded to a {@link RoundingLog}. */
-  private static final class RoundingParser extends JsonParserDelegate {
-    private final RoundingLog log;
-
-    RoundingParser(JsonParser parser, RoundingLog log) {
-      super(parser);
-      this.log = log;
-    }
-
-    @Override
-    public int getValueAsInt() throws IOException {
-      checkInteger();
-      return super.getValueAsInt();
-    }
-
-    @Override
-    public long getValueAsLong() throws IOException {
-      checkInteger();
-      return super.getValueAsLong();
-    }
-
-    @Override
-    public short getShortValue() throws IOException {
-      checkInteger();
-      return super.getShortValue();
-    }
-
-    @Override
-    public byte getByteValue() throws IOException {
-      checkInteger();
-      return super.getByteValue();
-    }
-
-    @Override
-    public double getDoubleValue() throws IOException {
-      checkDouble();
-      return super.getDoubleValue();
-    }
-
-    @Override
-    public Number getNumberValue() throws IOException {
-      Number value = super.getNumberValue();
-      if (value instanceof Double) {
-        checkDouble();
-      }
-      return value;
-    }
-
-    private void checkInteger() throws IOException {
-      if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
-        log.onInteger(getText(), currentName());
-      }
-    }
-
-    private void checkDouble() throws IOException {
-      if (getTextLength() > RoundingLog.DOUBLE_DIGITS) {
-        log.onDouble(getText(), currentName());
-      }
-    }
+  @Override
+  public @Nullable Class<?> mixInOf(Class<?> type) {
+    return mapper.findMixInClassFor(type);
   }
 }

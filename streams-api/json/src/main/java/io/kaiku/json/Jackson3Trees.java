@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.SerializationConfig;
 import com.fasterxml.jackson.databind.deser.Deserializers;
@@ -75,7 +76,17 @@ final class Jackson3Trees extends SimpleModule {
     @Override
     public Object deserialize(JsonParser parser, DeserializationContext context)
         throws IOException {
-      return parse(context.readTree(parser).toString(), context);
+      JsonNode tree = context.readTree(parser);
+      requireDoubles(tree);
+      return parse(tree.toString(), context);
+    }
+
+    /** The shared mapper of Jackson 3 reads each fraction as a double. */
+    private static void requireDoubles(JsonNode tree) {
+      if (tree.isBigDecimal()) {
+        ExactScalars.checkDouble(tree.asText(), tree.doubleValue());
+      }
+      tree.forEach(TreeDeserializer::requireDoubles);
     }
 
     @Override

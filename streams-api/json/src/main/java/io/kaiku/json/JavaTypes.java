@@ -2,6 +2,8 @@ package io.kaiku.json;
 
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.type.ResolvedRecursiveType;
+import com.fasterxml.jackson.databind.type.TypeFactory;
+import com.fasterxml.jackson.databind.util.ClassUtil;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
@@ -15,6 +17,7 @@ import java.lang.reflect.TypeVariable;
 import java.lang.reflect.WildcardType;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -95,6 +98,47 @@ public final class JavaTypes {
         .filter(field -> (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0)
         .filter(field -> !field.isSynthetic())
         .toList();
+  }
+
+  /** Makes a field accessible if its module is open to Kaiku or to Jackson. */
+  static boolean open(Field field) {
+    try {
+      if (!field.trySetAccessible()) {
+        ClassUtil.checkAndFixAccess(field, true);
+      }
+      return true;
+    } catch (IllegalArgumentException closed) {
+      return false;
+    }
+  }
+
+  /** Returns the value of a field that has been made accessible. */
+  static @Nullable Object read(Field field, Object owner) {
+    try {
+      return field.get(owner);
+    } catch (IllegalAccessException e) {
+      throw new IllegalStateException(field + " is not accessible", e);
+    }
+  }
+
+  /** Returns whether a name is that of a field or of one of its accessors, in any case. */
+  static boolean isMemberOf(String member, Field field) {
+    String name = Shape.withoutCase(member);
+    String own = Shape.withoutCase(field.getName());
+    // The accessors of a flag isActive are isActive, getActive and setActive.
+    String flag = own.startsWith("is") ? own.substring(2) : own;
+    return Stream.of("", "get", "is", "set", "with")
+        .anyMatch(prefix -> name.equals(prefix + own) || name.equals(prefix + flag));
+  }
+
+  /** Returns the class of a value, which for an enum constant with a body is the enum. */
+  static Class<?> classOf(Object value) {
+    return value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass();
+  }
+
+  /** Returns the type of a map from keys like this one to strings. */
+  static Type mapWithKeys(Object key) {
+    return TypeFactory.defaultInstance().constructMapType(Map.class, classOf(key), String.class);
   }
 
   /** Returns whether a class, its fields or its methods have an annotation that matches. */

@@ -3,7 +3,7 @@ package io.kaiku.json;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.lang.reflect.Type;
-import java.util.Set;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** A configured mapper of either Jackson version. Thread-safe, as are its readers and writers. */
@@ -23,8 +23,11 @@ public interface JsonMapping {
   <T> Reader<T> reader(Type type);
 
   /**
-   * Returns the properties that are written for a class, including the one that names its type. A
-   * custom serialiser reports none.
+   * Returns the properties that are written for a class, each with the name of its field or getter.
+   * That is empty for the property that names the type. A custom serialiser reports none.
    */
-  Set<String> propertyNames(Class<?> type) throws IOException;
+  Map<String, String> properties(Class<?> type) throws IOException;
+
+  /** Returns the class whose annotations the mapper applies to another one, or null. */
+  @Nullable Class<?> mixInOf(Class<?> type);
 }

@@ -17,9 +17,12 @@ import com.fasterxml.jackson.databind.introspect.NopAnnotationIntrospector;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
+import java.lang.reflect.Field;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +69,11 @@ final class KotlinDefaults extends BeanDeserializerModifier {
     return builder;
   }
 
+  static boolean isKotlin(Class<?> type) {
+    return Arrays.stream(type.getAnnotations())
+        .anyMatch(each -> each.annotationType().getName().equals("kotlin.Metadata"));
+  }
+
   private static boolean suppliesDefaults(Constructor<?> candidate, Constructor<?> declared) {
     Class<?>[] types = candidate.getParameterTypes();
     int count = declared.getParameterCount();
@@ -85,8 +93,7 @@ final class KotlinDefaults extends BeanDeserializerModifier {
     public @Nullable List<PropertyName> findPropertyAliases(Annotated member) {
       if (member instanceof AnnotatedParameter parameter
           && parameter.getMember() instanceof Constructor<?> constructor
-          && Arrays.stream(parameter.getDeclaringClass().getAnnotations())
-              .anyMatch(each -> each.annotationType().getName().equals("kotlin.Metadata"))) {
+          && isKotlin(parameter.getDeclaringClass())) {
         Matcher name = FLAG.matcher(constructor.getParameters()[parameter.getIndex()].getName());
         if (name.matches()) {
           return List.of(new PropertyName(name.group(1).toLowerCase(Locale.ROOT) + name.group(2)));
@@ -100,6 +107,9 @@ final class KotlinDefaults extends BeanDeserializerModifier {
     private static final long serialVersionUID = 1;
 
     private final transient Constructor<?> withDefaults;
+
+    /** The indexes of the primitive parameters that are known to have a default. */
+    private final transient Set<Integer> defaulted = ConcurrentHashMap.newKeySet();
 
     Instantiator(StdValueInstantiator standard, Constructor<?> withDefaults) {
       super(standard);
@@ -123,11 +133,49 @@ final class KotlinDefaults extends BeanDeserializerModifier {
       for (int i = 0; i < masks.length; i++) {
         arguments[properties.length + i] = masks[i];
       }
+      Object value;
       try {
-        return withDefaults.newInstance(arguments);
+        value = withDefaults.newInstance(arguments);
       } catch (ReflectiveOperationException e) {
         throw rewrapCtorProblem(context, e);
       }
+      for (int i = 0; i < properties.length; i++) {
+        if ((masks[i / Integer.SIZE] & (1 << (i % Integer.SIZE))) != 0
+            && properties[i].getType().isPrimitive()
+            && !properties[i].isIgnorable()
+            && !defaulted.contains(i)) {
+          requireDefault(properties[i].getName(), i, arguments, value);
+        }
+      }
+      return value;
+    }
+
+    /**
+     * Fails unless an omitted primitive has a default. Only the code of the constructor shows that:
+     * with a default, it ignores the argument.
+     */
+    private void requireDefault(String name, int index, Object[] arguments, Object value) {
+      Object[] others = arguments.clone();
+      others[index] =
+          arguments[index] instanceof Boolean
+              ? Boolean.TRUE
+              : arguments[index] instanceof Character ? (Object) 'a' : (Object) (byte) 1;
+      String problem =
+          "the property " + name + " is missing; give it a default value, or make it nullable";
+      try {
+        Object other = withDefaults.newInstance(others);
+        for (Field field : JavaTypes.fieldsOf(value.getClass())) {
+          if (field.getType() == withDefaults.getParameterTypes()[index]
+              && JavaTypes.open(field)
+              && field.get(value).equals(arguments[index])
+              && !field.get(other).equals(arguments[index])) {
+            throw new ChangedValueException(problem);
+          }
+        }
+      } catch (ReflectiveOperationException e) {
+        throw new ChangedValueException(problem, e);
+      }
+      defaulted.add(index);
     }
   }
 }

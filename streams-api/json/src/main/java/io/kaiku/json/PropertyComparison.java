@@ -9,16 +9,15 @@ import java.lang.reflect.Type;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /** Compares the properties that two mappers give to a type and to the classes of its fields. */
-public final class PropertyComparison {
+final class PropertyComparison {
   private final JsonMapping first;
   private final JsonMapping second;
   private final Set<Class<?>> visited = new HashSet<>();
   private final Set<String> firstNames = new HashSet<>();
   private final Set<String> secondNames = new HashSet<>();
-  private @Nullable Class<?> different;
+  private boolean different;
   private boolean uncertain;
 
   private PropertyComparison(JsonMapping first, JsonMapping second) {
@@ -26,20 +25,15 @@ public final class PropertyComparison {
     this.second = second;
   }
 
-  public static PropertyComparison of(Type type, JsonMapping first, JsonMapping second) {
+  static PropertyComparison of(Type type, JsonMapping first, JsonMapping second) {
     var comparison = new PropertyComparison(first, second);
     comparison.visit(type);
     return comparison;
   }
 
-  /** Returns a class whose properties are known to differ. */
-  public Optional<Class<?>> differentClass() {
-    return Optional.ofNullable(different);
-  }
-
   /** Returns whether all properties are known to be the same. */
   boolean isSame() {
-    return different == null && !uncertain;
+    return !different && !uncertain;
   }
 
   /** Returns 1 if only the first mapper uses a name, -1 if only the second does, and else 0. */
@@ -76,13 +70,11 @@ public final class PropertyComparison {
             || JavaTypes.hasAnnotation(type, JavaTypes::isVersionSpecific);
     try {
       if (!isAbstract) {
-        Set<String> names = first.propertyNames(type);
-        Set<String> otherNames = second.propertyNames(type);
+        Set<String> names = first.properties(type).keySet();
+        Set<String> otherNames = second.properties(type).keySet();
         firstNames.addAll(names);
         secondNames.addAll(otherNames);
-        if (different == null && !names.equals(otherNames)) {
-          different = type;
-        }
+        different |= !names.equals(otherNames);
       }
     } catch (IOException | RuntimeException e) {
       uncertain = true;

@@ -79,24 +79,6 @@ public record Shape(JsonNode json) {
     return new Shape(node);
   }
 
-  /** Returns the shape of the objects in a value. An array is represented by its first item. */
-  static Shape ofValue(JsonNode value, int depth) {
-    if (depth == 0 || !value.isContainerNode()) {
-      return ANY;
-    }
-    if (value.isArray()) {
-      return array(ofValue(value.path(0), depth - 1));
-    }
-    Map<String, Shape> properties = new TreeMap<>();
-    for (var property : value.properties()) {
-      // Such names identify types and objects, and are no properties of a class.
-      if (!property.getKey().startsWith("@")) {
-        properties.put(property.getKey(), ofValue(property.getValue(), depth - 1));
-      }
-    }
-    return object(null, properties, Set.of(), false);
-  }
-
   /** Returns a copy with at most this many levels. */
   public Shape limit(int depth) {
     if (!json.isObject()) {

@@ -164,8 +164,8 @@ public final class ShapeIntrospector {
         return Shape.ANY;
       }
       if (application != null) {
-        Set<String> own = Jackson2Mapping.UNCHECKED.propertyNames(raw);
-        Set<String> other = application.propertyNames(raw);
+        Set<String> own = Jackson2Mapping.DEFAULT.properties(raw).keySet();
+        Set<String> other = application.properties(raw).keySet();
         if (!withoutCase(own).equals(withoutCase(other))) {
           return Shape.ANY;
         }
@@ -230,7 +230,8 @@ public final class ShapeIntrospector {
     var context =
         ((DefaultDeserializationContext) mapper.getDeserializationContext())
             .createDummyInstance(mapper.getDeserializationConfig());
-    if (!(context.findContextualValueDeserializer(type, null) instanceof BeanDeserializerBase bean)
+    if (!(Jackson2Checks.unwrap(context.findContextualValueDeserializer(type, null))
+            instanceof BeanDeserializerBase bean)
         || !(bean instanceof BeanDeserializer || bean instanceof BuilderBasedDeserializer)) {
       return null;
     }

@@ -1,23 +1,22 @@
 package io.kaiku.json;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A class whose name has to be written where its declared type is erased. Thread-safe. */
 public final class Subtype {
-  private static final Logger LOG = LoggerFactory.getLogger(Subtype.class);
-
   private final Class<?> type;
   private final Class<?> base;
   private final boolean annotated;
-  private final AtomicBoolean examined = new AtomicBoolean();
+  private final boolean hasUniqueConstants;
 
   private Subtype(Class<?> type, Class<?> base, boolean annotated) {
     this.annotated = annotated;
     this.type = type;
     this.base = base;
+    this.hasUniqueConstants =
+        type.isEnum()
+            && SealedTypes.constantsOf(type)
+                .allMatch(name -> SealedTypes.enumWith(base, name) != null);
   }
 
   /**
@@ -39,8 +38,8 @@ public final class Subtype {
 
   /**
    * Returns whether the type name can be added to a value without breaking the subscribers that
-   * declare the subtype itself. If not, it warns once, unless the subtype is an enum whose
-   * constants are unique in the sealed hierarchy.
+   * declare the subtype itself. If not, it fails, unless the subtype is an enum whose constants are
+   * unique in the sealed hierarchy.
    *
    * @param isObject whether the value is a JSON object, in which the name is one more property
    */
@@ -48,19 +47,13 @@ public final class Subtype {
     if (isObject || annotated) {
       return true;
     }
-    if (!examined.getAndSet(true) && !hasUniqueConstants()) {
-      LOG.warn(
-          "{} is not written as a JSON object, so it loses its type in an event whose type"
-              + " arguments are unknown, and cannot be read as {}; publish a record that declares"
-              + " the element type",
-          type.getName(),
-          base.getName());
+    if (!hasUniqueConstants) {
+      throw new ChangedValueException(
+          type.getName()
+              + " is not written as a JSON object, so it would lose its type in an event whose type"
+              + " arguments are unknown; publish a record that declares the element type as "
+              + base.getName());
     }
     return false;
-  }
-
-  private boolean hasUniqueConstants() {
-    return type.isEnum()
-        && SealedTypes.constantsOf(type).allMatch(name -> SealedTypes.enumWith(base, name) != null);
   }
 }

@@ -11,6 +11,7 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.Printable;
+import io.kaiku.kernel.text.Surrogates;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.leaf.core.OutboxStore;
 import io.kaiku.leaf.core.SecureLayer;
@@ -168,13 +169,20 @@ public final class Leaf implements AutoCloseable {
    */
   public void publish(String topic, String key, byte[] payload) throws IOException {
     requireOpen();
-    outbox.add(topic, key, Bytes.wrap(payload));
+    outbox.add(topic, requireWholeCharacters(key), Bytes.wrap(payload));
   }
 
   /** Stores a text in UTF-8, like {@link #publish(String, String, byte[])}. */
   public void publish(String topic, String key, String text) throws IOException {
-    requireOpen();
-    outbox.add(topic, key, Bytes.utf8(text));
+    publish(topic, key, Bytes.utf8(requireWholeCharacters(text)).toArray());
+  }
+
+  private static String requireWholeCharacters(String text) {
+    if (!Surrogates.arePaired(text)) {
+      throw new IllegalArgumentException(
+          "a text has half of a surrogate pair; " + Surrogates.REMEDY);
+    }
+    return text;
   }
 
   /** Returns the number of events in the outbox. */

@@ -6,6 +6,7 @@ import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.time.Instant;
 import java.util.Map;
@@ -43,9 +44,17 @@ public final class LeafEvent {
     return payload.toArray();
   }
 
-  /** Returns the payload as UTF-8, in which invalid sequences are replaced. */
+  /**
+   * Returns the payload as text.
+   *
+   * @throws IllegalStateException if it is not UTF-8
+   */
   public String text() {
-    return payload.utf8();
+    try {
+      return payload.strictUtf8();
+    } catch (MalformedException e) {
+      throw new IllegalStateException("the event is not UTF-8; use payload() for binary events", e);
+    }
   }
 
   /** Returns the key, or an empty string. */

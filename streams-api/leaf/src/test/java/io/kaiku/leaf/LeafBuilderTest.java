@@ -82,6 +82,15 @@ class LeafBuilderTest {
   }
 
   @Test
+  void aTextThatWouldChangeIsNotStored() throws IOException {
+    try (Leaf leaf = builder().open()) {
+      assertThatIllegalArgumentException().isThrownBy(() -> leaf.publish("a", "", "\uD83D"));
+      assertThatIllegalArgumentException().isThrownBy(() -> leaf.publish("a", "\uD83D", "b"));
+      assertThat(leaf.pending()).isZero();
+    }
+  }
+
+  @Test
   void aDamagedEventIsReportedOnce() throws IOException {
     try (Leaf leaf = builder().open()) {
       leaf.publish("readings", "21.5");

@@ -3,148 +3,121 @@ package io.kaiku.spring;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kaiku.json.BestFitReader;
+import io.kaiku.json.CheckedJson;
 import io.kaiku.json.Jackson2Mapping;
+import io.kaiku.json.JsonErrors;
 import io.kaiku.json.JsonMapping;
-import io.kaiku.json.PropertyComparison;
 import io.kaiku.json.SealedTypes;
 import io.kaiku.json.Shape;
 import io.kaiku.json.ShapeIntrospector;
 import io.kaiku.json.Shaped;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.codec.CodecException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.reflect.Type;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 
 /**
- * Creates the JSON codecs of an application. A property selects whether the application's mapper or
- * Kaiku's writes the JSON. Both mappers are used for reading, so stored events stay readable, and
- * services can switch one at a time. Thread-safe.
+ * Creates the JSON codecs of an application. Its own mapper writes the JSON if it has one, and
+ * otherwise Kaiku's does. Both mappers are used for reading, because Kaiku's has written the events
+ * of programs without the starter, and many that are stored. Thread-safe.
  */
 final class ApplicationJson {
-  private static final String PROPERTY = "kaiku.bus.codecs.application-mapper";
-  private static final Logger LOG = LoggerFactory.getLogger(ApplicationJson.class);
-
-  private final boolean applicationWrites;
   private final @Nullable JsonMapping application;
-  private final JsonMapping writing;
-  private final AtomicBoolean warned = new AtomicBoolean();
+  private final CheckedJson json;
 
-  ApplicationJson(ListableBeanFactory beans, boolean applicationWrites) {
-    this.applicationWrites = applicationWrites;
-    this.application = find(beans, applicationWrites);
-    if (application != null) {
-      this.writing = applicationWrites ? application : Jackson2Mapping.checked(application);
-    } else if (applicationWrites) {
-      throw new KaikuException.Misconfigured(
-          PROPERTY,
-          "the application has no single or primary Jackson mapper for JSON that can be copied",
-          "add spring-boot-starter-json, or declare one JsonMapper bean as @Primary");
-    } else {
-      this.writing = Jackson2Mapping.DEFAULT;
-    }
+  ApplicationJson(ListableBeanFactory beans) {
+    JsonMapping found = find(beans);
+    this.application = found;
+    this.json =
+        found == null
+            ? CheckedJson.DEFAULT
+            : new CheckedJson(
+                found,
+                type ->
+                    SealedTypes.rejectingSiblings(
+                        type, new BestFitReader(type, found, Jackson2Mapping.DEFAULT)));
   }
 
-  @SuppressWarnings("unchecked") // The class only names the type in error messages.
   Codec<Object> codecOf(Type type) {
-    JsonMapping.Writer<Object> writer = writing.writer(type);
-    JsonMapping.Reader<Object> reader = SealedTypes.rejectingSiblings(type, readerOf(type));
-    Codec<Object> codec =
-        Codec.json(
-            (Class<Object>) ResolvableType.forType(type).toClass(),
-            value -> {
-              try {
-                return writer.write(value);
-              } catch (IOException e) {
-                throw new UncheckedIOException(e);
-              }
-            },
-            (json, raw) -> {
-              try {
-                return reader.read(Bytes.wrap(json));
-              } catch (IOException e) {
-                throw new UncheckedIOException(e);
-              }
-            });
-    return new ShapedCodec(
-        codec,
-        use ->
-            ShapeIntrospector.of(
-                type, use, use == Shape.Use.READ || applicationWrites ? application : null));
+    return new MapperCodec(type, json.writer(type), json.reader(type), application);
   }
 
-  private record ShapedCodec(Codec<Object> delegate, Shaped shapes)
+  private record MapperCodec(
+      Type type,
+      JsonMapping.Writer<Object> writer,
+      JsonMapping.Reader<Object> reader,
+      @Nullable JsonMapping application)
       implements Codec<Object>, Shaped {
     @Override
     public Shape shape(Shape.Use use) {
-      return shapes.shape(use);
+      return ShapeIntrospector.of(type, use, application);
     }
 
     @Override
     public String contentType() {
-      return delegate.contentType();
+      return ContentTypes.JSON;
     }
 
     @Override
     public Bytes encode(Object event) {
-      return delegate.encode(event);
+      try {
+        return Bytes.wrap(writer.write(event));
+      } catch (IOException | RuntimeException e) {
+        throw new CodecException(JsonErrors.ofWriting(type.getTypeName(), e), e);
+      }
     }
 
     @Override
     public Object decode(Bytes bytes) {
-      return delegate.decode(bytes);
-    }
-  }
-
-  private JsonMapping.Reader<Object> readerOf(Type type) {
-    JsonMapping own = Jackson2Mapping.UNCHECKED;
-    if (application == null) {
-      return own.reader(type);
-    }
-    if (applicationWrites) {
-      return new BestFitReader(type, application, own);
-    }
-    PropertyComparison.of(type, own, application).differentClass().ifPresent(this::warn);
-    return new BestFitReader(type, own, application);
-  }
-
-  private void warn(Class<?> type) {
-    if (!warned.getAndSet(true)) {
-      LOG.warn(
-          "the application's mapper gives {} other JSON properties than Kaiku's mapper, which"
-              + " writes the events and calls; set {}=true once all their receivers can read the"
-              + " application's JSON",
-          type.getName(),
-          PROPERTY);
-    }
-  }
-
-  private static @Nullable JsonMapping find(ListableBeanFactory beans, boolean loadsClasses) {
-    try {
-      if (ClassUtils.isPresent(
-          "tools.jackson.databind.json.JsonMapper", ApplicationJson.class.getClassLoader())) {
-        JsonMapping jackson3 = Jackson3Mapping.find(beans, loadsClasses);
-        if (jackson3 != null) {
-          return jackson3;
-        }
+      try {
+        return Objects.requireNonNull(reader.read(bytes), "it is JSON null");
+      } catch (IOException | RuntimeException e) {
+        throw new CodecException(JsonErrors.ofReading(type.getTypeName(), e), e);
       }
-      ObjectMapper bean = beans.getBeanProvider(ObjectMapper.class).getIfUnique();
-      return bean != null && JsonFactory.FORMAT_NAME_JSON.equals(bean.getFactory().getFormatName())
-          ? Jackson2Mapping.of(bean, loadsClasses)
-          : null;
-    } catch (IllegalStateException e) {
-      LOG.warn(
-          "the application's mapper cannot be copied, so Kaiku does not use it: {}",
-          e.getMessage());
-      return null;
     }
+  }
+
+  /**
+   * Returns the only or primary mapper bean that writes JSON, or null if there is none. It fails if
+   * there are several, because another mapper could publish what the right one hides.
+   */
+  static <M> @Nullable M mapperOf(ListableBeanFactory beans, Class<M> type, Predicate<M> isJson) {
+    M primary = beans.getBeanProvider(type).getIfUnique();
+    if (primary != null && isJson.test(primary)) {
+      return primary;
+    }
+    List<M> all = beans.getBeanProvider(type).stream().filter(isJson).toList();
+    if (all.size() > 1) {
+      throw new KaikuException.Misconfigured(
+          type.getSimpleName(),
+          "the application has " + all.size() + " Jackson mappers for JSON, and none is primary",
+          "declare the one that should write events and calls as @Primary");
+    }
+    return all.isEmpty() ? null : all.getFirst();
+  }
+
+  private static @Nullable JsonMapping find(ListableBeanFactory beans) {
+    if (ClassUtils.isPresent(
+        "tools.jackson.databind.json.JsonMapper", ApplicationJson.class.getClassLoader())) {
+      JsonMapping jackson3 = Jackson3Mapping.find(beans);
+      if (jackson3 != null) {
+        return jackson3;
+      }
+    }
+    ObjectMapper bean =
+        mapperOf(
+            beans,
+            ObjectMapper.class,
+            mapper -> JsonFactory.FORMAT_NAME_JSON.equals(mapper.getFactory().getFormatName()));
+    return bean == null ? null : Jackson2Mapping.of(bean);
   }
 }

@@ -5,28 +5,20 @@ import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.spi.ContentTypeDecoder;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/** Writes a byte array either unchanged or as a JSON string in Base64, and reads both forms. */
+/**
+ * Writes a byte array unchanged. It also reads a JSON string in Base64, which is how the starter
+ * stored byte arrays before release 2.0, and how {@code Codec.json} writes them.
+ */
 final class ByteArrayCodec implements Codec<byte[]>, ContentTypeDecoder<byte[]> {
-  private static final Logger LOG = LoggerFactory.getLogger(ByteArrayCodec.class);
+  static final ByteArrayCodec INSTANCE = new ByteArrayCodec(false);
 
   private final Codec<byte[]> json = Codec.json(byte[].class);
-  private final boolean raw;
   private final boolean escapes;
-  private final AtomicBoolean warned;
 
-  ByteArrayCodec(boolean raw) {
-    this(raw, false, new AtomicBoolean());
-  }
-
-  private ByteArrayCodec(boolean raw, boolean escapes, AtomicBoolean warned) {
-    this.raw = raw;
+  private ByteArrayCodec(boolean escapes) {
     this.escapes = escapes;
-    this.warned = warned;
   }
 
   /**
@@ -35,28 +27,18 @@ final class ByteArrayCodec implements Codec<byte[]>, ContentTypeDecoder<byte[]> 
    */
   @SuppressWarnings("unchecked") // The variant has the same type.
   static <T> Codec<T> selfDescribing(Codec<T> codec) {
-    return codec instanceof ByteArrayCodec bytes
-        ? (Codec<T>) new ByteArrayCodec(bytes.raw, true, bytes.warned)
-        : codec;
+    return codec instanceof ByteArrayCodec ? (Codec<T>) new ByteArrayCodec(true) : codec;
   }
 
   @Override
   public String contentType() {
-    return raw ? ContentTypes.BYTES : json.contentType();
+    return ContentTypes.BYTES;
   }
 
   @Override
   public Bytes encode(byte[] event) {
-    if (raw) {
-      Bytes bytes = Bytes.copyOf(event);
-      return escapes && fromJson(bytes) != null ? json.encode(event) : bytes;
-    }
-    if (!warned.getAndSet(true)) {
-      LOG.warn(
-          "a byte[] is sent as a JSON string in Base64; set kaiku.bus.codecs.raw-bytes=true to send"
-              + " it unchanged, once no receiver expects Base64");
-    }
-    return json.encode(event);
+    Bytes bytes = Bytes.copyOf(event);
+    return escapes && fromJson(bytes) != null ? json.encode(event) : bytes;
   }
 
   @Override
@@ -68,7 +50,7 @@ final class ByteArrayCodec implements Codec<byte[]>, ContentTypeDecoder<byte[]> 
   @Override
   public byte[] decode(Bytes bytes, @Nullable String contentType) {
     boolean mayBeBase64 = json.contentType().equals(contentType) && startsWith(bytes, '"');
-    return !raw || mayBeBase64 ? decode(bytes) : bytes.toArray();
+    return mayBeBase64 ? decode(bytes) : bytes.toArray();
   }
 
   /** Returns the bytes that a string in Base64 or an array of numbers stands for, or else null. */

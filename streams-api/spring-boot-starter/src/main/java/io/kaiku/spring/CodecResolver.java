@@ -16,9 +16,9 @@ public interface CodecResolver {
   Codec<?> codecOf(Type type);
 
   /**
-   * Returns the default: {@code Bytes} as they are, strings as UTF-8, protobuf messages as
-   * protobuf, and all else as JSON. If a resolver bean returns one of these codecs, the properties
-   * below {@code kaiku.bus.codecs} apply to it.
+   * Returns the default: {@code Bytes} and {@code byte[]} as they are, strings as UTF-8, protobuf
+   * messages as protobuf, and all else as JSON. If a resolver bean returns one of these codecs, the
+   * starter gives it the application's JSON mapper.
    */
   static CodecResolver defaults() {
     return type -> {

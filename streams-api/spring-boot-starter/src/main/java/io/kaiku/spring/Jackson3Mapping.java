@@ -1,21 +1,19 @@
 package io.kaiku.spring;
 
+import io.kaiku.json.ExactScalars;
 import io.kaiku.json.Jackson2Mapping;
 import io.kaiku.json.JavaTypes;
 import io.kaiku.json.JsonMapping;
-import io.kaiku.json.RoundingLog;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Type;
+import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
 import tools.jackson.core.JsonParser;
-import tools.jackson.core.JsonToken;
-import tools.jackson.core.util.JsonParserDelegate;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.DeserializationConfig;
 import tools.jackson.databind.DeserializationContext;
@@ -28,7 +26,6 @@ import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.jsonFormatVisitors.JsonFormatVisitorWrapper;
 import tools.jackson.databind.jsonFormatVisitors.JsonObjectFormatVisitor;
-import tools.jackson.databind.jsontype.BasicPolymorphicTypeValidator;
 import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.module.SimpleDeserializers;
 import tools.jackson.databind.module.SimpleModule;
@@ -41,32 +38,28 @@ import tools.jackson.databind.ser.jackson.RawSerializer;
 final class Jackson3Mapping implements JsonMapping {
   private final JsonMapper mapper;
   private final JsonMapper erasedMapper;
+  private final Jackson3Checks checks = new Jackson3Checks();
 
-  private Jackson3Mapping(JsonMapper application, boolean loadsClasses) {
-    JsonMapper.Builder builder =
-        application
-            .rebuild()
+  private Jackson3Mapping(JsonMapper application) {
+    this.mapper =
+        checks
+            .addTo(application.rebuild())
             // Publishers and subscribers add properties at different times.
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-            .disable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
             .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
-            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            .disable(DateTimeFeature.WRITE_DATES_WITH_CONTEXT_TIME_ZONE)
+            .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
             .disable(SerializationFeature.INDENT_OUTPUT)
             .addModule(new Jackson3SealedTypes(application))
-            .addModule(jackson2Trees());
-    if (!loadsClasses) {
-      builder
-          .deactivateDefaultTyping()
-          .polymorphicTypeValidator(BasicPolymorphicTypeValidator.builder().build());
-    }
-    this.mapper = builder.build();
+            .addModule(jackson2Trees())
+            .build();
     this.erasedMapper = mapper.rebuild().addModule(Jackson3ErasedSubtypes.module()).build();
   }
 
-  /** Returns the mapping of the only or primary mapper bean, or null if there is none. */
-  static @Nullable JsonMapping find(ListableBeanFactory beans, boolean loadsClasses) {
-    JsonMapper bean = beans.getBeanProvider(JsonMapper.class).getIfUnique();
-    return bean == null ? null : new Jackson3Mapping(bean, loadsClasses);
+  /** Returns the mapping of the only or primary mapper bean, or null if there is no such bean. */
+  static @Nullable JsonMapping find(ListableBeanFactory beans) {
+    JsonMapper bean = ApplicationJson.mapperOf(beans, JsonMapper.class, mapper -> true);
+    return bean == null ? null : new Jackson3Mapping(bean);
   }
 
   @Override
@@ -78,35 +71,44 @@ final class Jackson3Mapping implements JsonMapping {
   @Override
   public <T> Reader<T> reader(Type type) {
     ObjectReader reader = mapper.readerFor(mapper.constructType(type));
-    var log = new RoundingLog(type);
     return json -> {
+      ExactScalars.requireUtf8(json);
       try (var parser =
-          new RoundingParser(reader.createParser(json.array(), json.offset(), json.size()), log)) {
+          checks.wrap(reader.createParser(json.array(), json.offset(), json.size()))) {
         return reader.readValue(parser);
       }
     };
   }
 
   @Override
-  public Set<String> propertyNames(Class<?> type) {
-    Set<String> names = new TreeSet<>();
+  public Map<String, String> properties(Class<?> type) {
+    Map<String, String> members = new TreeMap<>();
     mapper.acceptJsonFormatVisitor(
         type,
         new JsonFormatVisitorWrapper.Base() {
           @Override
           public @Nullable JsonObjectFormatVisitor expectObjectFormat(JavaType visited) {
+            TypeSerializer types = getContext().findTypeSerializer(visited);
+            if (types != null) {
+              members.put(Objects.requireNonNullElse(types.getPropertyName(), ""), "");
+            }
             getContext()
                 .findValueSerializer(type)
                 .properties()
-                .forEachRemaining(property -> names.add(property.getName()));
-            TypeSerializer types = getContext().findTypeSerializer(visited);
-            if (types != null) {
-              names.add(Objects.requireNonNullElse(types.getPropertyName(), ""));
-            }
+                .forEachRemaining(
+                    property ->
+                        members.put(
+                            property.getName(),
+                            property.getMember() == null ? "" : property.getMember().getName()));
             return null;
           }
         });
-    return names;
+    return members;
+  }
+
+  @Override
+  public @Nullable Class<?> mixInOf(Class<?> type) {
+    return mapper.serializationConfig().findMixInClassFor(type);
   }
 
   /** Supports the tree of Jackson 2, which Jackson 3 would treat as a bean without content. */
@@ -130,7 +132,7 @@ final class Jackson3Mapping implements JsonMapping {
     private final JsonMapping.Reader<Object> reader;
 
     Jackson2TreeReader(Class<?> type) {
-      this.reader = Jackson2Mapping.UNCHECKED.reader(type);
+      this.reader = Jackson2Mapping.DEFAULT.reader(type);
     }
 
     @Override
@@ -153,67 +155,6 @@ final class Jackson3Mapping implements JsonMapping {
         return reader.read(Bytes.utf8(json));
       } catch (IOException e) {
         throw new UncheckedIOException(e);
-      }
-    }
-  }
-
-  /** Passes the numbers that may be rounded to a {@link RoundingLog}. */
-  private static final class RoundingParser extends JsonParserDelegate {
-    private final RoundingLog log;
-
-    RoundingParser(JsonParser parser, RoundingLog log) {
-      super(parser);
-      this.log = log;
-    }
-
-    @Override
-    public int getValueAsInt() {
-      checkInteger();
-      return super.getValueAsInt();
-    }
-
-    @Override
-    public long getValueAsLong() {
-      checkInteger();
-      return super.getValueAsLong();
-    }
-
-    @Override
-    public short getShortValue() {
-      checkInteger();
-      return super.getShortValue();
-    }
-
-    @Override
-    public byte getByteValue() {
-      checkInteger();
-      return super.getByteValue();
-    }
-
-    @Override
-    public double getDoubleValue() {
-      checkDouble();
-      return super.getDoubleValue();
-    }
-
-    @Override
-    public Number getNumberValue() {
-      Number value = super.getNumberValue();
-      if (value instanceof Double) {
-        checkDouble();
-      }
-      return value;
-    }
-
-    private void checkInteger() {
-      if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
-        log.onInteger(getString(), currentName());
-      }
-    }
-
-    private void checkDouble() {
-      if (getStringLength() > RoundingLog.DOUBLE_DIGITS) {
-        log.onDouble(getString(), currentName());
       }
     }
   }

@@ -41,9 +41,8 @@ public class KaikuAutoConfiguration {
   }
 
   @Bean
-  PayloadCodecs kaikuPayloadCodecs(
-      ConfigurableApplicationContext context, KaikuProperties properties) {
-    return new PayloadCodecs(context, properties.getCodecs());
+  PayloadCodecs kaikuPayloadCodecs(ConfigurableApplicationContext context) {
+    return new PayloadCodecs(context);
   }
 
   @Bean

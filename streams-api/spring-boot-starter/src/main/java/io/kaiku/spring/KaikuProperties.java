@@ -59,8 +59,6 @@ public class KaikuProperties {
 
   private final Durable durable = new Durable();
 
-  private final Codecs codecs = new Codecs();
-
   public List<String> getSeeds() {
     return seeds;
   }
@@ -149,10 +147,6 @@ public class KaikuProperties {
     this.settings = settings;
   }
 
-  public Codecs getCodecs() {
-    return codecs;
-  }
-
   public Durable getDurable() {
     return durable;
   }
@@ -177,31 +171,6 @@ public class KaikuProperties {
 
   private static Optional<String> given(@Nullable String value) {
     return Optional.ofNullable(value).filter(text -> !text.isBlank());
-  }
-
-  /** The properties under {@code kaiku.bus.codecs}. */
-  public static class Codecs {
-    /** Whether JSON is written with the application's Jackson mapper instead of Kaiku's own. */
-    private boolean applicationMapper;
-
-    /** Whether a byte array is sent unchanged instead of as a JSON string in Base64. */
-    private boolean rawBytes;
-
-    public boolean isApplicationMapper() {
-      return applicationMapper;
-    }
-
-    public void setApplicationMapper(boolean applicationMapper) {
-      this.applicationMapper = applicationMapper;
-    }
-
-    public boolean isRawBytes() {
-      return rawBytes;
-    }
-
-    public void setRawBytes(boolean rawBytes) {
-      this.rawBytes = rawBytes;
-    }
   }
 
   /** The properties under {@code kaiku.bus.durable}. */

@@ -19,16 +19,13 @@ final class PayloadCodecs implements SmartInitializingSingleton {
   // These beans are looked up late, because they may depend on the template.
   private final SingletonSupplier<CodecResolver> resolver;
   private final SingletonSupplier<ApplicationJson> json;
-  private final ByteArrayCodec byteArrays;
 
-  PayloadCodecs(ListableBeanFactory beans, KaikuProperties.Codecs properties) {
+  PayloadCodecs(ListableBeanFactory beans) {
     this.resolver =
         SingletonSupplier.of(
             () ->
                 beans.getBeanProvider(CodecResolver.class).getIfAvailable(CodecResolver::defaults));
-    this.json =
-        SingletonSupplier.of(() -> new ApplicationJson(beans, properties.isApplicationMapper()));
-    this.byteArrays = new ByteArrayCodec(properties.isRawBytes());
+    this.json = SingletonSupplier.of(() -> new ApplicationJson(beans));
   }
 
   @Override
@@ -37,7 +34,7 @@ final class PayloadCodecs implements SmartInitializingSingleton {
     json.obtain();
   }
 
-  /** Returns the default resolver with the application's mapper and properties. */
+  /** Returns the default resolver with the application's mapper. */
   CodecResolver defaults() {
     return type -> configure(CodecResolver.defaults().codecOf(type));
   }
@@ -78,15 +75,15 @@ final class PayloadCodecs implements SmartInitializingSingleton {
   private Codec<?> configure(Codec<?> codec) {
     if (codec instanceof DefaultJson unconfigured) {
       return unconfigured.type == byte[].class
-          ? byteArrays
+          ? ByteArrayCodec.INSTANCE
           : json.obtain().codecOf(unconfigured.type);
     }
     return codec;
   }
 
   /**
-   * The JSON codec of {@link CodecResolver#defaults}. It keeps its type, so that the properties
-   * also apply if an application's resolver returns it.
+   * The JSON codec of {@link CodecResolver#defaults}. It keeps its type, so that the application's
+   * mapper is also used if an application's resolver returns it.
    */
   record DefaultJson(Type type, Codec<Object> delegate) implements Codec<Object> {
     @Override

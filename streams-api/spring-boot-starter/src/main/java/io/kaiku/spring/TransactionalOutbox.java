@@ -116,7 +116,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     boolean late = checkTransaction(opened.database, topic);
     Codec<Object> codec = codecs.get(event.getClass());
     Bytes payload = codec.encode(event);
-    Meta typed = meta.headers().containsKey(ContentTypes.HEADER) ? meta : withTypeOf(codec, meta);
+    Meta typed = withTypeOf(codec, meta);
     ConnectionCallback<String> add =
         connection -> {
           if (late && connection.getAutoCommit()) {
@@ -132,11 +132,14 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
   }
 
   private static Meta withTypeOf(Codec<?> codec, Meta meta) {
-    Meta typed = meta.header(ContentTypes.HEADER, codec.contentType());
-    String fields = KryoLayout.of(codec).fields();
-    return fields == null || typed.headers().size() == Meta.MAX_HEADERS
-        ? typed
-        : typed.header(KryoLayout.HEADER, fields);
+    Meta typed =
+        meta.headers().containsKey(ContentTypes.HEADER)
+            ? meta
+            : meta.header(ContentTypes.HEADER, codec.contentType());
+    for (var header : KryoLayout.of(codec).headers().entrySet()) {
+      typed = typed.header(header.getKey(), header.getValue());
+    }
+    return typed;
   }
 
   /**

@@ -3,15 +3,10 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kaiku.json.Difference;
-import io.kaiku.json.Jackson2Mapping;
-import io.kaiku.json.JsonMapping;
-import io.kaiku.json.PayloadSampler;
-import io.kaiku.json.PropertyComparison;
 import io.kaiku.json.Shape;
 import io.kaiku.json.Shaped;
 import io.kaiku.kernel.bytes.Bytes;
@@ -20,6 +15,7 @@ import io.kaiku.streams.codec.CodecException;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -36,35 +32,70 @@ class ApplicationMapperTest {
 
   @ParameterizedTest
   @EnumSource
-  void thePropertySelectsTheWriterAndBothFormsAreRead(Mappers mapper) {
+  void theApplicationsMapperWritesAndKaikusFormIsReadToo(Mappers mapper) {
     var order = new Order("42", 1_999, null);
-    Codec<Object> off = mapper.codecs(true, false).of(Order.class);
-    Codec<Object> on = mapper.codecs(true, true).of(Order.class);
+    Codec<Object> codec = mapper.codecs(true).of(Order.class);
 
-    assertThat(off.encode(order))
-        .isEqualTo(json("{'orderId':'42','totalCents':1999,'orderState':null}"));
-    assertThat(on.encode(order))
+    assertThat(codec.encode(order))
         .isEqualTo(json("{'order_id':'42','total_cents':1999,'order_state':null}"));
-    for (Codec<Object> codec : List.of(off, on)) {
-      assertThat(codec.decode(json("{'order_id':'42','total_cents':1999,'added':1}")))
-          .isEqualTo(order);
-      assertThat(codec.decode(json("{'totalCents':1999,'orderId':'42','added':1}")))
-          .isEqualTo(order);
-      assertThat(codec.decode(json("{'order_id':'42'}"))).isEqualTo(new Order("42", 0, null));
+    assertThat(codec.decode(Codec.json(Order.class).encode(order))).isEqualTo(order);
+    for (String text :
+        List.of(
+            "{'order_id':'42','total_cents':1999}",
+            "{'order_id':'42','total_cents':1999,'order_state':null,'added':1}",
+            "{'totalCents':1999,'orderId':'42','orderState':null,'added':1}")) {
+      assertThat(codec.decode(json(text))).isEqualTo(order);
     }
+    assertThatThrownBy(() -> codec.decode(json("{'order_id':'42'}")))
+        .hasMessageContaining("total_cents is missing");
   }
 
   @ParameterizedTest
   @EnumSource
   void anInvalidFieldIsNotHiddenByTheMapperThatIgnoresIt(Mappers mapper) {
-    for (boolean applicationMapper : List.of(false, true)) {
-      Codec<Object> codec = mapper.codecs(true, applicationMapper).of(Order.class);
-      for (String field : List.of("orderState", "order_state")) {
-        assertThatThrownBy(() -> codec.decode(json("{'" + field + "':'NEW'}")))
-            .as("%s, %s", field, applicationMapper)
-            .hasMessageContainingAll("field " + field + ": ", "NEW");
-      }
+    Codec<Object> codec = mapper.codecs(true).of(Draft.class);
+    for (String field : List.of("orderState", "order_state")) {
+      assertThatThrownBy(() -> codec.decode(json("{'" + field + "':'NEW'}")))
+          .hasMessageContainingAll("field " + field + ": ", "NEW");
     }
+  }
+
+  record Draft(@Nullable State orderState) {}
+
+  record Payment(String id, String cardNumber, int pin) {}
+
+  abstract static class WithoutSecrets {
+    @JsonIgnore
+    abstract String cardNumber();
+
+    @JsonIgnore
+    abstract int pin();
+  }
+
+  @Test
+  void whatAMixInHidesIsNotPublished() {
+    for (Object mapper :
+        List.of(
+            new ObjectMapper().addMixIn(Payment.class, WithoutSecrets.class),
+            new ObjectMapper() {
+              private static final long serialVersionUID = 1;
+            }.addMixIn(Payment.class, WithoutSecrets.class),
+            tools.jackson.databind.json.JsonMapper.builder()
+                .addMixIn(Payment.class, WithoutSecrets.class)
+                .build())) {
+      Codec<Object> codec = Mappers.with(mapper).of(Payment.class);
+
+      assertThat(codec.encode(new Payment("1", "4111", 1234))).isEqualTo(json("{'id':'1'}"));
+      assertThat(codec.decode(json("{'id':'1'}"))).isEqualTo(new Payment("1", null, 0));
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void severalMappersNeedAPrimaryOne(Mappers mapper) {
+    assertThatThrownBy(
+            Mappers.with(mapper.create(true), mapper.create(false))::afterSingletonsInstantiated)
+        .hasMessageContaining("@Primary");
   }
 
   record Shipment(String orderId, String carrier, int parcels) {}
@@ -74,21 +105,15 @@ class ApplicationMapperTest {
   @ParameterizedTest
   @EnumSource
   void peersCompareTheirTypesWhicheverMapperWrites(Mappers mapper) {
-    var both = List.of(mapper.codecs(true, false), mapper.codecs(true, true));
-    for (PayloadCodecs sender : both) {
-      for (PayloadCodecs receiver : both) {
-        Shape order = Shaped.shapeOf(sender.of(Order.class), Shape.Use.WRITE);
-        assertThat(order.readAs(Shaped.shapeOf(receiver.of(Order.class), Shape.Use.READ))).isNull();
-        assertThat(order.readAs(Shaped.shapeOf(receiver.of(Shipment.class), Shape.Use.READ)))
-            .returns(true, Difference::unrelated);
-        assertThat(
-                new PayloadSampler(receiver.of(Order.class))
-                    .check("a", sender.of(Order.class).encode(new Order("1", 2, null))))
-            .isNull();
-      }
+    PayloadCodecs receiver = mapper.codecs(true);
+    for (PayloadCodecs sender : List.of(Mappers.with(), receiver)) {
+      Shape order = Shaped.shapeOf(sender.of(Order.class), Shape.Use.WRITE);
+      assertThat(order.readAs(Shaped.shapeOf(receiver.of(Order.class), Shape.Use.READ))).isNull();
+      assertThat(order.readAs(Shaped.shapeOf(receiver.of(Shipment.class), Shape.Use.READ)))
+          .returns(true, Difference::unrelated);
     }
     assertThat(
-            Shaped.shapeOf(both.getLast().of(Invoice.class), Shape.Use.WRITE)
+            Shaped.shapeOf(receiver.of(Invoice.class), Shape.Use.WRITE)
                 .readAs(Shaped.shapeOf(Codec.json(TextInvoice.class), Shape.Use.READ)))
         .as("a class that the application's module writes as text")
         .isNull();
@@ -105,7 +130,7 @@ class ApplicationMapperTest {
   @ParameterizedTest
   @EnumSource
   void storedEventsAreReadAlthoughOneMapperRejectsThem(Mappers mapper) {
-    PayloadCodecs codecs = mapper.codecs(true, true);
+    PayloadCodecs codecs = mapper.codecs(true);
 
     for (String field : List.of("orderId", "order_id")) {
       assertThat(codecs.of(Checked.class).decode(json("{'" + field + "':'1','removed':2}")))
@@ -123,56 +148,15 @@ class ApplicationMapperTest {
   @EnumSource
   void aValueThatNeedsTheApplicationsModuleArrivesOrIsRefused(Mappers mapper) {
     var invoice = new Invoice(Mappers.Money.parse("1999"));
-    PayloadCodecs off = mapper.codecs(false, false);
-    PayloadCodecs on = mapper.codecs(false, true);
-    for (int i = 0; i < 200; i++) {
-      off.of(Invoice.class).encode(new Invoice(Mappers.Money.parse("0")));
-    }
+    PayloadCodecs without = Mappers.with();
+    PayloadCodecs codecs = mapper.codecs(false);
 
     for (Object event : List.of(invoice, List.of(invoice))) {
-      assertThatThrownBy(() -> off.of(event.getClass()).encode(event))
-          .hasMessageContainingAll("total", "Money", "kaiku.bus.codecs.application-mapper=true");
+      assertThatThrownBy(() -> without.of(event.getClass()).encode(event))
+          .hasMessageContaining("field total.cents");
     }
-    for (PayloadCodecs receiver : List.of(off, on)) {
-      assertThat(receiver.of(Invoice.class).decode(on.of(Invoice.class).encode(invoice)))
-          .hasToString("Invoice[total=1999]");
-    }
-  }
-
-  static final class Sku {
-    private final String code;
-
-    private Sku(char[] letters) {
-      code = new String(letters);
-    }
-
-    static Sku parse(String code) {
-      return new Sku(code.toCharArray());
-    }
-
-    public String getCode() {
-      return code;
-    }
-  }
-
-  abstract static class SkuAsText {
-    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
-    static Sku parse(String code) {
-      return Sku.parse(code);
-    }
-
-    @JsonValue
-    abstract String getCode();
-  }
-
-  @Test
-  void aClassThatIsWrittenCompletelyIsPublishedForSubscribersOfAnotherClass() {
-    var beans = new DefaultListableBeanFactory();
-    beans.registerSingleton("mapper", new ObjectMapper().addMixIn(Sku.class, SkuAsText.class));
-    Codec<Object> codec = new PayloadCodecs(beans, new KaikuProperties.Codecs()).of(Sku.class);
-
-    assertThat(codec.encode(Sku.parse("tea"))).isEqualTo(json("{'code':'tea'}"));
-    assertThat(codec.decode(json("'tea'"))).hasFieldOrPropertyWithValue("code", "tea");
+    assertThat(codecs.of(Invoice.class).decode(codecs.of(Invoice.class).encode(invoice)))
+        .hasToString("Invoice[total=1999]");
   }
 
   @JsonTypeInfo(use = JsonTypeInfo.Id.CLASS)
@@ -182,53 +166,22 @@ class ApplicationMapperTest {
 
   @ParameterizedTest
   @EnumSource
-  void aClassThatTheDataNamesIsLoadedOnlyWithTheProperty(Mappers mapper) {
-    Codec<Object> on = mapper.codecs(false, true).of(Named.class);
+  void aClassThatTheDataNamesIsLoadedOnlyByTheApplicationsMapper(Mappers mapper) {
+    Codec<Object> on = mapper.codecs(false).of(Named.class);
     Bytes event = on.encode(new Loaded(1));
 
     assertThat(on.decode(event)).isEqualTo(new Loaded(1));
-    assertThatThrownBy(() -> mapper.codecs(false, false).of(Named.class).decode(event))
+    assertThatThrownBy(() -> Mappers.with().of(Named.class).decode(event))
         .isInstanceOf(CodecException.class);
   }
 
-  @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
-  interface TypeNames {}
-
   @Test
-  void aTypeNameThatOnlyTheApplicationWritesCountsAsADifference() {
+  void theMapperAppliesToAResolverThatReturnsTheDefaults() {
     var beans = new DefaultListableBeanFactory();
-    beans.registerSingleton(
-        "mapper",
-        tools.jackson.databind.json.JsonMapper.builder()
-            .addMixIn(Order.class, TypeNames.class)
-            .build());
-    for (JsonMapping application :
-        List.of(
-            Jackson3Mapping.find(beans, false),
-            Jackson2Mapping.of(new ObjectMapper().addMixIn(Order.class, TypeNames.class), false))) {
-      assertThat(
-              PropertyComparison.of(Order.class, Jackson2Mapping.UNCHECKED, application)
-                  .differentClass())
-          .contains(Order.class);
-      assertThat(
-              PropertyComparison.of(Checked.class, Jackson2Mapping.UNCHECKED, application)
-                  .differentClass())
-          .isEmpty();
-    }
-  }
-
-  @Test
-  void thePropertyNeedsAMapperAndAppliesToAResolverThatReturnsTheDefaults() {
-    var beans = new DefaultListableBeanFactory();
-    var properties = new KaikuProperties.Codecs();
-    properties.setApplicationMapper(true);
-    assertThatThrownBy(() -> new PayloadCodecs(beans, properties).of(Order.class))
-        .hasMessageContaining("no single or primary Jackson mapper");
-
     beans.registerSingleton("mapper", Mappers.JACKSON_2.create(true));
     beans.registerSingleton("resolver", CodecResolver.defaults());
 
-    assertThat(new PayloadCodecs(beans, properties).of(Checked.class).encode(new Checked("1")))
+    assertThat(new PayloadCodecs(beans).of(Checked.class).encode(new Checked("1")))
         .isEqualTo(json("{'order_id':'1'}"));
   }
 

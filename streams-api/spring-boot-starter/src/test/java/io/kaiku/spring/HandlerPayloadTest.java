@@ -123,8 +123,6 @@ class HandlerPayloadTest {
     context = new AnnotationConfigApplicationContext();
     context.setClassLoader(new FilteredClassLoader("org.springframework.boot.health"));
     TestPropertyValues.of(
-            "kaiku.bus.codecs.application-mapper=true",
-            "kaiku.bus.codecs.raw-bytes=true",
             "subjects=placed,paid",
             "moreSubjects[0]=sent",
             "moreSubjects[1]=lost",
@@ -209,16 +207,6 @@ class HandlerPayloadTest {
     Wait.value(
         network.bus("shop").topic("blobs", Codec.json(byte[].class)).publish(new byte[] {1, 2}));
     assertThat(handlers.blobs.take().value()).containsExactly(1, 2);
-  }
-
-  @Test
-  void byDefaultByteArraysAreWrittenInBase64AndReadInBothForms() {
-    Codec<Object> codec = Mappers.JACKSON_2.codecs(false, false).of(byte[].class);
-    byte[] tea = Bytes.utf8("tea").toArray();
-
-    assertThat(codec.encode(tea).utf8()).isEqualTo("\"dGVh\"");
-    assertThat(codec.decode(codec.encode(tea))).isEqualTo(tea);
-    assertThat(codec.decode(Bytes.wrap(tea))).isEqualTo(tea);
   }
 
   @Test

@@ -27,8 +27,7 @@ class KaikuTemplateTest {
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(new SimpleMeterRegistry()));
     var unused = PeerAccess.observe(bus.peer(), new MicrometerObserver(registry));
-    return new KaikuTemplate(
-        bus, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()));
+    return new KaikuTemplate(bus, new PayloadCodecs(new DefaultListableBeanFactory()));
   }
 
   @Test

@@ -61,12 +61,17 @@ enum Mappers {
 
   abstract Object create(boolean snakeCase);
 
-  PayloadCodecs codecs(boolean snakeCase, boolean applicationMapper) {
+  PayloadCodecs codecs(boolean snakeCase) {
+    return with(create(snakeCase));
+  }
+
+  /** Returns the codecs of an application with these mapper beans. Without any, Kaiku's writes. */
+  static PayloadCodecs with(Object... mappers) {
     var beans = new DefaultListableBeanFactory();
-    beans.registerSingleton("mapper", create(snakeCase));
-    var properties = new KaikuProperties.Codecs();
-    properties.setApplicationMapper(applicationMapper);
-    return new PayloadCodecs(beans, properties);
+    for (int i = 0; i < mappers.length; i++) {
+      beans.registerSingleton("mapper" + i, mappers[i]);
+    }
+    return new PayloadCodecs(beans);
   }
 
   /** A class whose getters do not reveal its state, and which has no {@code equals}. */

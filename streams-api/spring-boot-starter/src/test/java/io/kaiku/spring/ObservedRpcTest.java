@@ -80,9 +80,7 @@ class ObservedRpcTest {
     }
     var unused = warehouse.rpc().serve(Stock.class, new Warehouse());
     stock =
-        new KaikuTemplate(
-                shop,
-                new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()))
+        new KaikuTemplate(shop, new PayloadCodecs(new DefaultListableBeanFactory()))
             .client(
                 Stock.class,
                 CallOptions.defaults()

@@ -47,10 +47,7 @@ class OutboxPayloadTest {
       var transactions = new JdbcTransactionManager(source);
       new ApplicationContextRunner()
           .withConfiguration(AutoConfigurations.of(KaikuAutoConfiguration.class))
-          .withPropertyValues(
-              "kaiku.bus.durable.outbox=changes",
-              "kaiku.bus.codecs.application-mapper=true",
-              "kaiku.bus.codecs.raw-bytes=true")
+          .withPropertyValues("kaiku.bus.durable.outbox=changes")
           .withBean(EventBus.class, () -> network.bus("shop"))
           .withBean(DataSource.class, () -> source)
           .withBean(JdbcTransactionManager.class, () -> transactions)

@@ -9,14 +9,12 @@ import java.lang.reflect.Type;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 /** Sends generated events between services that differ in the mapper that they write with. */
 class PayloadCodecsPropertyTest {
@@ -38,36 +36,33 @@ class PayloadCodecsPropertyTest {
         new URLClassLoader(new URL[] {directory.toUri().toURL()}, getClass().getClassLoader())) {
       List<GeneratedEvents.Sample> samples =
           GeneratedEvents.compile(seed, count, directory, loader);
-      exchange(
-          "seed " + seed,
-          samples,
-          new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()));
+      exchange("seed " + seed, samples, List.of(Mappers.with()), Mappers.with());
       for (Mappers mapper : Mappers.values()) {
         for (boolean snakeCase : List.of(false, true)) {
           exchange(
               "seed " + seed + ", " + mapper + ", snake case " + snakeCase,
               samples,
-              mapper.codecs(snakeCase, false),
-              mapper.codecs(snakeCase, true));
+              List.of(Mappers.with(), mapper.codecs(snakeCase)),
+              mapper.codecs(snakeCase));
         }
       }
     }
   }
 
   private static void exchange(
-      String description, List<GeneratedEvents.Sample> samples, PayloadCodecs... services) {
+      String description,
+      List<GeneratedEvents.Sample> samples,
+      List<PayloadCodecs> senders,
+      PayloadCodecs service) {
     for (GeneratedEvents.Sample sample : samples) {
-      List<Codec<Object>> receivers =
-          Arrays.stream(services).map(service -> service.of(sample.type())).toList();
-      for (PayloadCodecs sender : services) {
+      Codec<Object> receiver = service.of(sample.type());
+      for (PayloadCodecs sender : senders) {
         // The template and the outbox know only the class, and responders the declared type.
         for (Type known : List.of(sample.value().getClass(), sample.type())) {
           Bytes json = sender.of(known).encode(sample.value());
-          for (Codec<Object> receiver : receivers) {
-            assertThatCode(() -> assertThat(receiver.decode(json)).isEqualTo(sample.value()))
-                .as("%s: %s as %s", description, json.utf8(), sample.type())
-                .doesNotThrowAnyException();
-          }
+          assertThatCode(() -> assertThat(receiver.decode(json)).isEqualTo(sample.value()))
+              .as("%s: %s as %s", description, json.utf8(), sample.type())
+              .doesNotThrowAnyException();
         }
       }
     }

@@ -3,8 +3,6 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.json.Difference;
-import io.kaiku.json.PayloadSampler;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -14,7 +12,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.node.metrics.Counters;
-import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
@@ -29,6 +26,7 @@ import io.kaiku.streams.internal.spi.KryoLayout;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -43,15 +41,13 @@ final class EventDecoder<T> {
   private final Peer peer;
   private final Swarm swarm;
   private final Counters counters;
-  private final RateLimitedLog log;
-  private final PayloadSampler sampler;
   private final String contentType;
   private final KryoLayout kryo;
   private final boolean needsContentType;
 
   /**
-   * Whether the content type is compared before decoding, as for the built-in protobuf codec. Other
-   * codecs are tried in any case, because services may give one format different names.
+   * Whether the content type is compared before decoding, as for Kryo and protobuf. Other codecs
+   * are tried in any case, because services may give one format different names.
    */
   private final boolean checksFirst;
 
@@ -67,6 +63,10 @@ final class EventDecoder<T> {
   private Bytes encodedAttributes = Bytes.EMPTY;
   private EventAttributes lastAttributes = EventAttributes.NONE;
 
+  // The result of the last comparison, because it is slow.
+  private @Nullable Bytes comparedAttributes;
+  private @Nullable String lastMismatch;
+
   private record Publisher(String id, String dataCentre, Instant receivedAt) {
     String name() {
       return id.isEmpty() ? "an unknown publisher" : id;
@@ -79,14 +79,13 @@ final class EventDecoder<T> {
     this.peer = peer;
     this.swarm = PeerAccess.runtimeOf(peer).handle().swarm();
     this.counters = counters;
-    this.log = PeerAccess.runtimeOf(peer).handle().tools().log();
-    this.sampler = new PayloadSampler(codec);
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     this.kryo = KryoLayout.of(codec);
     this.needsContentType = codec instanceof ContentTypeDecoder;
     this.checksFirst =
-        contentType.startsWith(ContentTypes.PROTOBUF)
-            && codec.getClass().getPackageName().equals(Codec.class.getPackageName());
+        kryo.isKryo()
+            || (contentType.startsWith(ContentTypes.PROTOBUF)
+                && codec.getClass().getPackageName().equals(Codec.class.getPackageName()));
   }
 
   /** Adds to {@link Event#missed} of the next event. */
@@ -143,9 +142,6 @@ final class EventDecoder<T> {
     if (event.origin() != origin) {
       origin = event.origin();
       publisher = publisherOf(origin.stream().author(), origin.receivedAtMs());
-      if (kryo.isKryo()) {
-        compareKryoClasses(KryoLayout.ofHeaders(attributesOf(event).headers()));
-      }
     }
     return decodePayload(authorOf(event), event.payload(), event.attributes());
   }
@@ -186,12 +182,6 @@ final class EventDecoder<T> {
               topic,
               from.name(),
               mismatch == null ? e : new CodecException(mismatch + ": " + Causes.describe(e), e)));
-    }
-    Difference found = sampler.check(from.id, payload);
-    if (found != null) {
-      warnOfOtherType(
-          from,
-          found.text() + "; declare matching classes, or give unrelated topics different names");
     }
     return eventOf(from, value);
   }
@@ -239,34 +229,18 @@ final class EventDecoder<T> {
     return lastAttributes;
   }
 
-  /** Only warns, because a class that was renamed or registered last does no harm. */
-  private void compareKryoClasses(KryoLayout written) {
-    String problem = written.readAs(kryo);
-    if (problem != null) {
-      warnOfOtherType(
-          publisher,
-          problem + "; register the same classes in the same order, and add new ones last");
-    }
-  }
-
-  private void warnOfOtherType(Publisher from, String problem) {
-    counters.count("event.mismatch");
-    log.warn(
-        "event.mismatch",
-        from.id.isEmpty() || lastAuthor == null ? peer.id() : lastAuthor,
-        () ->
-            "the events of "
-                + from.name()
-                + " on topic "
-                + topic
-                + " may be read with wrong values: "
-                + problem);
-  }
-
+  /** Returns why the codec cannot read an event with these attributes, or null if it may. */
   private @Nullable String mismatchOf(@Nullable Bytes attributes) {
-    return attributes == null
-        ? null
-        : ContentTypes.mismatch(contentTypeOf(attributes), contentType);
+    if (attributes == null) {
+      return null;
+    }
+    if (!attributes.equals(comparedAttributes)) {
+      Map<String, String> headers = EventAttributes.decode(attributes).headers();
+      String format = ContentTypes.mismatch(headers.get(ContentTypes.HEADER), contentType);
+      lastMismatch = format != null ? format : KryoLayout.ofHeaders(headers).readAs(kryo);
+      comparedAttributes = attributes.compact();
+    }
+    return lastMismatch;
   }
 
   private static @Nullable String contentTypeOf(Bytes attributes) {

@@ -10,6 +10,7 @@ import io.kaiku.services.Services;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.observe.OperationPoint;
@@ -66,7 +67,7 @@ public final class EventTopic<T> {
   static final int PREFETCH = 4;
 
   /** The content type and the layout. */
-  private static final int MAX_TYPE_HEADERS = 2;
+  private static final int MAX_TYPE_HEADERS = 3;
 
   private static final Duration DEFAULT_READY_TIMEOUT = Duration.ofMinutes(1);
 
@@ -79,8 +80,8 @@ public final class EventTopic<T> {
   /** The encoded header with the codec's content type; empty if the codec has none of its own. */
   private final Bytes contentType;
 
-  /** The same with the header of a {@link KryoLayout}, if the codec has one. */
-  private final Bytes contentTypeAndLayout;
+  /** The encoded headers of a {@link KryoLayout}, which every numbered event needs, or nothing. */
+  private final Bytes layout;
 
   private final Runnable warnIfKept;
   private final OperationPoint publishing;
@@ -99,13 +100,7 @@ public final class EventTopic<T> {
         type.isEmpty() || type.equals(ContentTypes.BYTES)
             ? Bytes.EMPTY
             : new EventAttributes("", "", Map.of(ContentTypes.HEADER, type)).encode();
-    String fields = KryoLayout.of(codec).fields();
-    this.contentTypeAndLayout =
-        fields == null
-            ? contentType
-            : new EventAttributes(
-                    "", "", Map.of(ContentTypes.HEADER, type, KryoLayout.HEADER, fields))
-                .encode();
+    this.layout = new EventAttributes("", "", KryoLayout.of(codec).headers()).encode();
   }
 
   /** Returns the name of the topic. */
@@ -202,7 +197,7 @@ public final class EventTopic<T> {
 
   /** Encodes an event, or throws {@link KaikuException.CodecFailed}. */
   Batch.Entry encode(T event, Meta meta) {
-    Bytes attributes = meta.encoded();
+    Bytes attributes = layout.isEmpty() || !isOrdered() ? meta.encoded() : withLayout(meta);
     try {
       return new Batch.Entry(
           attributes, Objects.requireNonNull(codec.encode(event), "the codec returned null"));
@@ -213,6 +208,19 @@ public final class EventTopic<T> {
           e,
           "the event was not published, so change it or the publisher's codec");
     }
+  }
+
+  private Bytes withLayout(Meta meta) {
+    Bytes attributes = meta.encoded().concat(layout);
+    if (meta.headers().size() + MAX_TYPE_HEADERS > Meta.MAX_HEADERS
+        || attributes.size() > EventAttributes.MAX_BYTES) {
+      throw new KaikuException.CodecFailed(
+          name(),
+          "this peer",
+          new CodecException("its headers leave no room for those that declare its Kryo classes"),
+          "the event was not published, so give it fewer or shorter headers");
+    }
+    return attributes;
   }
 
   /**
@@ -228,13 +236,11 @@ public final class EventTopic<T> {
   }
 
   private Bytes contentTypeFor(Meta meta) {
-    int room = Meta.MAX_HEADERS - meta.headers().size();
-    if (room < 1 || meta.headers().containsKey(ContentTypes.HEADER)) {
+    if (meta.headers().size() == Meta.MAX_HEADERS
+        || meta.headers().containsKey(ContentTypes.HEADER)) {
       return Bytes.EMPTY;
     }
-    return room < 2 || meta.headers().containsKey(KryoLayout.HEADER)
-        ? contentType
-        : contentTypeAndLayout;
+    return layout.isEmpty() || !isOrdered() ? contentType : Bytes.EMPTY;
   }
 
   /**

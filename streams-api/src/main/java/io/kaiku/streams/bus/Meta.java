@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.Surrogates;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Headers;
 import java.util.LinkedHashMap;
@@ -48,6 +49,16 @@ public final class Meta {
               + " bytes, but the limit is "
               + EventAttributes.MAX_BYTES,
           "put large values into the event");
+    }
+    requireWholeCharacters("key", attributes.key());
+    requireWholeCharacters("subject", attributes.subject());
+    attributes.headers().forEach((name, value) -> requireWholeCharacters("header", value));
+  }
+
+  private static void requireWholeCharacters(String part, String text) {
+    if (!Surrogates.arePaired(text)) {
+      throw new KaikuException.Misconfigured(
+          part, "it has half of a surrogate pair", Surrogates.REMEDY);
     }
   }
 

@@ -154,12 +154,9 @@ public final class Postbox<T> {
     return peers.getFirst().peer();
   }
 
-  /** Adds the context of the trace if it fits, so that it is encrypted like other headers. */
+  /** Adds the content type and the context of the trace if they fit; both are encrypted. */
   private Batch.Entry encode(T message, Meta meta, Map<String, String> context) {
     Batch.Entry given = plain.encode(message, meta);
-    if (context.isEmpty()) {
-      return given;
-    }
     Bytes attributes = given.attributes().concat(plain.optionalFor(meta, context));
     var traced = new Batch.Entry(attributes, given.payload());
     return traced.size() <= Mailbox.MAX_MESSAGE_BYTES

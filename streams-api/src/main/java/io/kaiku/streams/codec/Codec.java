@@ -3,7 +3,6 @@ package io.kaiku.streams.codec;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.MessageLite;
-import io.kaiku.json.Shape;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -53,7 +52,7 @@ public interface Codec<T> {
     return BytesOrTextCodec.BYTES;
   }
 
-  /** Returns a codec for UTF-8 text. It rejects bytes that are not valid UTF-8. */
+  /** Returns a codec for UTF-8 text. It rejects invalid UTF-8, and unpaired surrogates. */
   static Codec<String> utf8() {
     return BytesOrTextCodec.UTF8;
   }
@@ -70,7 +69,10 @@ public interface Codec<T> {
    *   <li>The property {@code "@type"} identifies a subtype by its simple class name, unless {@code
    *       JsonTypeInfo}, {@code JsonSubTypes} or {@code JsonTypeName} specify otherwise. A class
    *       named in the data is never loaded.
-   *   <li>A class whose values cannot be read back is reported once in the log.
+   *   <li>Encoding fails for a value that would not be read back unchanged, apart from its fields
+   *       with {@code JsonIgnore}.
+   *   <li>Decoding fails if a number would lose digits, if a primitive is missing or null, or if a
+   *       property that is not optional may have been renamed.
    * </ul>
    *
    * @throws IllegalArgumentException if two subtypes of a sealed type have the same name in JSON
@@ -87,18 +89,23 @@ public interface Codec<T> {
     return JsonCodec.of(type.getType());
   }
 
-  /** Returns a JSON codec that uses the given Jackson 2 mapper. */
+  /**
+   * Returns a JSON codec that uses a copy of the given Jackson 2 mapper. Like {@link #json(Class)},
+   * it refuses values that would change. Copying is slow, so keep the codec.
+   */
   static <T> Codec<T> json(Class<T> type, ObjectMapper mapper) {
-    return JsonCodec.of(mapper, mapper.constructType(type));
+    return JsonCodec.of(mapper, type);
   }
 
-  /** Returns a JSON codec for a generic type that uses the given Jackson 2 mapper. */
+  /** Returns a JSON codec like {@link #json(Class, ObjectMapper)} for a generic type. */
   static <T> Codec<T> json(TypeReference<T> type, ObjectMapper mapper) {
-    return JsonCodec.of(mapper, mapper.constructType(type));
+    return JsonCodec.of(mapper, type.getType());
   }
 
   /**
-   * Returns a JSON codec that uses any other library. For example, with Jackson 3:
+   * Returns a JSON codec that uses any other library. It reads each value back before it is
+   * published, and refuses an event in which the library has changed a number. The library decides
+   * what a missing property means. For example, with Jackson 3:
    *
    * <pre>{@code
    * Codec.json(Order.class, mapper::writeValueAsBytes, mapper::readValue)
@@ -108,11 +115,7 @@ public interface Codec<T> {
       Class<T> type,
       Function<? super T, byte[]> writer,
       BiFunction<byte[], Class<T>, ? extends @Nullable T> reader) {
-    return new JsonCodec<>(
-        type.getName(),
-        writer::apply,
-        bytes -> reader.apply(bytes.toArray(), type),
-        use -> Shape.ANY);
+    return JsonCodec.of(type, writer::apply, bytes -> reader.apply(bytes.toArray(), type));
   }
 
   /**

@@ -1,13 +1,14 @@
 package io.kaiku.streams.codec;
 
-import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.ObjectReader;
+import io.kaiku.json.CheckedJson;
+import io.kaiku.json.ForeignReader;
 import io.kaiku.json.Jackson2Mapping;
 import io.kaiku.json.JsonErrors;
+import io.kaiku.json.JsonMapping;
 import io.kaiku.json.JsonMapping.Reader;
 import io.kaiku.json.JsonMapping.Writer;
-import io.kaiku.json.SealedTypes;
+import io.kaiku.json.ReadBackCheck;
 import io.kaiku.json.Shape;
 import io.kaiku.json.ShapeIntrospector;
 import io.kaiku.json.Shaped;
@@ -23,7 +24,7 @@ final class JsonCodec<T> implements Codec<T>, Shaped {
   private final Reader<T> reader;
   private final Shaped shapes;
 
-  JsonCodec(String type, Writer<T> writer, Reader<T> reader, Shaped shapes) {
+  private JsonCodec(String type, Writer<T> writer, Reader<T> reader, Shaped shapes) {
     this.type = type;
     this.writer = writer;
     this.reader = reader;
@@ -34,18 +35,33 @@ final class JsonCodec<T> implements Codec<T>, Shaped {
   static <T> JsonCodec<T> of(Type type) {
     return new JsonCodec<>(
         type.getTypeName(),
-        Jackson2Mapping.DEFAULT.writer(type),
-        SealedTypes.rejectingSiblings(type, Jackson2Mapping.UNCHECKED.reader(type)),
+        CheckedJson.DEFAULT.writer(type),
+        CheckedJson.DEFAULT.reader(type),
         use -> ShapeIntrospector.of(type, use, null));
   }
 
-  static <T> JsonCodec<T> of(ObjectMapper mapper, JavaType type) {
-    ObjectReader reader = mapper.readerFor(type);
+  static <T> JsonCodec<T> of(ObjectMapper mapper, Type type) {
+    JsonMapping mapping = Jackson2Mapping.withoutConventions(mapper);
+    var json = new CheckedJson(mapping, mapping::reader);
     return new JsonCodec<>(
-        type.toCanonical(),
-        mapper.writerFor(type)::writeValueAsBytes,
-        bytes -> reader.readValue(bytes.array(), bytes.offset(), bytes.size()),
-        use -> ShapeIntrospector.of(mapper, type, use));
+        type.getTypeName(),
+        json.writer(type),
+        json.reader(type),
+        use -> ShapeIntrospector.of(mapper, mapper.constructType(type), use));
+  }
+
+  /** Returns a codec that uses another library. */
+  static <T> JsonCodec<T> of(Class<T> type, Writer<T> writer, Reader<T> reader) {
+    ReadBackCheck check = ReadBackCheck.ofJson(null);
+    return new JsonCodec<>(
+        type.getName(),
+        value -> {
+          byte[] json = writer.write(value);
+          check.check(value, Bytes.wrap(json), reader);
+          return json;
+        },
+        new ForeignReader<>(reader, writer),
+        use -> Shape.ANY);
   }
 
   @Override
@@ -63,7 +79,7 @@ final class JsonCodec<T> implements Codec<T>, Shaped {
     try {
       return Bytes.wrap(writer.write(event));
     } catch (IOException | RuntimeException e) {
-      throw new CodecException(type + " cannot be written as JSON: " + JsonErrors.describe(e), e);
+      throw new CodecException(JsonErrors.ofWriting(type, e), e);
     }
   }
 
@@ -73,8 +89,7 @@ final class JsonCodec<T> implements Codec<T>, Shaped {
     try {
       event = reader.read(bytes);
     } catch (IOException | RuntimeException e) {
-      throw new CodecException(
-          "the event is not valid JSON for " + type + ": " + JsonErrors.describe(e), e);
+      throw new CodecException(JsonErrors.ofReading(type, e), e);
     }
     if (event == null) {
       throw new CodecException("the event is JSON null, not a " + type);

@@ -9,24 +9,26 @@ import com.esotericsoftware.kryo.io.KryoBufferOverflowException;
 import com.esotericsoftware.kryo.io.Output;
 import com.esotericsoftware.kryo.util.DefaultClassResolver;
 import com.esotericsoftware.kryo.util.Pool;
+import io.kaiku.json.ChangedValueException;
 import io.kaiku.json.JavaTypes;
 import io.kaiku.json.JsonErrors;
+import io.kaiku.json.LosslessTypes;
+import io.kaiku.json.ReadBackCheck;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.kernel.text.ContentTypes;
+import io.kaiku.streams.internal.KryoVersion;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.stream.IntStream;
 
 /**
  * A codec that uses Kryo, for services that trust each other.
  *
  * <p>Only registered classes are instantiated. Their IDs follow the order of registration, so every
- * service must register the same classes in the same order:
+ * service must register the same classes in the same order. An event is unreadable if its sender's
+ * classes, fields or enum constants differ, unless one side has only appended classes:
  *
  * <pre>{@code
  * Codec<Order> codec = Codec.kryo(Order.class).register(Order.class, ArrayList.class).build();
@@ -34,7 +36,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The codec rejects object graphs with cycles or more than {@value #MAX_DEPTH} levels, events
  * larger than {@link Builder#maxBytes}, and events whose arrays, strings and collections together
- * declare more elements than the event has bytes. It is thread-safe.
+ * declare more elements than the event has bytes. Encoding fails for a value that would not be read
+ * back unchanged. The codec is thread-safe.
  *
  * @param <T> the event type
  */
@@ -42,17 +45,17 @@ public final class KryoCodec<T> implements Codec<T> {
   /** The maximum nesting depth of an event. */
   public static final int MAX_DEPTH = 64;
 
-  private static final Logger LOG = LoggerFactory.getLogger(KryoCodec.class);
+  private static final ReadBackCheck READ_BACK = ReadBackCheck.ofFields();
   private static final int INITIAL_BUFFER_BYTES = 256;
   private static final int MAX_REASON_CHARS = 300;
 
-  /** Read by {@code KryoLayout}. */
-  final String fieldsHash;
+  /** The version of each prefix of the classes. {@code KryoLayout} reads it. */
+  final List<KryoVersion> versions;
 
   private final Class<T> type;
   private final int maxBytes;
   private final String contentType;
-  private final AtomicBoolean warnedOfSubclass = new AtomicBoolean();
+  private final boolean lossless;
 
   /**
    * The idle Kryo instances. An instance that has thrown is not returned to the pool, because it
@@ -64,12 +67,12 @@ public final class KryoCodec<T> implements Codec<T> {
     type = builder.type;
     maxBytes = builder.maxBytes;
     var registered = List.copyOf(builder.registered);
-    contentType =
-        ContentTypes.KRYO
-            + Integer.toHexString(
-                registered.stream().map(Class::getSimpleName).toList().hashCode());
-    fieldsHash =
-        Integer.toHexString(registered.stream().map(KryoCodec::layoutOf).toList().hashCode());
+    versions =
+        IntStream.rangeClosed(1, registered.size())
+            .mapToObj(count -> KryoVersion.of(type, registered.subList(0, count)))
+            .toList();
+    contentType = Objects.requireNonNull(versions.getLast().contentType());
+    lossless = LosslessTypes.inKryo(type);
     pool =
         new Pool<>(true, true, 2 * Runtime.getRuntime().availableProcessors()) {
           @Override
@@ -142,22 +145,26 @@ public final class KryoCodec<T> implements Codec<T> {
 
   @Override
   public Bytes encode(T event) {
+    if (!JavaTypes.isJdk(type) && !type.isEnum() && event.getClass() != type) {
+      throw new CodecException(
+          "Kryo would write a "
+              + event.getClass().getName()
+              + " without its class, and read it as "
+              + type.getName()
+              + "; put it into a field of the event class");
+    }
     var kryo = pool.obtain();
     try {
       var output = new Output(Math.min(INITIAL_BUFFER_BYTES, maxBytes), maxBytes);
       kryo.writeObject(output, event);
       pool.free(kryo);
-      if (event.getClass() != type
-          && !JavaTypes.isJdk(type)
-          && !type.isEnum()
-          && !warnedOfSubclass.getAndSet(true)) {
-        LOG.warn(
-            "Kryo writes a {} without its class, so a codec for {} may read wrong values; put it"
-                + " into a field of the event class",
-            event.getClass().getName(),
-            type.getName());
+      Bytes encoded = Bytes.wrap(output.toBytes());
+      if (!lossless) {
+        READ_BACK.check(event, encoded, this::decode);
       }
-      return Bytes.wrap(output.toBytes());
+      return encoded;
+    } catch (ChangedValueException e) {
+      throw new CodecException(type.getName() + " cannot be written by Kryo: " + e.getMessage(), e);
     } catch (KryoException | IllegalArgumentException e) {
       throw new CodecException(type.getName() + " cannot be written by Kryo: " + reasonOf(e), e);
     }
@@ -206,19 +213,6 @@ public final class KryoCodec<T> implements Codec<T> {
     return reason.startsWith("Max depth exceeded")
         ? "it has a cycle, or more than " + MAX_DEPTH + " levels"
         : reason;
-  }
-
-  /** Returns what Kryo identifies only by position: enum constants, or fields sorted by name. */
-  private static List<String> layoutOf(Class<?> type) {
-    if (JavaTypes.isJdk(type)) {
-      return List.of(); // Their private fields differ between JDKs.
-    }
-    return type.isEnum()
-        ? Stream.of(type.getEnumConstants()).map(constant -> ((Enum<?>) constant).name()).toList()
-        : JavaTypes.fieldsOf(type).stream()
-            .map(field -> field.getName() + " " + field.getType().getSimpleName())
-            .sorted()
-            .toList();
   }
 
   private static Kryo newKryo(List<Class<?>> registered) {

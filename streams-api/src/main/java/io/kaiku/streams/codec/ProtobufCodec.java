@@ -5,6 +5,8 @@ import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.text.ContentTypes;
+import io.kaiku.kernel.text.Surrogates;
+import java.util.List;
 
 /** The codec of {@link Codec#protobuf}. */
 final class ProtobufCodec<T extends MessageLite> implements Codec<T> {
@@ -33,7 +35,38 @@ final class ProtobufCodec<T extends MessageLite> implements Codec<T> {
 
   @Override
   public Bytes encode(T event) {
-    return Bytes.wrap(event.toByteArray());
+    if (!event.isInitialized()) {
+      throw new CodecException(type.getName() + " lacks a required field");
+    }
+    byte[] encoded = event.toByteArray();
+    // Protobuf writes a question mark for an unpaired surrogate.
+    if (hasQuestionMark(encoded)) {
+      if (event instanceof Message) {
+        checkStrings(event);
+      } else if (!event.equals(decode(Bytes.wrap(encoded)))) {
+        throw new CodecException(
+            type.getName() + " would not arrive unchanged; " + Surrogates.REMEDY);
+      }
+    }
+    return Bytes.wrap(encoded);
+  }
+
+  private static boolean hasQuestionMark(byte[] encoded) {
+    for (byte each : encoded) {
+      if (each == '?') {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static void checkStrings(Object value) {
+    switch (value) {
+      case String text -> BytesOrTextCodec.requireWholeCharacters(text);
+      case Message message -> message.getAllFields().values().forEach(ProtobufCodec::checkStrings);
+      case List<?> repeated -> repeated.forEach(ProtobufCodec::checkStrings);
+      default -> {}
+    }
   }
 
   @Override

@@ -36,6 +36,7 @@ final class Declaration {
   private static final String RESULT = "result";
   private static final String TYPE = "type";
   private static final String FIELDS = "fields";
+  private static final String LAYOUT = "layout";
   private static final String SHAPE = "shape";
 
   /** The levels that are sent of the methods that are not called. */
@@ -139,15 +140,35 @@ final class Declaration {
     String written = writer.path(TYPE).asText(ContentTypes.JSON);
     String read = reader.path(TYPE).asText(ContentTypes.JSON);
     String problem = ContentTypes.mismatch(written, read);
-    if (problem == null) {
-      problem =
-          new KryoLayout(written, writer.path(FIELDS).textValue())
-              .readAs(new KryoLayout(read, reader.path(FIELDS).textValue()));
+    if (problem != null) {
+      // One format can have two names, as when a protobuf message has moved to another package.
+      return new Difference(
+          problem,
+          isBinary(read) && !simpleName(written).equals(simpleName(read))
+              ? Difference.Degree.UNRELATED
+              : Difference.Degree.VERSIONS);
     }
-    // One format can have two names, as when a protobuf message has moved to another package.
-    return problem != null
-        ? new Difference(problem)
+    String kryo = layoutOf(written, writer).readAs(layoutOf(read, reader));
+    return kryo != null
+        ? new Difference(kryo, Difference.Degree.UNRELATED)
         : new Shape(writer.path(SHAPE)).readAs(new Shape(reader.path(SHAPE)));
+  }
+
+  /** Returns whether a format decodes most bytes as some value. */
+  private static boolean isBinary(String contentType) {
+    return contentType.startsWith(ContentTypes.PROTOBUF)
+        || contentType.startsWith(ContentTypes.KRYO);
+  }
+
+  /** Returns the name of a protobuf message without its package, or the end of another type. */
+  private static String simpleName(String contentType) {
+    return contentType.substring(
+        Math.max(contentType.lastIndexOf('.'), contentType.lastIndexOf('=')) + 1);
+  }
+
+  private static KryoLayout layoutOf(String contentType, JsonNode value) {
+    return KryoLayout.declared(
+        contentType, value.path(FIELDS).textValue(), value.path(LAYOUT).textValue());
   }
 
   private Bytes encode(String method) {
@@ -189,9 +210,10 @@ final class Declaration {
   private static JsonNode describe(Codec<?> codec, Shape.Use use, int depth) {
     String type = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     ObjectNode node = JSON.createObjectNode();
-    String fields = KryoLayout.of(codec).fields();
-    if (fields != null) {
-      node.put(FIELDS, fields);
+    Map<String, String> kryo = KryoLayout.of(codec).headers();
+    if (!kryo.isEmpty()) {
+      node.put(FIELDS, kryo.get(KryoLayout.FIELDS_HEADER));
+      node.put(LAYOUT, kryo.get(KryoLayout.LAYOUT_HEADER));
     }
     return type.equals(ContentTypes.JSON)
         ? node.set(SHAPE, Shaped.shapeOf(codec, use).limit(depth).json())

@@ -197,8 +197,7 @@ public final class RequestTopic<Q, R> {
   private CompletableFuture<R> send(CallRequest request, RunningOperation observed) {
     ClientCall call = handle.client().newCall(request);
     observed.setServer(call::server);
-    return handle.runAsync(
-        operation, call, () -> handle.decodeResponse(call, responses, call.call()));
+    return handle.runAsync(operation, call, () -> handle.decodeResponse(responses, call.call()));
   }
 
   private Replies<R> gather(CallRequest request) throws CallFailure {

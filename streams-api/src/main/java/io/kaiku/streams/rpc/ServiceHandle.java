@@ -1,7 +1,6 @@
 package io.kaiku.streams.rpc;
 
 import io.kaiku.json.Difference;
-import io.kaiku.json.PayloadSampler;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
@@ -36,7 +35,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -62,7 +60,6 @@ final class ServiceHandle {
   private final Services services;
   private final Claim claim;
   private final Declaration declaration;
-  private final Map<Codec<?>, PayloadSampler> samplers = new ConcurrentHashMap<>();
   private final Observations observations;
   private final Predicate<PeerId> servers;
   private final Predicate<PeerId> callers;
@@ -388,22 +385,11 @@ final class ServiceHandle {
     }
   }
 
-  /** Decodes a message, and reports a sender whose JSON does not fit the local type. */
-  private <T> T decode(Codec<T> codec, Bytes message, PeerId sender) {
-    T value = codec.decode(message);
-    Difference found = samplers.computeIfAbsent(codec, PayloadSampler::new).check(sender, message);
-    if (found != null) {
-      services.environment().counters().count("call.mismatch");
-      warn(sender, found);
-    }
-    return value;
-  }
-
   /** Decodes what a caller has sent. */
   <T> T decodeRequest(ServerCall call, Codec<T> codec, @Nullable Bytes message) {
     try {
       if (message != null) {
-        return decode(codec, message, call.caller());
+        return codec.decode(message);
       }
     } catch (RuntimeException e) {
       throw Causes.attach(
@@ -420,9 +406,9 @@ final class ServiceHandle {
   }
 
   /** Decodes what a server has sent. */
-  <T> T decodeResponse(ClientCall call, Codec<T> codec, Bytes message) throws CallFailure {
+  <T> T decodeResponse(Codec<T> codec, Bytes message) throws CallFailure {
     try {
-      return decode(codec, message, Objects.requireNonNull(call.server()));
+      return codec.decode(message);
     } catch (RuntimeException e) {
       throw new CallFailure(
           Status.of(

@@ -162,7 +162,7 @@ final class ServiceProxy implements InvocationHandler {
     Object only() throws CallFailure {
       try {
         start();
-        return handle.decodeResponse(call, shape.output(), call.receiveOnly());
+        return handle.decodeResponse(shape.output(), call.receiveOnly());
       } finally {
         cancel();
       }
@@ -201,7 +201,7 @@ final class ServiceProxy implements InvocationHandler {
       return message == null
           ? Optional.empty()
           : Optional.of(
-              Optional.ofNullable(handle.decodeResponse(call, shape.output(), message))
+              Optional.ofNullable(handle.decodeResponse(shape.output(), message))
                   .orElseThrow(
                       () ->
                           new CallFailure(

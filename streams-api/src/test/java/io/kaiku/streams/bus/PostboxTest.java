@@ -115,7 +115,14 @@ class PostboxTest {
             message ->
                 message.from().equals(sender.id())
                     && message.key().equals(message.value())
-                    && message.headers().equals(Map.of("confidential", "yes")));
+                    && message
+                        .headers()
+                        .equals(
+                            Map.of(
+                                "confidential",
+                                "yes",
+                                "content-type",
+                                Codec.utf8().contentType())));
   }
 
   @Test

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.core.type.TypeReference;
-import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,14 +18,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that values arrive equal. The JSON in the cases for 1.0 is the output of Kaiku 1.0.0. */
-@ResourceLock(CapturedLog.LOCK)
 class JsonRoundTripTest {
   private static final ZoneId HELSINKI = ZoneId.of("Europe/Helsinki");
 
@@ -150,26 +147,38 @@ class JsonRoundTripTest {
   record Sku(@JsonValue String text) implements Id {}
 
   @Test
-  void aClassThatCannotBeReadBackIsReportedOnce() {
-    try (var log = new CapturedLog()) {
-      for (int i = 0; i < 2; i++) {
-        encode(
-            List.of(
-                new Meeting(Instant.EPOCH.atZone(HELSINKI)),
-                new Job("a"),
-                new Extension("1"),
-                new Sku("tea"),
-                new Line(Signal.A)));
-      }
+  void aTimeKeepsItsRegionAndIsAlsoReadWithoutOne() {
+    var meeting = new Meeting(Instant.EPOCH.atZone(HELSINKI));
+    Codec<Meeting> codec = Codec.json(Meeting.class);
 
-      assertThat(log.lines())
-          .filteredOn(line -> line.contains("JsonRoundTripTest$"))
-          .satisfiesExactly(
-              line -> assertThat(line).contains("Meeting", "a different value"),
-              line -> assertThat(line).contains("Job", "field payload"),
-              line -> assertThat(line).contains("Extension", "cannot be read back"),
-              line -> assertThat(line).contains("Sku", "loses its type"));
-    }
+    assertThat(codec.decode(codec.encode(meeting))).isEqualTo(meeting);
+    assertThat(codec.decode(json("{'at':'1970-01-01T02:00:00+02:00'}")))
+        .isEqualTo(new Meeting(meeting.at().withFixedOffsetZone()));
+  }
+
+  @Test
+  void aValueThatCannotBeReadBackIsRefused() {
+    Map.of(
+            "field payload", new Job("a"),
+            "cannot be read back", new Batch(List.of(new Extension("1"))),
+            "lose its type", List.of(new Sku("tea")))
+        .forEach(
+            (cause, value) -> assertThatThrownBy(() -> encode(value)).hasMessageContaining(cause));
+  }
+
+  record Bill(String id, long cents) {}
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "{'id':'1','cents':19.99}",
+        "{'id':'1','cents':null}",
+        "{'id':'1','totalCents':1999}",
+        "{'billId':'1','cents':1999}"
+      })
+  void anEventThatWouldChangeIsUnreadable(String text) {
+    assertThatThrownBy(() -> Codec.json(Bill.class).decode(json(text)))
+        .isInstanceOf(CodecException.class);
   }
 
   @SuppressWarnings("unchecked") // The codec is that of the value's class.

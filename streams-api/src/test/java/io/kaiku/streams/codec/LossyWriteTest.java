@@ -1,33 +1,106 @@
 package io.kaiku.streams.codec;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.harness.CapturedLog;
+import com.google.protobuf.ListValue;
+import com.google.protobuf.Value;
+import io.kaiku.streams.bus.Meta;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
-@ResourceLock(CapturedLog.LOCK)
+/** Each codec refuses to write a value that would not be read back. */
 class LossyWriteTest {
+  private static final String WHOLE = "a?" + Character.toString(0x1F600);
+  private static final String CUT = WHOLE.substring(0, 3);
+
   static class Payment {}
 
   static final class Refund extends Payment {}
 
-  @Test
-  void kryoReportsASubclassOfTheEventClass() {
-    try (var log = new CapturedLog()) {
-      Codec.kryo(Payment.class).register(Payment.class, Refund.class).build().encode(new Refund());
-      assertThat(log.lines()).anyMatch(line -> line.contains("Refund without its class"));
+  /** Kryo cannot create it, because it has no constructor without parameters. */
+  static final class Price {
+    final long cents;
+
+    Price(long cents) {
+      this.cents = cents;
     }
   }
 
+  /** Kryo writes only its elements. */
+  public static final class Page extends ArrayList<String> {
+    private static final long serialVersionUID = 1;
+    int number;
+  }
+
+  record Book(List<String> page) {}
+
+  /** JSON does not write its field. */
+  public static final class Account {
+    public String id = "1";
+    long balance;
+  }
+
   @Test
-  void textReportsHalfOfACharacter() {
-    String text = "a" + Character.toString(0x1F600);
-    try (var log = new CapturedLog()) {
-      Codec.utf8().encode(text);
-      assertThat(log.lines()).noneMatch(line -> line.contains("surrogate"));
-      Codec.utf8().encode(text.substring(0, 2));
-      assertThat(log.lines()).anyMatch(line -> line.contains("surrogate"));
+  void jsonChecksEveryValueOfAClassThatMayLoseAField() {
+    Codec<Account> codec = Codec.json(Account.class);
+    var account = new Account();
+    for (int i = 0; i < 200; i++) {
+      codec.encode(account);
     }
+    account.balance = 7;
+
+    assertThatThrownBy(() -> codec.encode(account)).hasMessageContaining("field balance");
+  }
+
+  @Test
+  void kryoRefusesASubclassOfTheEventClass() {
+    var codec = Codec.kryo(Payment.class).register(Payment.class, Refund.class).build();
+
+    assertThatThrownBy(() -> codec.encode(new Refund()))
+        .hasMessageContaining("Refund without its class");
+  }
+
+  @Test
+  void kryoRefusesAValueThatItCannotRestore() {
+    var page = new Page();
+    page.number = 2;
+
+    assertThatThrownBy(
+            () -> Codec.kryo(Price.class).register(Price.class).build().encode(new Price(1)))
+        .hasMessageContaining("cannot be read back");
+    assertThatThrownBy(
+            () ->
+                Codec.kryo(Book.class)
+                    .register(Book.class, Page.class)
+                    .build()
+                    .encode(new Book(page)))
+        .hasMessageContaining("field page.number");
+  }
+
+  @Test
+  void textRefusesHalfOfACharacter() {
+    assertThat(Codec.utf8().decode(Codec.utf8().encode(WHOLE))).isEqualTo(WHOLE);
+    assertThatThrownBy(() -> Codec.utf8().encode(CUT)).hasMessageContaining("surrogate");
+  }
+
+  @Test
+  void keysAndHeadersRefuseHalfOfACharacter() {
+    assertThat(Meta.key(WHOLE).header("note", WHOLE).headers()).containsValue(WHOLE);
+    assertThatThrownBy(() -> Meta.key(CUT)).hasMessageContaining("surrogate");
+    assertThatThrownBy(() -> Meta.none().eventId(CUT)).hasMessageContaining("surrogate");
+  }
+
+  @Test
+  void protobufRefusesHalfOfACharacter() {
+    Codec<ListValue> codec = Codec.protobuf(ListValue.class);
+
+    assertThat(codec.decode(codec.encode(listOf(WHOLE)))).isEqualTo(listOf(WHOLE));
+    assertThatThrownBy(() -> codec.encode(listOf(CUT))).hasMessageContaining("surrogate");
+  }
+
+  private static ListValue listOf(String text) {
+    return ListValue.newBuilder().addValues(Value.newBuilder().setStringValue(text)).build();
   }
 }

@@ -331,7 +331,7 @@ class RequestTopicTest {
     assertThat(
             Failures.of(
                 client.requests("stock", Codec.utf8(), protobuf).request("1", LONG_TIMEOUT)))
-        .hasMessageContaining("the caller expects a response as application/protobuf");
+        .hasMessageContainingAll("in the response", "but is read as application/protobuf");
     assertThat(
             Failures.of(
                     client

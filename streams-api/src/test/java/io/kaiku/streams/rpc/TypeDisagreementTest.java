@@ -24,6 +24,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -46,7 +47,7 @@ class TypeDisagreementTest {
 
   record Login(String id, String email) {}
 
-  record NewerAccount(String id, long balance, String currency) {}
+  record NewerAccount(String id, long balance, @Nullable String currency) {}
 
   record RenamedAccount(String id, long balance, String unit) {}
 
@@ -263,32 +264,38 @@ class TypeDisagreementTest {
   }
 
   @Test
-  void peersThatDeclareNothingAreReportedByTheirPayloads() {
+  void noOtherKryoOrProtobufTypeIsCalledEvenAsTheLastResort() {
+    other.requests("states", kryo(After.State.class), Codec.utf8()).respond(request -> "run");
+    serveName(bank, Logins.class);
+
+    assertThat(
+            Failures.of(
+                caller
+                    .requests("states", kryo(Before.State.class), Codec.utf8())
+                    .request(Before.State.OPEN, OPTIONS.withTarget(other.id()))))
+        .hasMessageContainingAll("FAILED_PRECONDITION", "enum constants");
+    assertThat(Failures.of(client(Bank.class, 1)::total))
+        .hasMessageContainingAll("FAILED_PRECONDITION", "StringValue");
+  }
+
+  @Test
+  void theOtherTypesOfPeersThatDeclareNothingAreUnreadable() {
     Bytes login = Codec.json(Login.class).encode(new Login("a", "b"));
     Codec<Account> json = Codec.json(Account.class);
     other.requests("theirs", Codec.bytes(), Codec.bytes()).respond(request -> login);
     bank.requests("ours", json, json).respond(Request::value);
 
-    Wait.value(
-        caller
-            .requests("theirs", json, json)
-            .request(new Account("a", 1), OPTIONS.withTarget(other.id())));
-    Wait.value(
-        caller
-            .requests("ours", Codec.bytes(), Codec.bytes())
-            .request(login, OPTIONS.withTarget(bank.id())));
-    log.awaitLine(other.id(), "theirs", "[balance]", "[email]");
-    log.awaitLine(caller.id(), "ours", "[balance]", "[email]");
-  }
-
-  @Test
-  void subscribersReportAPublisherWithOtherTypes() {
-    bank.topic("accounts", Codec.json(Account.class)).subscribe(event -> {});
-    Wait.value(bank.topic("accounts", Codec.json(Login.class)).publish(new Login("a", "b")));
-    other.topic("states", kryo(Before.State.class)).subscribe(event -> {});
-    Wait.value(other.topic("states", kryo(After.State.class)).publish(After.State.OPEN));
-
-    log.awaitLine("topic accounts", "[balance]", "[email]");
-    log.awaitLine("topic states", "enum constants");
+    assertThat(
+            Failures.of(
+                caller
+                    .requests("theirs", json, json)
+                    .request(new Account("a", 1), OPTIONS.withTarget(other.id()))))
+        .hasMessageContainingAll("response cannot be decoded", "balance is missing");
+    assertThat(
+            Failures.of(
+                caller
+                    .requests("ours", Codec.bytes(), Codec.bytes())
+                    .request(login, OPTIONS.withTarget(bank.id()))))
+        .hasMessageContainingAll("INVALID_ARGUMENT", "balance is missing");
   }
 }
