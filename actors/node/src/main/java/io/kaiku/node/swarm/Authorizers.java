@@ -3,7 +3,7 @@ package io.kaiku.node.swarm;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.node.protocol.Registration;
 
-/** Gives Kaiku's modules the authorizer of a {@link Swarm}, whose own methods are permanent API. */
+/** Gives Kaiku's modules the authorizer of a {@link Swarm}, whose own methods are API. */
 public final class Authorizers {
   private Authorizers() {}
 

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The operations of a {@link Swarm} that border nodes need. They are not methods of that class,
- * because those are permanent API.
+ * because those are API.
  */
 public final class Sites {
   private Sites() {}
