@@ -30,7 +30,7 @@
 
   <properties>
     <!-- The version of every module. Change it with deploy/dist/version. -->
-    <revision>1.2.0</revision>
+    <revision>2.0.0-SNAPSHOT</revision>
     <!-- The address of the public Git repository, which deploy/dist/release passes. -->
     <kaiku.url />
     <kaiku.scm />

@@ -60,7 +60,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: kaiku}
       containers:
         - name: kaiku
-          image: kaiku:1.2.0
+          image: kaiku:2.0.0-SNAPSHOT
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}

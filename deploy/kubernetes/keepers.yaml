@@ -58,7 +58,7 @@ spec:
                 matchLabels: {app.kubernetes.io/name: kaiku-keeper}
       containers:
         - name: kaiku
-          image: kaiku:1.2.0
+          image: kaiku:2.0.0-SNAPSHOT
           args: [node, --key, /run/kaiku-keeper.key]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

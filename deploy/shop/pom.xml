@@ -25,7 +25,7 @@
 
   <properties>
     <java.version>21</java.version>
-    <kaiku.version>1.2.0</kaiku.version>
+    <kaiku.version>2.0.0-SNAPSHOT</kaiku.version>
   </properties>
 
   <dependencies>

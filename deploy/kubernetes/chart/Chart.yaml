@@ -2,6 +2,6 @@ apiVersion: v2
 name: kaiku
 description: Seeds and a keeper group for a Kaiku event bus
 type: application
-version: 1.2.0
-appVersion: 1.2.0
+version: 2.0.0-SNAPSHOT
+appVersion: 2.0.0-SNAPSHOT
 kubeVersion: ">=1.25.0-0"

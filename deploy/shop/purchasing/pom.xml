@@ -10,7 +10,7 @@
   <properties>
     <maven.compiler.release>21</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <kaiku.version>1.2.0</kaiku.version>
+    <kaiku.version>2.0.0-SNAPSHOT</kaiku.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
   </properties>
 
