@@ -67,7 +67,6 @@ public final class DurableOrders {
         orders
             .consumer("billing")
             .concurrency(16)
-            .retry(5, Duration.ofSeconds(1))
             .giveUpOn(failure -> failure instanceof IllegalArgumentException)
             .start(message -> charge.accept(message.value()));
 

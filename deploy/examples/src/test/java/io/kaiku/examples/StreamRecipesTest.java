@@ -54,7 +54,7 @@ class StreamRecipesTest {
   private EventBus bus;
   private DurableTopic<Order> orders;
 
-  /** Is down for more calls than any event has attempts, and never accepts the seventh order. */
+  /** Is down for some calls, and never accepts the seventh order. */
   private static final class Database implements Consumer<Order> {
     final Set<Order> saved = ConcurrentHashMap.newKeySet();
     final AtomicInteger callsWhileDown;
@@ -126,7 +126,7 @@ class StreamRecipesTest {
   @Test
   @Tag("system")
   @Timeout(400)
-  void onlyTheInvalidOrderBecomesADeadLetterAfterAnOutage() {
+  void onlyTheInvalidOrderHoldsBackItsKeyAfterAnOutage() {
     StreamRecipes.publish(system, Source.from(ORDERS), orders).toCompletableFuture().join();
     var archive = new Database(7);
     var export = new Database(7);
@@ -140,8 +140,12 @@ class StreamRecipesTest {
               return CompletableFuture.completedFuture(Done.getInstance());
             });
     Disposable exporting = StreamRecipes.export(orders, export);
-    awaitCaughtUp("archive");
-    awaitCaughtUp("export");
+    Wait.until("the other keys are saved", () -> archive.saved.size() + export.saved.size() == 114);
+    assertThat(messagesOf(orders.deadLetters())).isEmpty();
+    for (String subscription : List.of("archive", "export")) {
+      Wait.until("the order is skipped", () -> Wait.value(orders.skip(subscription, "8")));
+      awaitCaughtUp(subscription);
+    }
     exporting.dispose();
 
     assertThat(archive.saved).hasSize(59).isEqualTo(export.saved);

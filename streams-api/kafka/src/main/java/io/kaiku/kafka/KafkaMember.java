@@ -53,7 +53,11 @@ final class KafkaMember {
     this.name = new MemberName(self, host.tools().random().nextLong(1, Long.MAX_VALUE));
     this.dispatcher =
         new PartitionDispatcher(
-            topic, options.policy(), host.trialLock(), nowMs -> System.currentTimeMillis());
+            topic,
+            options.policy(),
+            host.trialLock(),
+            host.memory(),
+            nowMs -> System.currentTimeMillis());
     this.runner = host.run(dispatcher.queue(), () -> {});
   }
 

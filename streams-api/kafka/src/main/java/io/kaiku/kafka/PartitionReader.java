@@ -143,6 +143,12 @@ final class PartitionReader {
    * paused.
    */
   boolean resumeWithRoom() {
+    member
+        .update(dispatcher -> dispatcher.relieve(member.nowMs()))
+        .forEach(
+            (index, offset) ->
+                new Position(offset, epochOf(index))
+                    .seek(consumer, subscription.topic().address(index)));
     Set<Integer> open = member.runner.read(member.dispatcher::withRoom);
     Map<Boolean, List<TopicPartition>> reads =
         consumer.assignment().stream()

@@ -42,6 +42,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.apache.pekko.stream.RestartSettings;
 import org.apache.pekko.stream.javadsl.RestartSource;
@@ -179,6 +180,63 @@ abstract class DurableContract extends TopicFixture {
     assertThat(inbox.size()).isZero();
     assertThat(Wait.failure(topic.consumer("europe").start(inbox).ended()))
         .hasMessageContaining("filters by the subjects [eu.*]");
+  }
+
+  @Test
+  void anUnreadableEventHoldsBackItsKeyUntilAFixedReleaseReadsIt() {
+    DurableTopic<String> topic = declare("shop");
+    Wait.value(topic.publish("one", Meta.key("a")));
+    Wait.value(topic.publish("2", Meta.key("a")));
+    Wait.value(topic.publish("3", Meta.key("b")));
+    var numbers = new Inbox<Integer>();
+    DurableConsumer faulty =
+        start("faulty")
+            .topic(topic.name(), Codec.json(Integer.class))
+            .durable()
+            .consumer("billing")
+            .start(numbers);
+
+    assertThat(numbers.take().value()).isEqualTo(3);
+    faulty.close();
+    var texts = new Inbox<String>();
+    topic.consumer("billing").start(texts);
+
+    assertThat(List.of(texts.take().value(), texts.take().value())).containsExactly("one", "2");
+    assertThat(numbers.size()).isZero();
+    assertThat(replay(topic.deadLetters(), Start.beginning())).isEmpty();
+  }
+
+  @Test
+  void aLongBacklogBehindAFailingEventDelaysNoOtherKeyOfItsBucket() {
+    DurableTopic<String> topic = declare("shop");
+    String padding = "x".repeat(500_000);
+    for (int number = 0; number < 50; number++) {
+      Wait.value(topic.publish(padding + number, Meta.key("Aa")));
+    }
+    IntStream.range(0, 40).forEach(key -> Wait.value(topic.publish("", Meta.key("k" + key))));
+    Wait.value(topic.publish("", Meta.key("BB"))); // It has the same hash code as "Aa".
+    var isBroken = new AtomicBoolean(true);
+    var others = new AtomicInteger();
+    Queue<Integer> handled = new ConcurrentLinkedQueue<>();
+
+    topic
+        .consumer("billing")
+        .start(
+            message -> {
+              if (message.value().isEmpty()) {
+                others.incrementAndGet();
+              } else if (isBroken.get()) {
+                throw new IllegalStateException("no such customer");
+              } else {
+                handled.add(Integer.valueOf(message.value().substring(padding.length())));
+              }
+            });
+
+    Wait.until("the other keys are handled", () -> others.get() == 41);
+    isBroken.set(false);
+    network.awaitCaughtUp(topic, "billing");
+    assertThat(handled).containsExactlyElementsOf(IntStream.range(0, 50).boxed().toList());
+    assertThat(others).hasValue(41);
   }
 
   @Test

@@ -17,9 +17,10 @@ import java.lang.annotation.Target;
  * void bill(Order order) { … }
  * }</pre>
  *
- * <p>If the method throws, it is called again. After the last attempt the event goes to the {@link
- * KaikuDeadLetterListener}. A crash can repeat events, so the method should be idempotent, or use
- * {@link #exactlyOnce}.
+ * <p>If the method throws, it is called again until it succeeds, while the later events of its key
+ * wait. With {@link #attempts} or {@link #giveUpOn}, the event goes to the {@link
+ * KaikuDeadLetterListener} instead. A crash can repeat events, so the method should be idempotent,
+ * or use {@link #exactlyOnce}.
  *
  * <p>A method that takes an {@link io.kaiku.streams.bus.AcknowledgeableMessage} settles it itself,
  * on any thread and also after it has returned. It may be {@code @Async}. It cannot be
@@ -78,14 +79,14 @@ public @interface KaikuDurableListener {
   int maxUnacknowledged() default 0;
 
   /**
-   * Returns how often the method is called for an event before that becomes a dead letter. {@link
-   * Integer#MAX_VALUE} never gives up.
+   * Returns how often the method is called for an event before that becomes a dead letter. The
+   * default never gives up.
    */
-  int attempts() default 5;
+  int attempts() default Integer.MAX_VALUE;
 
   /**
    * Returns the delay after the first failure, such as {@code 500ms}. It doubles after each further
-   * one, up to a minute.
+   * one, up to a minute, or up to 15 s if the attempts are unlimited.
    */
   String backoff() default "1s";
 

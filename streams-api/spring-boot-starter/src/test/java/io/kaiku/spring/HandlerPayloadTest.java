@@ -67,7 +67,10 @@ class HandlerPayloadTest {
       lists.on(message);
     }
 
-    @KaikuDurableListener(topic = "changes", subscription = "s")
+    @KaikuDurableListener(
+        topic = "changes",
+        subscription = "s",
+        giveUpOn = KaikuException.CodecFailed.class)
     void onPaid(Message<Paid> message) {
       paid.on(message);
     }

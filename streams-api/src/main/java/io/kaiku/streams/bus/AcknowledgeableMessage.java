@@ -31,7 +31,8 @@ public interface AcknowledgeableMessage<T> extends Message<T> {
 
   /**
    * Fails this attempt like {@link #retry}, with a delay of up to a day instead of the back-off.
-   * The delay outlasts the consumer.
+   * The delay outlasts the consumer for the first 32 failing events of each bucket. The next
+   * consumer delivers the others at once.
    */
   boolean retryAfter(Duration delay, String reason);
 

@@ -98,6 +98,11 @@ final class ConsumerOptions {
     return concurrency > 1 || maxAttempts > 1 || timeoutMs > 0;
   }
 
+  /** Returns whether the program has limited the attempts, and so accepts dead letters. */
+  boolean limitsAttempts() {
+    return maxAttempts != QueuePolicy.UNLIMITED;
+  }
+
   int concurrency() {
     return concurrency;
   }

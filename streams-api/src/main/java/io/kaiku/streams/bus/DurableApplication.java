@@ -72,8 +72,17 @@ final class DurableApplication<T> implements MemberHost.Application {
     return new Calls(runner);
   }
 
-  private static void reject(Delivery.Unreadable<?> event) {
+  /**
+   * Fails the attempt at an unreadable event, which a later release may be able to read. That does
+   * not apply to the event of a forbidden publisher, or to a malformed dead letter.
+   */
+  private void reject(Delivery.Unreadable<?> event) {
     Throwable cause = Objects.requireNonNull(event.why().getCause());
+    if (!options.limitsAttempts()
+        && log instanceof DurableTopic
+        && !(cause instanceof DurableException)) {
+      throw event.why();
+    }
     throw new PermanentException(
         (cause instanceof DurableException ? "" : "the codec cannot decode it: ")
             + Causes.describe(cause));
@@ -113,7 +122,7 @@ final class DurableApplication<T> implements MemberHost.Application {
                       job.event(),
                       EventAttributes.decode(job.event().entry().attributes()),
                       turn,
-                      DurableApplication::reject)));
+                      DurableApplication.this::reject)));
         }
         return messages;
       } catch (RuntimeException | Error e) {

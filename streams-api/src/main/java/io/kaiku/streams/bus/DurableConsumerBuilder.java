@@ -33,14 +33,14 @@ import org.apache.pekko.stream.javadsl.Source;
  *     orders
  *         .consumer("billing")
  *         .concurrency(16)
- *         .retry(5, Duration.ofSeconds(1))
  *         .start(message -> charge(message.value()));
  * }</pre>
  *
- * <p>A handler that returns has acknowledged its event. One that throws is called again, while
- * later events of the same key wait. After the last attempt, or at once if it cannot be decoded,
- * the event becomes a {@link DeadLetter}. A crash repeats the events of the last quarter second or
- * so, so handlers should be idempotent or use {@link JdbcPositions}.
+ * <p>A handler that returns has acknowledged its event. An event that fails or cannot be decoded is
+ * tried again until it succeeds or an operator skips it. Later events of its key wait, and other
+ * keys go on. With {@link #retry} or {@link #giveUpOn}, it becomes a {@link DeadLetter} instead. A
+ * crash repeats the events of the last quarter second or so, so handlers should be idempotent or
+ * use {@link JdbcPositions}.
  *
  * <p>Consumers with the same name divide the keys among them. They work only while they reach a
  * majority of the keepers. When one crashes, the others take over its keys after ten seconds.
@@ -107,15 +107,16 @@ public final class DurableConsumerBuilder<T> {
   }
 
   /**
-   * Sets how often the handler is called for an event before that becomes a dead letter. The
-   * default is 5 attempts and one second.
+   * Sets how often the handler is called for an event before that becomes a dead letter, which the
+   * later events of its key then overtake. By default, the attempts are unlimited, and the first
+   * delay is one second. If they are limited, an event that cannot be decoded is given up at once.
    *
    * <p>The keepers store the attempts. An event that crashes the process also uses them up, but is
    * given up no earlier than after its fourth crash, because the first ones serve to find it.
    *
    * @param maxAttempts at least 1; {@link Integer#MAX_VALUE} never gives up
    * @param backoff the delay after the first failure, of up to a day. It doubles after each further
-   *     one, up to a minute.
+   *     one, up to a minute, or up to 15 s if the attempts are unlimited.
    */
   public DurableConsumerBuilder<T> retry(int maxAttempts, Duration backoff) {
     options.setRetry(maxAttempts, backoff);
@@ -125,7 +126,9 @@ public final class DurableConsumerBuilder<T> {
   /**
    * Sets which exceptions of the handler make their event a dead letter without a further attempt.
    * With unlimited {@linkplain #retry attempts}, a consumer thus waits out an outage but not an
-   * invalid event. A consumer of dead letters never gives up.
+   * invalid event. The predicate then also gets the {@link
+   * io.kaiku.streams.KaikuException.CodecFailed} of an event that cannot be decoded. A consumer of
+   * dead letters never gives up.
    */
   public DurableConsumerBuilder<T> giveUpOn(Predicate<Exception> permanent) {
     options.setPermanent(permanent);
@@ -134,9 +137,10 @@ public final class DurableConsumerBuilder<T> {
 
   /**
    * Sets the time after which a call of the handler is interrupted, of up to a day. The default is
-   * 30 s. The call has failed only if it then throws. If it has not returned in the time of all its
-   * attempts together, its event becomes a dead letter. A consumer whose calls all hang passes its
-   * keys on to the others, except those that share a bucket with a hanging call.
+   * 30 s. The call has failed only if it then throws. If the attempts are limited, and it has not
+   * returned in the time of all of them together, its event becomes a dead letter. A consumer whose
+   * calls all hang passes its keys on to the others, except those that share a bucket with a
+   * hanging call.
    *
    * <p>This is also the time in which an {@link AcknowledgeableMessage} must be settled. It begins
    * anew whenever the application settles or extends an earlier message, so it does not include the

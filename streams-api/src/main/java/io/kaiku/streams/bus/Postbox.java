@@ -21,8 +21,10 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import io.kaiku.streams.internal.spi.HandlerRole;
 import io.kaiku.streams.internal.spi.PeerAccess;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -103,10 +105,19 @@ public final class Postbox<T> {
    * ready}.
    *
    * <p>Each message arrives at least once, in the order of the process that has sent it. The
-   * handler has the {@linkplain DurableConsumerBuilder defaults of a consumer}: after five
-   * failures, the message goes to the {@link #deadLetters}.
+   * handler has the {@linkplain DurableConsumerBuilder defaults of a consumer}: a message that
+   * fails or cannot be decoded is tried again until it succeeds. One that cannot be decrypted goes
+   * to the {@link #deadLetters}.
    */
   public DurableConsumer receive(MessageHandler<T> handler) {
+    return receive(ConsumerDefaults.ATTEMPTS, handler);
+  }
+
+  /**
+   * Receives like {@link #receive(MessageHandler)}, but a message goes to the {@link #deadLetters}
+   * after some failed attempts, or at once if it cannot be decoded.
+   */
+  public DurableConsumer receive(int maxAttempts, MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
     if (PeerAccess.runtimeOf(log.peer).hasTemporaryIdentity()) {
       LOG.warn(
@@ -114,7 +125,9 @@ public final class Postbox<T> {
               + " new PeerId at each start; give it a data directory or a key file",
           log.name());
     }
-    return log.consumer(log.peer.id().toString()).start(new Opener(handler));
+    return log.consumer(log.peer.id().toString())
+        .retry(maxAttempts, Duration.ofMillis(ConsumerDefaults.BACKOFF_MS))
+        .start(new Opener(handler, maxAttempts != ConsumerDefaults.ATTEMPTS));
   }
 
   /**
@@ -218,7 +231,7 @@ public final class Postbox<T> {
     }
   }
 
-  private Message<T> open(ReceivedMessage<Bytes> sealed) {
+  private Message<T> open(ReceivedMessage<Bytes> sealed, boolean givesUp) {
     NumberedEvent position = Objects.requireNonNull(sealed.position());
     Batch.Entry message;
     try {
@@ -233,7 +246,9 @@ public final class Postbox<T> {
     decoder.onMissed(sealed.missed());
     Delivery<T> delivery = decoder.decode(opened);
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
-      throw new PermanentException(String.valueOf(unreadable.why().getMessage()));
+      throw givesUp
+          ? new PermanentException(String.valueOf(unreadable.why().getMessage()))
+          : unreadable.why();
     }
     return new ReceivedMessage<>(
         (Event<T>) delivery,
@@ -257,15 +272,17 @@ public final class Postbox<T> {
   private final class Opener implements MessageHandler<Bytes>, HandlerRole {
     private final MessageHandler<T> handler;
     private final ConsumerObserver observer;
+    private final boolean givesUp;
 
-    Opener(MessageHandler<T> handler) {
+    Opener(MessageHandler<T> handler, boolean givesUp) {
+      this.givesUp = givesUp;
       this.handler = handler;
       this.observer = new ConsumerObserver(log.peer, log.name(), "", handler);
     }
 
     @Override
     public void on(Message<Bytes> stored) throws Exception {
-      observer.handle(open((ReceivedMessage<Bytes>) stored), handler::on);
+      observer.handle(open((ReceivedMessage<Bytes>) stored, givesUp), handler::on);
     }
 
     @Override

@@ -347,7 +347,7 @@ class DurableConsumerTest {
             -1,
             Meta.none()));
 
-    bill(keeper);
+    orders.consumer("billing").retry(5, Duration.ZERO).start(message -> {});
 
     var letter = new CompletableFuture<DeadLetter>();
     orders.deadLetters("billing").start(message -> letter.complete(message.value()));

@@ -215,6 +215,7 @@ class JdbcPositionsTest extends JdbcFixture {
         .topic("orders", Codec.json(int[].class))
         .durable()
         .consumer("ledger")
+        .retry(5, Duration.ZERO)
         .start(JdbcPositions.in(database.pool()), (message, connection) -> book(connection, -1));
 
     awaitCaughtUp(restored);

@@ -149,7 +149,7 @@ class PostboxTest {
     EventBus recipient = start("recipient");
     Postbox<Integer> numbers = recipient.postbox("notes", Codec.json(Integer.class));
     List<Integer> received = new CopyOnWriteArrayList<>();
-    Wait.value(numbers.receive(message -> received.add(message.value())).ready());
+    Wait.value(numbers.receive(5, message -> received.add(message.value())).ready());
     Postbox<String> box = notes(start("sender"));
     Wait.value(box.send(recipient.id(), "1"));
     DurableTopic<Bytes> raw = recipient.topic("notes.postbox", Codec.bytes()).durable();

@@ -298,7 +298,7 @@ public abstract class ConsumerContract {
 
   @Test
   protected void givesUpAnUnreadableEventWithoutRetries() {
-    options.attempts = Integer.MAX_VALUE;
+    options.attempts = 1_000_000;
     start(message -> {});
 
     publish("a", 1, -2, 3);

@@ -40,6 +40,10 @@ final class JobIndex<J extends Job<J>> {
     return bytes;
   }
 
+  boolean contains(String key) {
+    return lastOfKey.containsKey(key);
+  }
+
   /** Returns a copy of the jobs of a bucket. */
   List<J> jobs(int bucket) {
     List<J> jobs = new ArrayList<>(bucket(bucket).size);

@@ -26,8 +26,8 @@ public final class KeyedQueue<J extends Job<J>> {
 
   /**
    * The number of failing keys at which a bucket starts no other key. When every call fails, this
-   * bounds the rate of dead letters and the state that a source stores for the attempts. It does
-   * not apply if the policy {@linkplain QueuePolicy#countsFailed limits them itself}.
+   * bounds the rate of dead letters. It does not apply if the attempts are unlimited, or if the
+   * policy {@linkplain QueuePolicy#countsFailed limits the failing events itself}.
    */
   public static final int MAX_FAILING_KEYS = 16;
 
@@ -68,9 +68,16 @@ public final class KeyedQueue<J extends Job<J>> {
    */
   private boolean hasJustRetried = true;
 
+  /**
+   * Until when first attempts go before retries. They get as much time as the last failed retry has
+   * taken, because a few events that always time out would otherwise occupy the handler.
+   */
+  private long retriesYieldUntilMs = Long.MIN_VALUE;
+
   public KeyedQueue(QueuePolicy policy, ProgressTracker<J> progress) {
     this.policy = policy;
-    this.maxFailingKeys = policy.countsFailed() ? Integer.MAX_VALUE : MAX_FAILING_KEYS;
+    this.maxFailingKeys =
+        policy.countsFailed() || policy.isUnlimited() ? Integer.MAX_VALUE : MAX_FAILING_KEYS;
     this.progress = progress;
     this.backlog = new Backlog<>(policy);
     this.tasks = new OpenTasks<>(policy, backlog);
@@ -186,7 +193,8 @@ public final class KeyedQueue<J extends Job<J>> {
   private @Nullable J takeNext(long nowMs) {
     boolean mayBegin =
         !ready.isEmpty() && !(policy.countsFailed() && running + failed() >= policy.maxInFlight());
-    boolean retries = isDue(retrying, nowMs) && !(hasJustRetried && mayBegin);
+    boolean yields = mayBegin && (hasJustRetried || nowMs < retriesYieldUntilMs);
+    boolean retries = isDue(retrying, nowMs) && !yields;
     NavigableSet<J> source = retries ? retrying : ready;
     if (!(retries || mayBegin) || !progress.admit(source.first(), nowMs)) {
       return null;
@@ -309,6 +317,9 @@ public final class KeyedQueue<J extends Job<J>> {
     } else if (task.storesDeadLetter || (job.isNotice() && progress.storesDeadLetters())) {
       job.dueMs = nowMs + Math.max(policy.backoffMs(), MIN_REPEAT_MS);
     } else {
+      if (job.attempts > 0 && policy.isUnlimited() && !task.returned) {
+        retriesYieldUntilMs = Math.max(retriesYieldUntilMs, nowMs + (nowMs - task.startMs));
+      }
       job.attempts = Math.min(job.attempts, Integer.MAX_VALUE - 2) + 1;
       job.error = cause;
       job.maxBatch = 1;
@@ -498,6 +509,31 @@ public final class KeyedQueue<J extends Job<J>> {
   /** Returns a copy of the unfinished jobs of a bucket, the oldest first. */
   public List<J> jobs(int bucket) {
     return index.jobs(bucket);
+  }
+
+  public boolean contains(String key) {
+    return index.contains(key);
+  }
+
+  /**
+   * Returns the jobs that wait behind a failed job, in the order of each key.
+   *
+   * @param exceptBytes the size of the first waiting jobs of each key, which are omitted
+   */
+  public List<J> behindFailed(long exceptBytes) {
+    List<J> behind = new ArrayList<>();
+    for (long rest = failing; rest != 0; rest &= rest - 1) {
+      for (J first : index.jobs(Long.numberOfTrailingZeros(rest))) {
+        long bytes = 0;
+        for (J job = first.failing ? first.nextOfKey : null; job != null; job = job.nextOfKey) {
+          bytes += job.bytes;
+          if (bytes > exceptBytes && !job.isRunning()) {
+            behind.add(job);
+          }
+        }
+      }
+    }
+    return behind;
   }
 
   public @Nullable J oldest(int bucket) {

@@ -11,7 +11,8 @@ import io.kaiku.kernel.limit.Backoff;
  *     acknowledges each call explicitly, and may have this many calls unacknowledged
  * @param maxAttempts the number of failed attempts at which an event is given up, or {@link
  *     #UNLIMITED}
- * @param backoffMs the delay after the first failed attempt; it doubles up to a minute
+ * @param backoffMs the delay after the first failed attempt; it doubles up to a minute, or up to 15
+ *     s if the attempts are unlimited
  * @param timeoutMs the time in which a call must return and be settled, or 0 for no limit
  * @param countsFailed whether failed events count as unacknowledged until they are finished, so
  *     that a limit of 1 keeps the order of all keys
@@ -30,6 +31,9 @@ public record QueuePolicy(
   static final long GRACE_MS = 5_000;
 
   private static final long MAX_BACKOFF_MS = 60_000;
+
+  /** With the default timeout, this leaves time to catch up within a minute after an outage. */
+  private static final long MAX_UNLIMITED_BACKOFF_MS = 15_000;
 
   /** Creates a policy in which a failed event delays only its key. */
   public QueuePolicy(
@@ -66,12 +70,18 @@ public record QueuePolicy(
     return "the handler took more than " + timeoutMs + " ms";
   }
 
+  /** Returns whether failures alone never give an event up. */
+  public boolean isUnlimited() {
+    return maxAttempts == UNLIMITED;
+  }
+
   boolean isExhausted(int attempts) {
-    return maxAttempts != UNLIMITED && attempts >= maxAttempts;
+    return !isUnlimited() && attempts >= maxAttempts;
   }
 
   long delayMs(int attempts) {
-    return new Backoff(backoffMs, Math.max(backoffMs, MAX_BACKOFF_MS)).delayMs(attempts - 1);
+    long maxMs = isUnlimited() ? MAX_UNLIMITED_BACKOFF_MS : MAX_BACKOFF_MS;
+    return new Backoff(backoffMs, Math.max(backoffMs, maxMs)).delayMs(attempts - 1);
   }
 
   /**
@@ -79,7 +89,7 @@ public record QueuePolicy(
    * remaining attempt of its event, but no sooner than {@link #GRACE_MS} after its deadline.
    */
   long abandonMs(long deadlineMs, int earlierAttempts) {
-    return maxAttempts == UNLIMITED
+    return isUnlimited()
         ? Long.MAX_VALUE
         : deadlineMs + Math.max(GRACE_MS, (maxAttempts - earlierAttempts - 1L) * timeoutMs);
   }

@@ -76,6 +76,29 @@ class KeyedQueueTest {
   }
 
   @Test
+  void withUnlimitedAttemptsAnyNumberOfKeysMayFail() {
+    KeyedQueue<Item> queue = queueOf(new QueuePolicy(1, QueuePolicy.UNLIMITED, 100), 900, 900);
+
+    drain(queue, 0, job -> job.number < 800);
+
+    assertThat(finished).hasSize(100);
+  }
+
+  @Test
+  void retriesThatAlwaysTimeOutLeaveHalfOfTheTimeToOtherKeys() {
+    KeyedQueue<Item> queue = queueOf(new QueuePolicy(1, QueuePolicy.UNLIMITED, 1), 1_000, 1_000);
+    for (long nowMs = 0; nowMs < 2_300; ) {
+      Task<Item> task = queue.poll(nowMs);
+      boolean hangs = task.jobs().getFirst().number < 3;
+      nowMs += hangs ? 100 : 1;
+      queue.settle(task, hangs ? new Outcome.Failed("late") : Outcome.SUCCEEDED, nowMs);
+      queue.onReturned(task);
+    }
+
+    assertThat(finished).hasSizeGreaterThan(800);
+  }
+
+  @Test
   void aDeadlineCanBeExtendedUntilItHasPassed() {
     KeyedQueue<Item> queue = queueOf(new QueuePolicy(1, 1, 1, 5, 0, 100), 2, 2);
     Task<Item> task = queue.poll(0);

@@ -35,8 +35,8 @@ final class ConsumeEndpoint {
     Duration timeout = timeoutOf(call).orElse(Duration.ofMillis(ConsumerDefaults.TIMEOUT_MS));
     boolean failsOnDisconnect = given.flag("failOnDisconnect");
     int concurrency = (int) given.number("concurrency", 1, ConsumerDefaults.MAX_COUNT).orElse(1);
-    var givenAttempts = given.number("attempts", 1, Integer.MAX_VALUE);
-    int attempts = (int) givenAttempts.orElse(ConsumerDefaults.ATTEMPTS);
+    int attempts =
+        (int) given.number("attempts", 1, Integer.MAX_VALUE).orElse(ConsumerDefaults.ATTEMPTS);
     if (failsOnDisconnect && (concurrency > 1 || attempts < 2)) {
       throw new IllegalArgumentException(
           "failOnDisconnect needs concurrency=1 and at least 2 attempts, because a disconnection"
@@ -58,10 +58,7 @@ final class ConsumeEndpoint {
         call,
         client -> {
           builder.onMissed(count -> client.send("missed", EventFormat.missed(topic.name(), count)));
-          return start(
-              new HttpConsumer(client, timeout, givenAttempts.isPresent()),
-              builder,
-              failsOnDisconnect);
+          return start(new HttpConsumer(client, timeout), builder, failsOnDisconnect);
         });
   }
 

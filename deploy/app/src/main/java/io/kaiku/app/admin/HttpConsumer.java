@@ -21,14 +21,13 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It keeps the deadlines itself, because a missing acknowledgement may mean a slow event or a
  * dead host, and writes to a dead host can succeed for minutes. The first deadline that passes ends
- * the stream, and releases the deliveries. If {@code countsTimeouts} is set, the overdue delivery
- * is not released but counts as a failed attempt. A slow event then becomes a dead letter, while a
- * dead client costs a single attempt.
+ * the stream, and releases the deliveries. The overdue delivery is not released but counts as a
+ * failed attempt. A slow event thus waits for its back-off while the other keys go on, and a dead
+ * client costs a single attempt.
  */
 final class HttpConsumer {
   private final EventStreams.Client client;
   private final Duration timeout;
-  private final boolean countsTimeouts;
   private final CompletableFuture<DurableConsumer> consumer = new CompletableFuture<>();
 
   // Guarded by this object.
@@ -37,11 +36,10 @@ final class HttpConsumer {
   private long timerMs = Long.MAX_VALUE;
   private boolean closed;
 
-  HttpConsumer(EventStreams.Client client, Duration timeout, boolean countsTimeouts) {
+  HttpConsumer(EventStreams.Client client, Duration timeout) {
     this.client = client;
     this.timeout = timeout;
     this.pending = new Deliveries<>(timeout.toMillis());
-    this.countsTimeouts = countsTimeouts;
   }
 
   void start(DurableConsumerBuilder<Bytes> builder) {
@@ -115,9 +113,9 @@ final class HttpConsumer {
                     new TimeoutException(
                         "the delivery "
                             + id
-                            + " was not acknowledged within timeoutMs"
-                            + (countsTimeouts ? ", which counts as a failed attempt" : "")
-                            + "; connect again, and use /api/deliveries/extend for slow events")));
+                            + " was not acknowledged within timeoutMs, which counts as a failed"
+                            + " attempt; connect again, and use /api/deliveries/extend for slow"
+                            + " events")));
   }
 
   /**
@@ -130,13 +128,10 @@ final class HttpConsumer {
     Optional<String> overdue =
         first.filter(deadline -> deadline.atMs() <= nowMs()).map(Deliveries.Deadline::id);
     if (overdue.isPresent()) {
-      if (countsTimeouts) {
-        settle(
-            overdue.get(),
-            message ->
-                message.retry(
-                    "the HTTP client has not acknowledged the event before its deadline"));
-      }
+      settle(
+          overdue.get(),
+          message ->
+              message.retry("the HTTP client has not acknowledged the event before its deadline"));
       close(started);
     }
     return overdue;

@@ -71,7 +71,8 @@ public final class SubscribeCommand implements Callable<Integer> {
       names = "--attempts",
       paramLabel = "N",
       description =
-          "How often --exec runs for an event before that becomes a dead letter (default: 5).")
+          "How often --exec runs for an event before that becomes a dead letter. By default, it"
+              + " runs until it succeeds, while the later events of that key wait.")
   private @Nullable Integer attempts;
 
   @Mixin private final OriginsOption origins = new OriginsOption();

@@ -182,16 +182,18 @@ class DurableApiTest {
   }
 
   @Test
-  void aTimeoutIsNoAttemptUnlessTheRequestNamesAttempts() throws IOException {
+  void anEventThatKeepsTimingOutIsNotGivenUpByDefault() throws IOException {
     var billing = "/api/durable/patient/subscriptions/billing/events";
     node.call("POST", "/api/durable/patient/events", "slow");
 
-    assertThat(node.readAll(billing + "?timeoutMs=1").getLast().path("error").asText())
-        .contains("not acknowledged")
-        .doesNotContain("attempt");
+    for (int attempt = 1; attempt <= 6; attempt++) {
+      assertThat(
+              node.readAll(billing + "?timeoutMs=1&backoffMs=0").getLast().path("error").asText())
+          .contains("not acknowledged");
+    }
 
     try (var next = node.open(billing)) {
-      assertThat(next.next("message").path("attempt").asInt()).isOne();
+      assertThat(next.next("message").path("attempt").asInt()).isEqualTo(7);
     }
   }
 

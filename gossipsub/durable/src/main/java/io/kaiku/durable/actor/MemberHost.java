@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.consumer.FailureLog;
 import io.kaiku.consumer.HandlerRunner;
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.consume.MemberEvent;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.TrialLock;
@@ -28,6 +29,10 @@ public final class MemberHost {
   private static final Logger HANDLER_LOG =
       LoggerFactory.getLogger("io.kaiku.durable.actor.HandlerRunner");
 
+  /** What all consumers in this JVM may borrow for events that are blocked. */
+  private static final WindowBudget BLOCKED_EVENTS =
+      new WindowBudget(Runtime.getRuntime().maxMemory());
+
   final String topic;
 
   private final Application application;
@@ -36,6 +41,7 @@ public final class MemberHost {
   private final String description;
   private final DeadLetterWriter deadLetters;
   private final TrialLock trialLock = new ProcessTrialLock();
+  private final MemoryShare memory = BLOCKED_EVENTS.newShare();
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LogThrottle waitingLog = new LogThrottle();
@@ -152,6 +158,11 @@ public final class MemberHost {
     return trialLock;
   }
 
+  /** Returns the memory for blocked events. Only the thread of the member may use it. */
+  public MemoryShare memory() {
+    return memory;
+  }
+
   public Tools tools() {
     return tools;
   }
@@ -198,6 +209,7 @@ public final class MemberHost {
     runner().ifPresent(HandlerRunner::close);
     trialLock.endCalls();
     trialLock.release();
+    var unused = memory.resize(0);
   }
 
   /** Handles a report of the member. */

@@ -92,7 +92,9 @@ final class SubscriptionClient extends TopicClient<SubscriptionMember.Command, T
     Runnable wakeUp = () -> actor().execute(() -> command(new SubscriptionMember.WakeUp()));
     slot = module.heartbeat.slotFor(config.id(), wakeUp);
     place = module.joins.placeFor(wakeUp);
-    var member = new SubscriptionMember(config, options, random, host.trialLock(), slot, place);
+    var member =
+        new SubscriptionMember(
+            config, options, random, host.trialLock(), host.memory(), slot, place);
     HandlerRunner<MemberJob> runner = host.run(member.queue(), wakeUp);
     outlook = () -> runner.read(member::outlook);
     return (in, nowMs, out) -> {

@@ -4,8 +4,8 @@ import io.kaiku.durable.core.client.MemoryShare;
 import java.util.concurrent.Semaphore;
 
 /**
- * The memory that the clients of all durable topics borrow to enlarge their windows on connections
- * with a long round trip. Thread-safe.
+ * Memory that the clients of all durable topics borrow to enlarge their windows, on connections
+ * with a long round trip or for blocked events. Thread-safe.
  */
 final class WindowBudget {
   private static final int MAX_BYTES = 64 << 20;

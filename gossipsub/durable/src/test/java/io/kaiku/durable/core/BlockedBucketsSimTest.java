@@ -2,7 +2,6 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
@@ -21,6 +20,11 @@ import org.junit.jupiter.api.Test;
  * go.
  */
 class BlockedBucketsSimTest {
+
+  @Test
+  void everyEventOfOneHistoryIsHandledOnceAndInOrder() {
+    check(1);
+  }
 
   @Test
   @Tag("long")
@@ -46,6 +50,7 @@ class BlockedBucketsSimTest {
                     100,
                     0));
             member.maxHandlerMs = 3;
+            member.lendableBytes = random.nextInt(2) * (8 << 20);
             member.isPoison = event -> failing.contains(keys.get(event));
           });
     }
@@ -74,14 +79,12 @@ class BlockedBucketsSimTest {
       }
     }
     world.members.forEach(SimMember::start);
-    Set<Integer> blocked =
-        failing.stream().map(key -> BucketOffsets.bucketOf(key, 0)).collect(Collectors.toSet());
     Set<Event> free =
         keys.keySet().stream()
-            .filter(event -> !blocked.contains(BucketOffsets.bucketOf(keys.get(event), 0)))
+            .filter(event -> !failing.contains(keys.get(event)))
             .collect(Collectors.toCollection(HashSet::new));
     world.runUntil(
-        "the other buckets are handled",
+        "the other keys are handled",
         () -> {
           world.run(1_000).members.forEach(member -> member.handled.forEach(free::remove));
           return free.isEmpty();

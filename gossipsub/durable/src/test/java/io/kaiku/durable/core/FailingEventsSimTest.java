@@ -99,20 +99,95 @@ class FailingEventsSimTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"6000, 0", "80, 200000"})
-  void beyondItsBoundItDelaysOnlyItsBucket(int failing, int bytes) {
+  @CsvSource({"6000, 2000", "80, 200000"})
+  void aLongBacklogBehindAFailingKeyDelaysNoOtherKey(int failing, int bytes) {
     SimMember member = addMember(PATIENT, event -> event.number() <= failing);
     publisher.paddingBytes = bytes;
     publish(failing, i -> "bad");
     publisher.paddingBytes = 0;
     publish(1_000, i -> "k" + i);
 
-    assertThat(status().getLag()).isEqualTo(failing + 1_000 - inOtherBuckets(1_000));
-    assertThat(member.handled).hasSize((int) inOtherBuckets(1_000));
+    assertThat(status().getLag()).isEqualTo(failing);
+    assertThat(member.handled).hasSize(1_000);
     assertThat(member.mostQueuedBytes).isLessThan(13 << 20);
 
     member.isPoison = event -> false;
     assertThat(world.publishFor(5_000).settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
+  void thousandsOfBlockedKeysBeyondTheReadWindowDelayNoOtherKey() {
+    SimMember member = addMember(PATIENT, event -> event.number() <= 4_000);
+    publisher.paddingBytes = 3_000;
+    publish(4_000, i -> "bad" + i);
+    publisher.paddingBytes = 0;
+    publish(200, i -> "k" + i);
+
+    assertThat(world.runUntil("the others are handled", () -> member.handled.size() == 200))
+        .isLessThan(5_000);
+    member.isPoison = event -> false;
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  /** The outages end at different phases of the back-off. */
+  @ParameterizedTest
+  @CsvSource({"0, false", "40000, false", "10000, true"})
+  void everythingIsHandledInOrderWithinAMinuteAfterAnOutageOfAnHour(int extraMs, boolean hangs) {
+    var lone = new DurableWorld(1, 1);
+    SimPublisher source = lone.addPublisher();
+    SimMember member =
+        lone.addMember(
+            it -> {
+              it.use(new QueuePolicy(1, 1, 0, QueuePolicy.UNLIMITED, 1_000, 30_000));
+              it.isPoison = event -> true;
+              it.minHandlerMs = hangs ? 30_000 : 0;
+              it.maxHandlerMs = it.minHandlerMs + 10;
+            });
+    for (int minute = 0; minute < 60; minute++) {
+      IntStream.range(0, 20).forEach(key -> source.publish("k" + key, ""));
+      lone.run(60_000);
+    }
+    lone.run(extraMs);
+    member.isPoison = event -> false;
+    member.minHandlerMs = 0;
+    member.maxHandlerMs = 50;
+
+    assertThat(lone.runUntil("all are handled", () -> member.handled.size() == 1_200))
+        .isLessThan(60_000);
+    assertThat(lone.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(member.deadLetters).isEmpty();
+  }
+
+  @Test
+  void anEventThatKeepsCrashingItsConsumerHoldsBackOnlyItsKeyUntilTheHandlerIsFixed() {
+    publish(600, i -> "k" + i % 100);
+    SimMember member = addMember(PATIENT, event -> false);
+    member.crashesAt = event -> event.number() == 301;
+    for (int crashes = 0; crashes < 6; crashes++) {
+      world.runUntil("it crashes", () -> !member.isAlive());
+      member.start();
+    }
+
+    assertThat(
+            world
+                .run(15_000)
+                .keeper(0)
+                .status()
+                .report()
+                .getSubscriptionsList()
+                .getFirst()
+                .getLag())
+        .isEqualTo(3);
+    assertThat(blocked())
+        .returns("k0", Wire.FailedEvent::getKey)
+        .returns(6, Wire.FailedEvent::getAttempts);
+    publish(100, i -> "new" + i);
+    world.runUntil("the new keys are handled", () -> status().getLag() == 3);
+    assertThat(member.isAlive()).isTrue();
+
+    member.crashesAt = event -> false;
+    assertThat(world.settle()).matches(Verdict::isAtLeastOnce);
+    assertThat(member.deadLetters).isEmpty();
   }
 
   @Test

@@ -64,6 +64,8 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   /** A planted bug: a dead letter counts as done before it is stored. */
   boolean commitsBeforeDeadLetter;
 
+  int lendableBytes = 64 << 20;
+
   long steps;
   long missed;
   boolean ready;
@@ -105,6 +107,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
             options,
             random,
             trialLock,
+            bytes -> bytes <= lendableBytes,
             shared.slotFor(config.id(), () -> command(new SubscriptionMember.WakeUp())),
             place);
     queue = member.queue();

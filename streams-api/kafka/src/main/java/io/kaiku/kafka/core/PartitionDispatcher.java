@@ -1,6 +1,9 @@
 package io.kaiku.kafka.core;
 
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.consume.AttemptLog;
+import io.kaiku.durable.core.consume.BlockedKeys;
+import io.kaiku.durable.core.consume.DeferredEvents;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.Probation;
 import io.kaiku.durable.core.consume.ReadWindow;
@@ -17,6 +20,7 @@ import io.kaiku.kernel.queue.ProgressTracker;
 import io.kaiku.kernel.queue.QueuePolicy;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -40,9 +44,13 @@ import java.util.stream.LongStream;
  * Each accepted commit also proves that the member is still in its group, and so acts as a lease.
  */
 public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
+  /** How often it examines the blocked keys, which takes a pass over their jobs. */
+  private static final long RELIEF_INTERVAL_MS = 100;
+
   private final KeyedQueue<MemberJob> queue;
   private final AttemptLog attempts;
   private final Probation probation;
+  private final BlockedKeys blocked;
   private final LongUnaryOperator clock;
   private final NavigableMap<Integer, Partition> partitions = new TreeMap<>();
   private final Map<Integer, BucketState> buckets = new HashMap<>();
@@ -65,6 +73,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   private long confirmed;
   private long leasedUntilMs = Long.MIN_VALUE;
   private long expiredMs;
+  private long reliefMs;
 
   /** The states to commit, by the index of their partition. */
   public record Commit(long request, Map<Integer, PartitionState> states) {}
@@ -76,8 +85,10 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
     /** What earlier owners have finished. */
     final Ranges finished;
 
-    /** The number up to which the events are queued or finished. */
+    /** The number up to which the events are queued, deferred or finished. */
     long read;
+
+    final DeferredEvents deferred = new DeferredEvents();
 
     boolean isDraining;
 
@@ -92,14 +103,20 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   /**
    * Creates a dispatcher without partitions.
    *
+   * @param memory lends memory for blocked events
    * @param clock converts the member's time to the time of day
    */
   public PartitionDispatcher(
-      String topic, QueuePolicy policy, TrialLock lock, LongUnaryOperator clock) {
+      String topic,
+      QueuePolicy policy,
+      TrialLock lock,
+      MemoryShare memory,
+      LongUnaryOperator clock) {
     this.clock = clock;
     this.queue = new KeyedQueue<>(policy, this);
     this.attempts = new AttemptLog(topic, clock, policy);
     this.probation = new Probation(queue, attempts, lock);
+    this.blocked = new BlockedKeys(queue, memory);
   }
 
   public KeyedQueue<MemberJob> queue() {
@@ -138,15 +155,20 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
         Math.max(Math.max(owner.token(), attempts.tokenOf(bucket)) + 1, clock.applyAsLong(nowMs));
     attempts.merge(
         new BucketState(bucket, token, 0, owner.isActive(), owner.onProbation(), failures));
-    probation.onTakeover(attempts.acquire(bucket, token, failure -> true), nowMs);
+    probation.onTakeover(attempts.acquire(bucket, token, failure -> true, nowMs), nowMs);
   }
 
-  /** Queues the next event of a partition, unless an earlier owner has finished it. */
+  /** Queues the next event of a partition, unless it is finished, queued or deferred. */
   public void add(StoredEvent event, String key, long nowMs) {
     Partition partition = get(KafkaPartition.indexOf(event.origin().stream()));
     long number = event.number();
-    partition.read = number;
-    if (!partition.finished.contains(number)) {
+    boolean isNeeded =
+        (number > partition.read || partition.deferred.isDue(number))
+            && !partition.finished.contains(number);
+    advance(partition.id.index(), number);
+    if (isNeeded && blocked.isDeferred(partition.bucket, key)) {
+      partition.deferred.block(number, number - 1);
+    } else if (isNeeded) {
       enqueue(new MemberJob(event, key, partition.bucket, null), nowMs);
     }
   }
@@ -155,15 +177,44 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   public void advance(int index, long number) {
     Partition partition = get(index);
     partition.read = Math.max(partition.read, number);
+    partition.deferred.advance(number);
   }
 
   /** Reports the unread events of a partition up to a number as missed. */
   public void onMissed(int index, long last) {
     Partition partition = get(index);
-    if (last > partition.read) {
-      queue.add(new MemberJob(partition.id.stream(), partition.read + 1, last, partition.bucket));
-      partition.read = last;
+    long first = Math.min(partition.read + 1, partition.deferred.next());
+    if (last >= first) {
+      queue.add(new MemberJob(partition.id.stream(), first, last, partition.bucket));
+      advance(index, last);
     }
+  }
+
+  /**
+   * Makes room for the keys that are not failing, and resumes deferred keys. Returns the offsets to
+   * which the reader must go back before it adds further events, by the index of their partition.
+   */
+  public Map<Integer, Long> relieve(long nowMs) {
+    Map<Integer, Long> offsets = new TreeMap<>();
+    if (nowMs < reliefMs) {
+      return offsets;
+    }
+    reliefMs = nowMs + RELIEF_INTERVAL_MS;
+    orphans.removeIf(this::drop);
+    if (queue.ready() == 0 && queue.bytes() >= blocked.maxBytes()) {
+      blocked.makeRoom(
+          job -> get(KafkaPartition.indexOf(job.stream)).deferred.block(job.first, job.first - 1));
+    }
+    long resumed = blocked.takeResumed();
+    for (Partition partition : partitions.values()) {
+      if (BucketOffsets.contains(resumed, partition.bucket)) {
+        partition.deferred.resume();
+        if (partition.deferred.next() <= partition.read) {
+          offsets.put(partition.id.index(), partition.deferred.next() - 1);
+        }
+      }
+    }
+    return offsets;
   }
 
   /** Returns whether the retry of a dead letter can be queued now for the given partition. */
@@ -171,7 +222,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
     return partitions.containsKey(index)
         && !get(index).isDraining
         && !retrying.contains(letter)
-        && queue.bytes() < 2 * ReadWindow.MAX_BYTES;
+        && queue.bytes() < blocked.maxBytes() + ReadWindow.MAX_BYTES;
   }
 
   /** Queues the event of a dead letter again. */
@@ -210,11 +261,19 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
         .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
-  /** Returns whether an assigned partition has room for further events. */
+  /**
+   * Returns whether an assigned partition has room for further events. One with a failing key may
+   * use the room that the others leave.
+   */
   public boolean hasRoom(int index) {
     Partition partition = get(index);
     long share = ReadWindow.MAX_BYTES / Math.min(partitions.size(), KeyedQueue.BUCKETS);
-    return !partition.isDraining && queue.bytes(partition.bucket) < share;
+    return !partition.isDraining
+        && partition.deferred.blockedRuns() < BlockedKeys.MAX_RUNS / partitions.size()
+        && (queue.bytes(partition.bucket) < share
+            || (BucketOffsets.contains(queue.failing(), partition.bucket)
+                && queue.ready() < ReadWindow.READ_AHEAD_JOBS
+                && queue.bytes() < blocked.maxBytes()));
   }
 
   /** Starts no further job of some partitions. Returns whether none of their jobs is running. */
@@ -310,18 +369,22 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   private Ranges finishedIn(Partition partition) {
     LongStream.Builder bounds = LongStream.builder();
     long next = 1;
-    for (MemberJob job : jobsOf(partition)) {
+    List<MemberJob> jobs = new ArrayList<>(jobsOf(partition));
+    jobs.sort(Comparator.comparingLong(job -> job.first));
+    for (MemberJob job : jobs) {
       if (job.letter() == null) {
         if (job.first > next) {
           bounds.add(next).add(job.first - 1);
         }
-        next = job.last + 1;
+        next = Math.max(next, job.last + 1);
       }
     }
     if (next <= partition.read) {
       bounds.add(next).add(partition.read);
     }
-    return Ranges.ofBounds(bounds.build().toArray()).union(partition.finished);
+    return Ranges.ofBounds(bounds.build().toArray())
+        .minus(partition.deferred.all())
+        .union(partition.finished);
   }
 
   private PartitionState stateOf(Partition partition, Ranges finished, boolean isActive) {

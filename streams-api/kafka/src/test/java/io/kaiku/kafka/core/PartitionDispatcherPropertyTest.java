@@ -2,12 +2,14 @@ package io.kaiku.kafka.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.consume.TrialLock;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
@@ -54,9 +56,57 @@ class PartitionDispatcherPropertyTest {
     assertThat(member.queue().poll(10)).isNull();
   }
 
+  @Test
+  void longBacklogsBehindFailingKeysDelayNoOtherKeyAndKeepTheirOrder() {
+    SeedRunner.each(10, PartitionDispatcherPropertyTest::checkBacklogs);
+  }
+
+  private static void checkBacklogs(long seed) {
+    var random = new SplittableRandom(seed);
+    List<String> keys = random.ints(600, 0, 6).mapToObj(key -> "k" + key).toList();
+    var entry = new Batch.Entry(Bytes.EMPTY, Bytes.wrap(new byte[100_000]));
+    List<String> failing = new ArrayList<>(List.of("k0", "k1", "k2"));
+    Map<String, List<Long>> handled = new HashMap<>();
+    PartitionDispatcher member = newMember();
+    member.assign(partition(0), PartitionState.after(0, 0), 0);
+    member.onCommitted(member.commit(), Long.MAX_VALUE);
+    long offset = 0;
+    for (long nowMs = 0; nowMs < 400_000; nowMs += 100) {
+      offset = member.relieve(nowMs).getOrDefault(0, offset);
+      for (int i = random.nextInt(30); i > 0 && offset < keys.size() && member.hasRoom(0); i--) {
+        String key = keys.get((int) offset++);
+        member.add(new StoredEvent(event(0, offset).origin(), 0, entry), key, nowMs);
+      }
+      KeyedQueue<MemberJob> queue = member.queue();
+      for (Task<MemberJob> task = queue.poll(nowMs); task != null; task = queue.poll(nowMs)) {
+        MemberJob job = task.jobs().getFirst();
+        boolean fails = failing.contains(job.key());
+        if (!fails) {
+          handled.computeIfAbsent(job.key(), key -> new ArrayList<>()).add(job.first);
+        }
+        queue.settle(task, fails ? new Outcome.Failed("planted") : Outcome.SUCCEEDED, nowMs);
+        queue.onReturned(task);
+      }
+      assertThat(queue.bytes()).isLessThan(9 << 20);
+      if (nowMs % 100_000 == 99_900) {
+        PartitionState state = member.commit().states().get(0);
+        assertThat(state.handled() + state.finished().count())
+            .isEqualTo(keys.stream().filter(key -> !failing.contains(key)).count())
+            .isEqualTo(handled.values().stream().mapToLong(List::size).sum());
+        failing.remove("k" + nowMs / 100_000);
+      }
+    }
+    assertThat(handled.values())
+        .allSatisfy(numbers -> assertThat(numbers).isSorted().doesNotHaveDuplicates());
+  }
+
   private static PartitionDispatcher newMember() {
     return new PartitionDispatcher(
-        "orders", new QueuePolicy(4, QueuePolicy.UNLIMITED, 1), TrialLock.UNSHARED, nowMs -> 0);
+        "orders",
+        new QueuePolicy(4, QueuePolicy.UNLIMITED, 1),
+        TrialLock.UNSHARED,
+        MemoryShare.NONE,
+        nowMs -> nowMs);
   }
 
   private static KafkaPartition partition(int index) {
@@ -96,8 +146,11 @@ class PartitionDispatcherPropertyTest {
     }
 
     DurableHistoryChecker.Verdict run() {
+      int steps = 0;
       while (committed.values().stream().anyMatch(state -> state.handled() < EVENTS)) {
-        assertThat(++nowMs).as("the steps").isLessThan(200_000);
+        assertThat(++steps).as("the steps").isLessThan(200_000);
+        // The jumps pass the delay of an event during whose trials the member has crashed.
+        nowMs += crashes && random.nextInt(100) == 0 ? 5_000 : 1;
         int index = INDEXES.get(random.nextInt(INDEXES.size()));
         int choice = random.nextInt(100);
         if (!read.containsKey(index)) {

@@ -6,7 +6,9 @@ import java.time.Duration;
  * The defaults and limits of a named subscription's consumer, for all interfaces that start one.
  */
 public final class ConsumerDefaults {
-  public static final int ATTEMPTS = 5;
+  /** A failing event holds back its key until it succeeds or is skipped. */
+  public static final int ATTEMPTS = Integer.MAX_VALUE;
+
   public static final long BACKOFF_MS = 1_000;
   public static final long TIMEOUT_MS = 30_000;
 

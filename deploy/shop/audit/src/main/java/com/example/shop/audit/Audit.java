@@ -3,6 +3,7 @@ package com.example.shop.audit;
 import com.example.shop.api.Order;
 import io.kaiku.spring.KaikuDeadLetterListener;
 import io.kaiku.spring.KaikuDurableListener;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import java.io.IOException;
 import java.util.List;
@@ -22,12 +23,12 @@ class Audit {
     this.orders = orders;
   }
 
-  /** Never gives up, so a full disk delays orders but skips none. */
+  /** Gives up only unreadable events, so a full disk delays orders but skips none. */
   @KaikuDurableListener(
       topic = Order.TOPIC,
       subscription = "audit",
       origins = "${shop.origins:}",
-      attempts = Integer.MAX_VALUE)
+      giveUpOn = KaikuException.CodecFailed.class)
   void add(Order order) throws IOException {
     orders.append(order);
   }

@@ -20,11 +20,7 @@ class SiteBilling {
     billing = new Billing(kaiku, site);
   }
 
-  @KaikuDurableListener(
-      topic = Order.TOPIC,
-      subscription = "billing",
-      origins = "own",
-      attempts = Integer.MAX_VALUE)
+  @KaikuDurableListener(topic = Order.TOPIC, subscription = "billing", origins = "own")
   void bill(Order order) {
     billing.bill(order);
   }

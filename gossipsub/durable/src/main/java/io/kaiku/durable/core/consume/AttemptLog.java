@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.FailedEvent.Attempts;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.QueuePolicy;
 import java.util.ArrayList;
@@ -27,6 +28,12 @@ import org.jspecify.annotations.Nullable;
 public final class AttemptLog {
   /** The crashes that precede the first trial of an event; see {@link Probation}. */
   private static final int CRASHES_BEFORE_TRIAL = 2;
+
+  /**
+   * The delay after an event has repeatedly crashed a consumer with unlimited attempts. The other
+   * keys are handled meanwhile.
+   */
+  private static final Backoff CRASH_DELAY = new Backoff(15_000, 600_000);
 
   private final String topic;
   private final LongUnaryOperator clock;
@@ -83,7 +90,8 @@ public final class AttemptLog {
   }
 
   /** Takes a bucket over, with the failures that are still relevant. */
-  public Predecessor acquire(int bucket, long token, Predicate<FailedEvent> isRelevant) {
+  public Predecessor acquire(
+      int bucket, long token, Predicate<FailedEvent> isRelevant, long nowMs) {
     BucketState state = known.remove(bucket);
     List<FailedEvent> inherited = state == null ? List.of() : state.failures();
     tokens[bucket] = token;
@@ -97,7 +105,7 @@ public final class AttemptLog {
                 (state != null && state.owned()) || failure.crashes() > 0
                     ? failure
                     : withAttemptLeft(failure))
-        .forEach(failure -> put(bucket, failure.onTrial() ? afterCrash(failure) : failure));
+        .forEach(failure -> put(bucket, failure.onTrial() ? afterCrash(failure, nowMs) : failure));
     boolean hasSuspect =
         failures.get(bucket).values().stream()
             .anyMatch(failure -> failure.crashes() > 0 && !failure.attempts().givenUp());
@@ -117,16 +125,23 @@ public final class AttemptLog {
     return crashes == 1 ? Math.min(count, policy.maxAttempts() - 1) : count;
   }
 
-  private FailedEvent afterCrash(FailedEvent failure) {
+  /** Returns the delay after a failed trial. The first may have had another cause. */
+  private long delayAfter(int crashes) {
+    return policy.isUnlimited() && crashes > 1 ? CRASH_DELAY.delayMs(crashes - 2) : 0;
+  }
+
+  /** A crash with a delay is stored like the end of a stream, which has a due time too. */
+  private FailedEvent afterCrash(FailedEvent failure, long nowMs) {
     int crashes = countedCrashes(failure) + 1;
+    long delayMs = delayAfter(crashes);
     return failure
-        .withTrial(crashes, false)
+        .withTrial(crashes + (delayMs > 0 ? 1 : 0), false)
         .withAttempts(
             new Attempts(
                 attemptsAfter(failure, crashes),
                 "the consumer has crashed while handling it",
-                0,
-                0,
+                delayMs > 0 ? clock.applyAsLong(nowMs) + delayMs : 0,
+                delayMs,
                 failure.attempts().givenUp()));
   }
 
@@ -143,13 +158,18 @@ public final class AttemptLog {
     String error =
         "the consumer's stream has ended while handling it"
             + (counts ? "" : "; that is no attempt until another event succeeds");
+    long delayMs = delayAfter(crashes);
     put(
         job.bucket(),
         failure
             .withTrial(crashes + 1, false)
             .withAttempts(
                 new Attempts(
-                    count, error, clock.applyAsLong(nowMs), 0, failure.attempts().givenUp())));
+                    count,
+                    error,
+                    clock.applyAsLong(nowMs) + delayMs,
+                    delayMs,
+                    failure.attempts().givenUp())));
   }
 
   /** Returns whether the last trial of a job has ended a stream, as opposed to a process. */
@@ -283,8 +303,8 @@ public final class AttemptLog {
   }
 
   /**
-   * Returns the state of a bucket. If there are too many failures, it keeps the event on trial and
-   * those that failed first.
+   * Returns the state of a bucket. If there are too many failures, it keeps the event on trial, the
+   * suspects of crashes, and those that failed first.
    */
   private BucketState stateOf(int bucket) {
     return new BucketState(
@@ -294,7 +314,9 @@ public final class AttemptLog {
         BucketOffsets.contains(owned, bucket),
         BucketOffsets.contains(onProbation, bucket),
         failures.get(bucket).values().stream()
-            .sorted(Comparator.comparing(failure -> !failure.onTrial()))
+            .sorted(
+                Comparator.comparingInt(
+                    failure -> failure.onTrial() ? 0 : isSuspect(failure) ? 1 : 2))
             .limit(BucketState.MAX_FAILURES)
             .toList());
   }
@@ -321,8 +343,22 @@ public final class AttemptLog {
 
   private void put(int bucket, FailedEvent failure) {
     if (BucketOffsets.contains(owned, bucket)) {
-      failures.get(bucket).put(failure.event(), failure);
-      changed |= 1L << bucket;
+      FailedEvent before = failures.get(bucket).put(failure.event(), failure);
+      if (isSuspect(failure)
+          || (before != null && isSuspect(before))
+          || isStored(bucket, failure)) {
+        changed |= 1L << bucket;
+      }
     }
+  }
+
+  private static boolean isSuspect(FailedEvent failure) {
+    return failure.onTrial() || failure.crashes() > 0;
+  }
+
+  private boolean isStored(int bucket, FailedEvent failure) {
+    return failures.get(bucket).keySet().stream()
+        .limit(BucketState.MAX_FAILURES)
+        .anyMatch(failure.event()::equals);
   }
 }

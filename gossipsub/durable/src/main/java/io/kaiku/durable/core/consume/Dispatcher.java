@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.consume;
 
 import io.kaiku.durable.core.client.KeeperView;
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
@@ -46,13 +47,15 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   private boolean hadRoom;
   private boolean isWoken;
 
-  Dispatcher(SubscriptionMember.Options options, KeeperView view, TrialLock lock) {
+  Dispatcher(
+      SubscriptionMember.Options options, KeeperView view, TrialLock lock, MemoryShare memory) {
     this.view = view;
     this.filter = options.filter();
     this.queue = new KeyedQueue<>(options.policy(), this);
-    this.position = new MemberPosition(queue);
+    var blocked = new BlockedKeys(queue, memory);
+    this.position = new MemberPosition(queue, blocked);
     this.attempts = new AttemptLog(view.config.topic(), view::clockMs, options.policy());
-    this.window = new ReadWindow(queue, position, this::drop);
+    this.window = new ReadWindow(queue, position, blocked, this::drop);
     this.probation = new Probation(queue, attempts, lock);
   }
 
@@ -61,9 +64,9 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     return draining;
   }
 
-  /** Returns whether all buckets are reading, and none has a job. */
+  /** Returns whether all buckets are reading, and none has an unfinished event. */
   boolean isIdleInAllBuckets() {
-    return window.reading() == -1 && queue.size() == 0;
+    return window.reading() == -1 && queue.size() == 0 && position.deferring() == 0;
   }
 
   /**
@@ -73,7 +76,8 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     return queue.hasCapacity()
         && probation.isOver()
         && (unconfirmed | draining) == 0
-        && window.reading() == window.active();
+        && window.reading() == window.active()
+        && position.deferring() == 0;
   }
 
   /** Starts a generation, and discards all of the previous one. */
@@ -100,7 +104,10 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
         bucket ->
             probation.onTakeover(
                 attempts.acquire(
-                    bucket, leases.tokenOf(bucket), failure -> isUnfinished(bucket, failure)),
+                    bucket,
+                    leases.tokenOf(bucket),
+                    failure -> isUnfinished(bucket, failure),
+                    stepMs),
                 stepMs));
     unconfirmed |= awaitsCommit ? buckets : 0;
     needsCommit |= awaitsCommit;
@@ -142,12 +149,12 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   }
 
   /**
-   * Forgets a stream that has long expired. A bucket that has not been reading reports what it has
-   * missed of it.
+   * Forgets a stream that has long expired. A bucket that has left events unread reports what it
+   * has missed of it.
    */
   void forget(StreamId stream) {
     BucketOffsets.forEach(
-        window.active() & ~window.reading(),
+        window.active() & (~window.reading() | position.deferring()),
         bucket -> {
           long missed = position.unread(stream, bucket);
           if (missed > 0) {
@@ -223,7 +230,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
    * backlog does not keep them out.
    */
   long retrying() {
-    return window.bytes() < 2 * ReadWindow.MAX_BYTES ? window.active() : 0;
+    return window.hasRoomForRetries() ? window.active() : 0;
   }
 
   void onRetryBatch(KeptBatch batch) {

@@ -14,27 +14,31 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.queue.KeyedQueue;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * How far a member has read each stream, and which events are finished.
  *
- * <p>Its invariant is that each unfinished event of a tracked bucket is in the queue, or lies
- * beyond what that bucket has read. {@link #settle} concludes the position from that, so finishing
- * an event costs almost nothing.
+ * <p>Its invariant is that each unfinished event of a tracked bucket is in the queue, is among the
+ * {@link DeferredEvents}, or lies beyond what that bucket has read. {@link #settle} concludes the
+ * position from that, so finishing an event costs almost nothing.
  */
 final class MemberPosition {
   private final KeyedQueue<MemberJob> queue;
+  private final BlockedKeys blocked;
 
   /** What is known to be finished, by any member. */
   private final Map<StreamId, BucketOffsets> finished = new HashMap<>();
@@ -65,15 +69,45 @@ final class MemberPosition {
     private final long[] unhandled = new long[BUCKETS];
     private boolean changed;
 
+    /**
+     * Set for a bucket from its first deferred event until it has neither such events nor jobs.
+     * Meanwhile, its jobs need not be queued in the order of their numbers.
+     */
+    private final @Nullable DeferredEvents[] deferred = new DeferredEvents[BUCKETS];
+
+    private DeferredEvents deferredOf(int bucket) {
+      DeferredEvents events = deferred[bucket];
+      deferred[bucket] = events = events == null ? new DeferredEvents() : events;
+      return events;
+    }
+
+    private boolean needs(int bucket, long number) {
+      DeferredEvents events = deferred[bucket];
+      return number > read[bucket] || (events != null && events.isDue(number));
+    }
+
+    /** Returns the {@link MemberJob#previous} of the next job of a bucket, and moves past it. */
+    private long append(int bucket, long first, long last) {
+      if (first <= read[bucket]) {
+        return deferredOf(bucket).takeDue(first);
+      }
+      long previous = lastQueued[bucket];
+      lastQueued[bucket] = last;
+      return previous;
+    }
+
     private void begin(int bucket, BucketOffsets known) {
+      deferred[bucket] = null;
+      lastQueued[bucket] = 0;
       read[bucket] = known.get(bucket);
       scanned[bucket] = Math.max(read[bucket], known.ahead(bucket).scanned());
       unhandled[bucket] = known.ahead(bucket).unhandled();
     }
   }
 
-  MemberPosition(KeyedQueue<MemberJob> queue) {
+  MemberPosition(KeyedQueue<MemberJob> queue, BlockedKeys blocked) {
     this.queue = queue;
+    this.blocked = blocked;
   }
 
   /** Starts a generation. The jobs of the previous one no longer count. */
@@ -129,6 +163,9 @@ final class MemberPosition {
   }
 
   void untrack(long buckets) {
+    for (Cursor cursor : cursors.values()) {
+      BucketOffsets.forEach(buckets, bucket -> cursor.deferred[bucket] = null);
+    }
     tracked &= ~buckets;
     released |= buckets;
   }
@@ -144,6 +181,8 @@ final class MemberPosition {
     for (long rest = buckets; cursor != null && rest != 0; rest &= rest - 1) {
       int bucket = Long.numberOfTrailingZeros(rest);
       next = Math.min(next, known.nextUnfinished(bucket, cursor.read[bucket] + 1));
+      DeferredEvents deferred = cursor.deferred[bucket];
+      next = deferred == null ? next : Math.min(next, deferred.next());
     }
     return next;
   }
@@ -173,8 +212,8 @@ final class MemberPosition {
   }
 
   /**
-   * Makes a job of each unfinished event in the buckets that are reading, and only counts those of
-   * the other tracked buckets.
+   * Makes a job of each unfinished event in the buckets that are reading, unless its key is
+   * deferred. It only counts those of the other tracked buckets.
    */
   void onBatch(KeptBatch batch, long reading, Predicate<String> filter, Consumer<MemberJob> jobs) {
     BucketOffsets known = finishedIn(batch.stream());
@@ -190,11 +229,14 @@ final class MemberPosition {
       int bucket = BucketOffsets.bucketOf(attributes.key(), number);
       if (BucketOffsets.contains(counting, bucket)
           && !batch.isDuplicate(index)
-          && number > cursor.read[bucket]
+          && cursor.needs(bucket, number)
           && !known.isFinished(bucket, number)
           && filter.test(attributes.subject())) {
         cursor.unhandled[bucket] += number > cursor.scanned[bucket] ? 1 : 0;
-        if (BucketOffsets.contains(reading, bucket)) {
+        boolean isReading = BucketOffsets.contains(reading, bucket);
+        if (isReading && blocked.isDeferred(bucket, attributes.key())) {
+          cursor.deferredOf(bucket).block(number, cursor.append(bucket, number, number));
+        } else if (isReading) {
           jobs.accept(
               link(
                   new MemberJob(
@@ -216,8 +258,9 @@ final class MemberPosition {
         Long.numberOfTrailingZeros(
             BucketOffsets.filter(reading, one -> next(stream, 1L << one) == first));
     Cursor cursor = cursorOf(stream);
+    MemberJob notice = link(new MemberJob(stream, first, last, bucket), cursor);
     advance(cursor, reading, reading, last);
-    return link(new MemberJob(stream, first, last, bucket), cursor);
+    return notice;
   }
 
   /**
@@ -230,7 +273,7 @@ final class MemberPosition {
     int bucket = BucketOffsets.bucketOf(key, number);
     Cursor cursor = cursorOf(next.stream());
     if (BucketOffsets.contains(reading, bucket)
-        && number > cursor.read[bucket]
+        && cursor.needs(bucket, number)
         && !finishedIn(next.stream()).isFinished(bucket, number)) {
       jobs.accept(link(MemberJob.gapBefore(next.stream(), number, missed, bucket), cursor));
     }
@@ -255,14 +298,20 @@ final class MemberPosition {
 
   private static MemberJob link(MemberJob job, Cursor cursor) {
     job.cursor = cursor;
-    job.previous = cursor.lastQueued[job.bucket()];
-    cursor.lastQueued[job.bucket()] = job.last;
+    job.previous = cursor.append(job.bucket(), job.first, job.last);
     return job;
   }
 
   private static void advance(Cursor cursor, long reading, long counting, long last) {
     BucketOffsets.forEach(
-        reading, bucket -> cursor.read[bucket] = Math.max(cursor.read[bucket], last));
+        reading,
+        bucket -> {
+          cursor.read[bucket] = Math.max(cursor.read[bucket], last);
+          DeferredEvents deferred = cursor.deferred[bucket];
+          if (deferred != null) {
+            deferred.advance(last);
+          }
+        });
     BucketOffsets.forEach(
         counting, bucket -> cursor.scanned[bucket] = Math.max(cursor.scanned[bucket], last));
     cursor.changed = true;
@@ -280,11 +329,44 @@ final class MemberPosition {
    * The caller must call {@link #settle} before it removes the job.
    */
   void onDropped(MemberJob job) {
-    if (job.cursor != null) {
-      job.cursor.read[job.bucket()] = job.first - 1;
-      job.cursor.lastQueued[job.bucket()] = 0;
-      job.cursor.changed = true;
+    Cursor cursor = job.cursor;
+    if (cursor == null) {
+      return;
     }
+    if (cursor.deferred[job.bucket()] == null) {
+      cursor.read[job.bucket()] = job.first - 1;
+    } else {
+      cursor.deferredOf(job.bucket()).addDue(job.first, job.last);
+    }
+    cursor.lastQueued[job.bucket()] = 0;
+    cursor.changed = true;
+  }
+
+  /** Records that a job has left the queue because its key is deferred. */
+  void onDeferred(MemberJob job) {
+    Objects.requireNonNull(job.cursor).deferredOf(job.bucket()).block(job.first, job.previous);
+  }
+
+  /** Lets some buckets read their deferred events again. */
+  void resume(long buckets) {
+    BucketOffsets.forEach(buckets, bucket -> deferredIn(bucket).forEach(DeferredEvents::resume));
+  }
+
+  /** Returns the buckets that have deferred events. */
+  long deferring() {
+    return BucketOffsets.filter(
+        cursors.isEmpty() ? 0 : tracked,
+        bucket -> deferredIn(bucket).anyMatch(events -> !events.isEmpty()));
+  }
+
+  int blockedRuns(int bucket) {
+    return deferredIn(bucket).mapToInt(DeferredEvents::blockedRuns).sum();
+  }
+
+  private Stream<DeferredEvents> deferredIn(int bucket) {
+    return cursors.values().stream()
+        .map(cursor -> cursor.deferred[bucket])
+        .filter(Objects::nonNull);
   }
 
   /** Counts all streams as changed, because a keeper may have lost earlier commits. */
@@ -304,7 +386,7 @@ final class MemberPosition {
     return changes;
   }
 
-  /** Records as finished what has been read and is not in the queue. */
+  /** Records as finished what has been read, and is neither queued nor deferred. */
   void settle() {
     Map<Cursor, Map<Integer, List<MemberJob>>> waiting = new HashMap<>();
     cursors.values().stream()
@@ -325,7 +407,7 @@ final class MemberPosition {
       Map<Integer, List<MemberJob>> jobs = waiting.get(entry.getValue());
       if (jobs != null) {
         settle(entry.getKey(), entry.getValue(), jobs);
-        if (jobs.isEmpty()) {
+        if (jobs.isEmpty() && Stream.of(entry.getValue().deferred).allMatch(Objects::isNull)) {
           entries.remove();
         }
       }
@@ -338,13 +420,20 @@ final class MemberPosition {
         tracked,
         bucket -> {
           List<MemberJob> jobs = waiting.getOrDefault(bucket, List.of());
-          boolean hasAll = cursor.read[bucket] >= cursor.scanned[bucket];
+          DeferredEvents deferred = cursor.deferred[bucket];
+          Ranges left = Ranges.EMPTY;
+          if (deferred != null) {
+            left = deferred.all();
+            cursor.deferred[bucket] = left.isEmpty() && jobs.isEmpty() ? null : deferred;
+            jobs = jobs.stream().sorted(Comparator.comparingLong(job -> job.first)).toList();
+          }
+          boolean hasAll = cursor.read[bucket] >= cursor.scanned[bucket] && left.isEmpty();
           cursor.unhandled[bucket] =
               hasAll ? jobs.size() : Math.max(jobs.size(), cursor.unhandled[bucket]);
           ahead.put(
               bucket,
               new Ahead(
-                  between(jobs, cursor.read[bucket]),
+                  between(jobs, cursor.read[bucket]).minus(left),
                   cursor.scanned[bucket],
                   cursor.unhandled[bucket]));
         });
@@ -364,7 +453,7 @@ final class MemberPosition {
       if (job.first > last + 1 && (last == 0 || job.previous != last)) {
         bounds.add(last + 1).add(job.first - 1);
       }
-      last = job.last;
+      last = Math.max(last, job.last);
     }
     if (read > last) {
       bounds.add(last + 1).add(read);

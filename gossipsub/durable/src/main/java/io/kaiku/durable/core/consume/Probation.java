@@ -100,8 +100,19 @@ public final class Probation {
 
   /** Returns whether a job starts now. */
   public boolean admit(MemberJob job, long nowMs) {
-    if (roundSize == 0 || job.isGivenUp() || job.isNotice()) {
+    if (job.isGivenUp() || job.isNotice()) {
       return true;
+    }
+    boolean isSuspect = queue.policy().isUnlimited() && attempts.hasCrashed(job);
+    if (isSuspect && trial == null && !awaitsCommit) {
+      // Its delay can outlast the probation. Only a trial counts a further crash against it.
+      roundMs = roundSize == 1 ? roundMs : nowMs;
+      untilMs = nowMs + DURATION_MS;
+      roundSize = 1;
+      permits = 0;
+    }
+    if (roundSize == 0) {
+      return !isSuspect;
     }
     if (!hasSucceeded && attempts.hasEndedStream(job)) {
       suspectsFromMs = Math.min(suspectsFromMs, nowMs + OTHER_EVENT_WAIT_MS);
@@ -206,7 +217,10 @@ public final class Probation {
   }
 
   private void beginRound(MemberJob first, long nowMs) {
-    boolean isTrial = roundSize == 1 && started < FULL_ROUND && nowMs < trialsUntilMs;
+    boolean isTrial =
+        roundSize == 1
+            && ((started < FULL_ROUND && nowMs < trialsUntilMs)
+                || (queue.policy().isUnlimited() && attempts.hasCrashed(first)));
     if (roundSize < FULL_ROUND) {
       untilMs = nowMs + DURATION_MS;
     }

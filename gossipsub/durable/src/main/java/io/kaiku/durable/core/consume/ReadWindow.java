@@ -12,20 +12,17 @@ import java.util.stream.IntStream;
  * Decides when a member reads, and for which buckets, so that a blocked bucket neither exhausts its
  * memory nor delays the others.
  *
- * <p>A blocked bucket that has too much queued is <em>parked</em>: the member reads on, and leaves
- * the bucket's events at the keepers. When half of its queue is gone, the bucket is
- * <em>behind</em>. The member then reads in turns for those buckets and for the others, until they
- * meet.
+ * <p>If {@link BlockedKeys} cannot make room, a blocked bucket that has too much queued is
+ * <em>parked</em>: the member reads on, and leaves the bucket's events at the keepers. When half of
+ * its queue is gone, or one of its deferred keys resumes, the bucket is <em>behind</em>. The member
+ * then reads in turns for those buckets and for the others, until they meet.
  */
 public final class ReadWindow {
   /** No more is read while this much is queued. The page that is on its way can exceed it. */
   public static final long MAX_BYTES = 8 << 20;
 
-  /** The number of jobs at which a bucket with a failing key is parked. */
-  private static final int MAX_BLOCKED_JOBS = 4_096;
-
   /** How many jobs are read ahead of a busy handler. */
-  private static final int READ_AHEAD_JOBS = 1_024;
+  public static final int READ_AHEAD_JOBS = 1_024;
 
   /** A bucket also counts as blocked when a job has waited this long beside a free handler. */
   private static final long SLOW_MS = 5_000;
@@ -45,6 +42,7 @@ public final class ReadWindow {
 
   private final KeyedQueue<MemberJob> queue;
   private final MemberPosition position;
+  private final BlockedKeys keys;
   private final Consumer<MemberJob> drop;
   private final long[] resumeBytes = new long[BucketOffsets.BUCKETS];
 
@@ -60,7 +58,12 @@ public final class ReadWindow {
    *
    * @param drop removes the newest job of a bucket from the queue
    */
-  ReadWindow(KeyedQueue<MemberJob> queue, MemberPosition position, Consumer<MemberJob> drop) {
+  ReadWindow(
+      KeyedQueue<MemberJob> queue,
+      MemberPosition position,
+      BlockedKeys keys,
+      Consumer<MemberJob> drop) {
+    this.keys = keys;
     this.queue = queue;
     this.position = position;
     this.drop = drop;
@@ -86,6 +89,11 @@ public final class ReadWindow {
     behind &= active;
   }
 
+  /** Returns whether the retries of dead letters have room. They may exceed the window. */
+  boolean hasRoomForRetries() {
+    return bytes() < keys.maxBytes() + MAX_BYTES;
+  }
+
   void onBatch() {
     hasReadInTurn = true;
   }
@@ -101,14 +109,14 @@ public final class ReadWindow {
             || (queue.failing() == 0
                 ? queue.ready() == 0 && queue.hasCapacity()
                 : queue.ready() < wanted);
-    return needsJobs && reading() != 0 && bytes() < MAX_BYTES;
+    return needsJobs && reading() != 0 && bytes() < keys.maxBytes();
   }
 
   /**
    * Returns the queued bytes without the first job of each parked bucket, because a few large
    * events could otherwise block all buckets.
    */
-  long bytes() {
+  private long bytes() {
     long bytes = queue.bytes();
     for (long rest = parked; rest != 0; rest &= rest - 1) {
       MemberJob first = queue.oldest(Long.numberOfTrailingZeros(rest));
@@ -124,15 +132,18 @@ public final class ReadWindow {
    */
   boolean tick(long nowMs, BooleanSupplier isCaughtUp) {
     long before = reading();
+    long unblocked = keys.takeResumed() & active;
+    position.resume(unblocked);
     long resumed =
-        BucketOffsets.filter(parked, bucket -> queue.bytes(bucket) <= resumeBytes[bucket]);
+        unblocked
+            | BucketOffsets.filter(parked, bucket -> queue.bytes(bucket) <= resumeBytes[bucket]);
     parked &= ~resumed;
     behind |= resumed;
-    BucketOffsets.forEach(
-        BucketOffsets.filter(
-            queue.failing() & active & ~parked, bucket -> queue.size(bucket) > MAX_BLOCKED_JOBS),
-        this::park);
-    if (queue.ready() == 0 && bytes() >= MAX_BYTES) {
+    BucketOffsets.forEach(withTooManyRuns() & ~parked, this::park);
+    if (queue.ready() == 0 && bytes() >= keys.maxBytes()) {
+      keys.makeRoom(position::onDeferred);
+    }
+    if (queue.ready() == 0 && bytes() >= keys.maxBytes()) {
       makeRoom(nowMs);
     }
     long front = active & ~parked & ~behind;
@@ -144,7 +155,20 @@ public final class ReadWindow {
       turnMs = nowMs;
       hasReadInTurn = false;
     }
-    return (reading() & ~before) != 0;
+    return (reading() & (~before | unblocked)) != 0;
+  }
+
+  /** Returns the buckets with more than an equal share of the runs, if there are too many. */
+  private long withTooManyRuns() {
+    long deferring = keys.buckets() & active;
+    if (deferring == 0
+        || IntStream.range(0, BucketOffsets.BUCKETS).map(position::blockedRuns).sum()
+            < BlockedKeys.MAX_RUNS) {
+      return 0;
+    }
+    return BucketOffsets.filter(
+        deferring,
+        bucket -> position.blockedRuns(bucket) >= BlockedKeys.MAX_RUNS / BucketOffsets.BUCKETS);
   }
 
   /** Halves the largest blocked buckets, as long as they have more than half of an equal share. */
@@ -161,10 +185,10 @@ public final class ReadWindow {
             .sorted(Comparator.comparingLong(bucket -> -queue.bytes(bucket)))
             .toList();
     for (int bucket : largestFirst) {
-      if (bytes() < MAX_BYTES * 3 / 4) {
+      if (bytes() < keys.maxBytes() - MAX_BYTES / 4) {
         return;
       }
-      long keptBytes = Math.min(queue.bytes(bucket), MAX_BYTES) / 2;
+      long keptBytes = Math.min(queue.bytes(bucket), keys.maxBytes()) / 2;
       List<MemberJob> jobs = queue.jobs(bucket);
       while (jobs.size() > 1 && queue.bytes(bucket) > keptBytes && !jobs.getLast().isRunning()) {
         drop.accept(jobs.removeLast());

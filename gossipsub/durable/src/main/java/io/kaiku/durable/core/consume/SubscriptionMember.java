@@ -3,6 +3,7 @@ package io.kaiku.durable.core.consume;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.Diagnosis;
 import io.kaiku.durable.core.client.KeeperView;
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.Tick;
@@ -229,15 +230,20 @@ public final class SubscriptionMember
    */
   public record StopWhenCaughtUp() implements Command {}
 
-  /** Creates a member. */
+  /**
+   * Creates a member.
+   *
+   * @param memory lends memory for blocked events
+   */
   public SubscriptionMember(
       ClientConfig config,
       Options options,
       RandomGenerator random,
       TrialLock lock,
+      MemoryShare memory,
       CoalescedHeartbeat.Slot slot,
       JoinQueue.Place place) {
-    this(config, options, random, lock, slot, place, null);
+    this(config, options, random, lock, memory, slot, place, null);
   }
 
   /**
@@ -247,7 +253,7 @@ public final class SubscriptionMember
    */
   public SubscriptionMember(
       ClientConfig config, Options options, RandomGenerator random, UnaryOperator<Read> pacer) {
-    this(config, options, random, TrialLock.UNSHARED, null, null, pacer);
+    this(config, options, random, TrialLock.UNSHARED, MemoryShare.NONE, null, null, pacer);
   }
 
   private SubscriptionMember(
@@ -255,13 +261,14 @@ public final class SubscriptionMember
       Options options,
       RandomGenerator random,
       TrialLock lock,
+      MemoryShare memory,
       CoalescedHeartbeat.@Nullable Slot slot,
       JoinQueue.@Nullable Place place,
       @Nullable UnaryOperator<Read> pacer) {
     this.options = options;
     this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);
-    this.dispatcher = new Dispatcher(options, view, lock);
+    this.dispatcher = new Dispatcher(options, view, lock, memory);
     this.commits = new MemberCommits(dispatcher);
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(view, dispatcher, pacer);
@@ -395,6 +402,7 @@ public final class SubscriptionMember
         leases.owned() == -1,
         leases.owned() != 0
             && dispatcher.window.reading() == leases.owned()
+            && dispatcher.position.deferring() == 0
             && reader.isCaughtUp());
   }
 

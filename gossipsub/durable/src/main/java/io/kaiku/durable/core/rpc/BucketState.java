@@ -1,6 +1,5 @@
 package io.kaiku.durable.core.rpc;
 
-import io.kaiku.kernel.queue.KeyedQueue;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -22,10 +21,10 @@ public record BucketState(
     boolean onProbation,
     List<FailedEvent> failures) {
   /**
-   * The most failures in one state. It exceeds the limit of failing keys, because calls that were
-   * already running can fail after a bucket has reached that limit.
+   * The most failures in one state, which earlier releases enforce. Further events stay unfinished,
+   * but the next owner of the bucket starts their attempts anew.
    */
-  public static final int MAX_FAILURES = 2 * KeyedQueue.MAX_FAILING_KEYS;
+  public static final int MAX_FAILURES = 32;
 
   public boolean replaces(@Nullable BucketState other) {
     return other == null

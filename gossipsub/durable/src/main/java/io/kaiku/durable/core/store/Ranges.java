@@ -86,6 +86,16 @@ public final class Ranges {
     return found >= 0 || index % 2 == 1 ? bounds[index | 1] : from - 1;
   }
 
+  /** Returns the lowest number that is at least the given one, or {@link Long#MAX_VALUE}. */
+  public long ceiling(long from) {
+    int found = Arrays.binarySearch(bounds, from);
+    int index = -found - 1;
+    if (found >= 0 || index % 2 == 1) {
+      return from;
+    }
+    return index < bounds.length ? bounds[index] : Long.MAX_VALUE;
+  }
+
   /** Returns the lowest intervals, at most this many. */
   public Ranges limit(int intervals) {
     return size() <= intervals ? this : new Ranges(Arrays.copyOf(bounds, 2 * intervals));

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.consume;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.queue.KeyedQueue;
@@ -13,8 +14,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MemberPositionTest {
   private static final long ALL_BUCKETS = -1;
 
+  private final KeyedQueue<MemberJob> queue =
+      new KeyedQueue<>(new QueuePolicy(1, 1, 1), (job, nowMs) -> {});
   private final MemberPosition position =
-      new MemberPosition(new KeyedQueue<>(new QueuePolicy(1, 1, 1), (job, nowMs) -> {}));
+      new MemberPosition(queue, new BlockedKeys(queue, MemoryShare.NONE));
 
   /** After a failover to an older copy, the next term can be below, at or above the last one. */
   @ParameterizedTest
