@@ -19,6 +19,7 @@ public final class FailureLog {
   private final LogThrottle failures = new LogThrottle();
   private final LogThrottle rejections = new LogThrottle();
   private final LogThrottle timeouts = new LogThrottle();
+  private final LogThrottle revocations = new LogThrottle();
   private final LogThrottle outages = new LogThrottle();
 
   /**
@@ -57,6 +58,15 @@ public final class FailureLog {
         timeouts,
         "the handler of {} has passed its deadline {} times since the last warning, most recently"
             + " for {}",
+        event,
+        null);
+  }
+
+  void onRevoked(Object event) {
+    warn(
+        revocations,
+        "{} has lost its lease, and has interrupted {} calls or unsettled messages since the last"
+            + " warning, most recently for {}; their events are delivered again",
         event,
         null);
   }

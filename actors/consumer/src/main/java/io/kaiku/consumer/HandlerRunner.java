@@ -112,11 +112,16 @@ public final class HandlerRunner<J extends Job<J>> {
   }
 
   /**
-   * Settles a task for the application. Returns false if the task is already settled or the runner
-   * is closed.
+   * Settles a task for the application. Returns false if the task is already settled or revoked, or
+   * the runner is closed.
    */
   public boolean settle(Task<J> task, Outcome outcome) {
-    boolean isSettled = updateIfOpen(() -> queue.settle(task, outcome, clock.getAsLong()));
+    boolean isSettled =
+        updateIfOpen(
+            () -> {
+              long nowMs = clock.getAsLong();
+              return !queue.isRevoked(task, nowMs) && queue.settle(task, outcome, nowMs);
+            });
     if (isSettled && outcome instanceof Outcome.Failed failed) {
       log.onThrown(subjectOf(task) + ": " + failed.cause(), null);
     } else if (isSettled && outcome instanceof Outcome.Rejected(String cause)) {
@@ -126,8 +131,8 @@ public final class HandlerRunner<J extends Job<J>> {
   }
 
   /**
-   * Sets the deadline of a task to some time from now. Returns false if the task is settled or
-   * overdue, or the runner is closed.
+   * Sets the deadline of a task to some time from now. Returns false if the task is settled,
+   * overdue or revoked, or the runner is closed.
    */
   public boolean extend(Task<J> task, long durationMs) {
     return updateIfOpen(
@@ -178,9 +183,9 @@ public final class HandlerRunner<J extends Job<J>> {
     return read(() -> workers.stream().anyMatch(worker -> thread.equals(worker.thread)));
   }
 
-  /** Interrupts the running calls. */
+  /** Interrupts the running calls whose events are not settled. */
   public void interrupt() {
-    read(() -> claim(task -> true)).forEach(Worker::interrupt);
+    read(() -> claim(task -> task.jobs().getFirst().isRunning())).forEach(Worker::interrupt);
   }
 
   /** Starts no further task, and cancels the timer. Running calls go on. */
@@ -276,8 +281,14 @@ public final class HandlerRunner<J extends Job<J>> {
               overdue.addAll(claim(late::contains));
             }
           });
-      late.forEach(task -> log.onTimeout(subjectOf(task)));
       overdue.forEach(Worker::interrupt);
+      for (Task<J> task : late) {
+        if (task.isRevoked()) {
+          log.onRevoked(subjectOf(task));
+        } else {
+          log.onTimeout(subjectOf(task));
+        }
+      }
       late.forEach(Task::notifyUnanswered);
     }
   }
@@ -341,6 +352,9 @@ public final class HandlerRunner<J extends Job<J>> {
     }
 
     private Outcome onThrown(Throwable cause) {
+      if (read(task::isRevoked)) {
+        return Outcome.RELEASED;
+      }
       if (!(handingOver && cause instanceof CancellationException)) {
         log.onThrown(subjectOf(task), cause);
       }

@@ -81,7 +81,7 @@ final class Committer {
 
   /**
    * Commits if the positions have changed, if jobs wait for a commit, or to renew the lease. The
-   * lease is the time for which the member may start jobs after a successful commit.
+   * lease is the time for which the member may run jobs after a successful commit.
    *
    * @param blocks whether to wait for the response, because the consumer cannot be polled
    */
@@ -133,7 +133,8 @@ final class Committer {
       committed = commit.states();
       committedOffsets = offsets;
       succeededMs = Math.max(succeededMs, atMs);
-      member.runner.update(() -> member.dispatcher.onCommitted(commit, atMs + sessionMs * 9 / 10));
+      member.runner.update(
+          () -> member.dispatcher.onCommitted(commit, atMs + sessionMs * 9 / 10, member.nowMs()));
     } else {
       onFailed(cause);
     }
@@ -172,7 +173,7 @@ final class Committer {
                           .anyMatch(each -> each.consumerId().equals(memberId))) {
                     listedMs = nowMs;
                     member.runner.update(
-                        () -> member.dispatcher.extendLease(nowMs + sessionMs / 2));
+                        () -> member.dispatcher.extendLease(nowMs + sessionMs / 2, member.nowMs()));
                   }
                 });
   }

@@ -254,7 +254,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
       if (nowMs >= deadlineMs) {
         host.warn(
             drainLog,
-            "passes partitions on while calls of its handler still run, so their events are"
+            "interrupts calls of its handler to pass their partitions on, so their events are"
                 + " repeated; raise max.poll.interval.ms above the time of a call");
         return;
       }

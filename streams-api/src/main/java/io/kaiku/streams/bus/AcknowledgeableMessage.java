@@ -8,11 +8,13 @@ import java.time.Duration;
  * DurableConsumerBuilder#timeout deadline} passes first, the attempt has failed.
  *
  * <p>The methods are thread-safe, and do not block. They return false, and have no effect, if the
- * message is already settled, its attempt has failed by the deadline, or its consumer has ended. As
- * an exception, acknowledging a message that has expired behind a slower one keeps this consumer
- * from starting further attempts. The keepers learn the result within about a quarter second, so a
- * crash can still repeat an acknowledged event. Later releases may add methods, so applications
- * should not implement this interface.
+ * message is already settled, its attempt has failed by the deadline, or its consumer has ended or
+ * has lost the lease of its key. A lost lease shows before another consumer gets the key, so long
+ * work should call {@link #extendDeadline} often, and stop when that returns false. As an
+ * exception, acknowledging a message that has expired behind a slower one keeps this consumer from
+ * starting further attempts. The keepers learn the result within about a quarter second, so a crash
+ * can still repeat an acknowledged event. Later releases may add methods, so applications should
+ * not implement this interface.
  *
  * @param <T> the event type
  */

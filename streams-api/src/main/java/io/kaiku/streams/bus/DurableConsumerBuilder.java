@@ -43,7 +43,8 @@ import org.apache.pekko.stream.javadsl.Source;
  * use {@link JdbcPositions}.
  *
  * <p>Consumers with the same name divide the keys among them. They work only while they reach a
- * majority of the keepers. When one crashes, the others take over its keys after ten seconds.
+ * majority of the keepers. When one crashes, the others take over its keys after ten seconds. One
+ * that is cut off interrupts its running calls a second before that.
  *
  * @param <T> the event type
  */

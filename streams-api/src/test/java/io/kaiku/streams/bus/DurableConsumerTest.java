@@ -32,6 +32,7 @@ import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -333,6 +334,35 @@ class DurableConsumerTest {
 
     Wait.until("the next event is handled", () -> gaps.size() == 3);
     assertThat(gaps).containsExactly(1L, 1L, 0L);
+  }
+
+  @Test
+  @Tag("system")
+  void aConsumerThatLosesItsLeaseInterruptsItsCallAndInvalidatesItsMessage() {
+    DurableTopic<Integer> orders = Orders.of(BUSES.start("eu", "", keeper));
+    Wait.value(orders.publish(1));
+    var held = new CompletableFuture<AcknowledgeableMessage<Integer>>();
+    var interrupted = new CompletableFuture<Boolean>();
+    orders
+        .consumer("billing")
+        .timeout(Duration.ofHours(1))
+        .startAcknowledging(
+            message -> {
+              held.complete(message);
+              try {
+                new CountDownLatch(1).await();
+              } catch (InterruptedException e) {
+                interrupted.complete(true);
+                throw e;
+              }
+            });
+    assertThat(Wait.value(held).extendDeadline(Duration.ofHours(1))).isTrue();
+
+    keeper.close();
+
+    Wait.value(interrupted);
+    assertThat(Wait.value(held).extendDeadline(Duration.ofHours(1))).isFalse();
+    assertThat(Wait.value(held).acknowledge()).isFalse();
   }
 
   @Test

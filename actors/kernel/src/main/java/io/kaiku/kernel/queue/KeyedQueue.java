@@ -58,6 +58,7 @@ public final class KeyedQueue<J extends Job<J>> {
   private long lastTask;
   private long lastSucceededTask;
   private boolean excusesOutages;
+  private long leasedUntilMs = Long.MAX_VALUE;
 
   /** A time up to which {@link #expire} has nothing to do. */
   private long expiryMs = Long.MAX_VALUE;
@@ -144,6 +145,42 @@ public final class KeyedQueue<J extends Job<J>> {
     }
   }
 
+  /**
+   * Sets the time up to which no other consumer can get the keys of this queue. No task starts from
+   * then on, and the unsettled ones are {@linkplain #revoke revoked}, even if a later lease
+   * follows.
+   */
+  public void lease(long untilMs, long nowMs) {
+    checkLease(nowMs);
+    leasedUntilMs = untilMs;
+  }
+
+  private void checkLease(long nowMs) {
+    if (nowMs >= leasedUntilMs) {
+      tasks.all().forEach(task -> revoke(task.jobs.getFirst(), nowMs));
+    }
+  }
+
+  /**
+   * Revokes the task of a running job, whose key another consumer may get. {@link #expire} then
+   * returns the task, so that its call is interrupted. The task no longer counts as an attempt, and
+   * the application cannot settle or extend it. A call that returns normally has still succeeded.
+   */
+  public void revoke(J job, long nowMs) {
+    Task<J> task = job.task;
+    if (task != null && !task.revoked && !task.storesDeadLetter) {
+      task.revoked = true;
+      task.isNewlyRevoked = true;
+      expiryMs = Math.min(expiryMs, nowMs);
+    }
+  }
+
+  /** Returns whether a task is revoked at a time, which {@link #expire} may not have noticed. */
+  public boolean isRevoked(Task<J> task, long nowMs) {
+    checkLease(nowMs);
+    return task.revoked;
+  }
+
   /** From now on, each call needs one unit of the demand that {@link #request} adds. */
   public void requireDemand(long nowMs) {
     demand = 0;
@@ -167,6 +204,9 @@ public final class KeyedQueue<J extends Job<J>> {
    * follow.
    */
   public @Nullable Task<J> poll(long nowMs) {
+    if (nowMs >= leasedUntilMs) {
+      return null;
+    }
     if (isDue(dead, nowMs) && tasks.mayStore()) {
       return progress.admit(dead.first(), nowMs)
           ? start(new Task<>(List.of(dead.first()), true), nowMs)
@@ -243,9 +283,11 @@ public final class KeyedQueue<J extends Job<J>> {
     return task;
   }
 
-  /** Moves the deadline of a task. Returns false if the task is already settled or overdue. */
+  /**
+   * Moves the deadline of a task. Returns false if the task is already settled, overdue or revoked.
+   */
   public boolean extend(Task<J> task, long deadlineMs, long nowMs) {
-    if (task.settled || task.overdue) {
+    if (task.settled || task.overdue || isRevoked(task, nowMs)) {
       return false;
     }
     if (tasks.needsAcknowledgement(task)) {
@@ -264,7 +306,8 @@ public final class KeyedQueue<J extends Job<J>> {
   /** Records that the call of a task has returned, so that another may start. */
   public void onReturned(Task<J> task) {
     tasks.onReturned(task);
-    expiryMs = task.settled ? expiryMs : Math.min(expiryMs, task.deadlineMs);
+    expiryMs =
+        task.settled ? expiryMs : Math.min(expiryMs, task.revoked ? task.startMs : task.deadlineMs);
   }
 
   /** Applies the result of a task. Returns false if it already has one. */
@@ -286,7 +329,8 @@ public final class KeyedQueue<J extends Job<J>> {
     // retry
     // that has started still holds the key, so that it cannot overtake the next event.
     task.jobs.getFirst().isHandled |= hasOnlyWaited && outcome instanceof Outcome.Succeeded;
-    return apply(task, outcome, nowMs);
+    boolean counts = !task.revoked || outcome instanceof Outcome.Succeeded;
+    return apply(task, counts ? outcome : Outcome.RELEASED, nowMs);
   }
 
   /** Settles a task, which is no sign of the application's progress. */
@@ -348,11 +392,12 @@ public final class KeyedQueue<J extends Job<J>> {
   }
 
   /**
-   * Enforces the deadlines, and returns the tasks that have passed theirs since this method last
-   * ran. A task whose call has returned without an acknowledgement fails. A running call becomes
-   * {@linkplain Task#isOverdue overdue}, and can still succeed.
+   * Enforces the deadlines and the lease, and returns the tasks that have passed theirs or were
+   * revoked since this method last ran. A task whose call has returned without an acknowledgement
+   * fails. A running call becomes {@linkplain Task#isOverdue overdue}, and can still succeed.
    */
   public List<Task<J>> expire(long nowMs) {
+    checkLease(nowMs);
     if (nowMs < expiryMs) {
       return List.of();
     }
@@ -363,8 +408,16 @@ public final class KeyedQueue<J extends Job<J>> {
     backlog.moveDeadlines();
     List<Task<J>> late = new ArrayList<>();
     for (Task<J> task : List.copyOf(tasks.all())) {
+      boolean isReported = task.isNewlyRevoked;
+      if (isReported) {
+        task.isNewlyRevoked = false;
+        late.add(task);
+      }
+      if (task.revoked && task.returned) {
+        apply(task, Outcome.RELEASED, nowMs);
+      }
       if (nowMs >= expiryOf(task)) {
-        if (!task.overdue) {
+        if (!task.overdue && !isReported) {
           late.add(task);
         }
         onExpired(task, nowMs);
@@ -424,11 +477,15 @@ public final class KeyedQueue<J extends Job<J>> {
   }
 
   /**
-   * Returns the next time at which a deadline or a retry is due for {@link #expire} or {@link
-   * #poll}, or {@link Long#MAX_VALUE}.
+   * Returns the next time at which a deadline, a retry or the end of the lease is due for {@link
+   * #expire} or {@link #poll}, or {@link Long#MAX_VALUE}.
    */
   public long nextTimerMs(long nowMs) {
-    return Math.min(expiryMs, Math.min(futureDueMs(retrying, nowMs), futureDueMs(dead, nowMs)));
+    checkLease(nowMs);
+    long leaseMs = running > 0 && nowMs < leasedUntilMs ? leasedUntilMs : Long.MAX_VALUE;
+    return Math.min(
+        Math.min(expiryMs, leaseMs),
+        Math.min(futureDueMs(retrying, nowMs), futureDueMs(dead, nowMs)));
   }
 
   /** Puts a waiting job where {@link #poll} finds it, unless it must go on waiting. */

@@ -18,6 +18,11 @@ public final class Task<J extends Job<J>> {
   long deadlineMs = Long.MAX_VALUE;
   boolean isExtended;
   boolean overdue;
+  boolean revoked;
+
+  /** Whether {@link KeyedQueue#expire} has yet to report that it is revoked. */
+  boolean isNewlyRevoked;
+
   boolean settled;
   boolean returned;
 
@@ -62,6 +67,11 @@ public final class Task<J extends Job<J>> {
   /** Runs the listener of {@link #whenUnanswered}. */
   public void notifyUnanswered() {
     unansweredListener.run();
+  }
+
+  /** Returns whether another consumer may get its keys, because the lease of its source is lost. */
+  public boolean isRevoked() {
+    return revoked;
   }
 
   /** Returns whether its call has passed the deadline, and must be interrupted. */

@@ -99,6 +99,21 @@ class KeyedQueueTest {
   }
 
   @Test
+  void aTaskWhoseLeaseHasLapsedStaysRevokedAndCountsAsNoAttempt() {
+    KeyedQueue<Item> queue = queueOf(new QueuePolicy(1, 1, 1, 1, 0, 1_000), 1, 1);
+    queue.lease(100, 0);
+    Task<Item> task = queue.poll(0);
+    queue.onReturned(task);
+
+    assertThat(queue.nextTimerMs(0)).isEqualTo(100);
+    assertThat(queue.extend(task, 2_000, 99)).isTrue();
+    queue.lease(500, 100);
+    assertThat(queue.extend(task, 2_000, 100)).isFalse();
+    assertThat(queue.expire(100)).containsExactly(task);
+    assertThat(queue.poll(100).jobs()).extracting(Item::attempts).containsExactly(0);
+  }
+
+  @Test
   void aDeadlineCanBeExtendedUntilItHasPassed() {
     KeyedQueue<Item> queue = queueOf(new QueuePolicy(1, 1, 1, 5, 0, 100), 2, 2);
     Task<Item> task = queue.poll(0);

@@ -148,8 +148,7 @@ public final class MemberHost {
           "{} has stopped before its handler had returned and its position was stored, so some"
               + " events may be repeated",
           description);
-      runner().ifPresent(HandlerRunner::close);
-      runner().ifPresent(HandlerRunner::interrupt);
+      stopCalls();
       end(null);
     }
   }
@@ -204,9 +203,15 @@ public final class MemberHost {
     runner().ifPresent(HandlerRunner::releaseUnacknowledged);
   }
 
+  /** Interrupts the running calls, because the member no longer renews their leases. */
+  private void stopCalls() {
+    runner().ifPresent(HandlerRunner::close);
+    runner().ifPresent(HandlerRunner::interrupt);
+  }
+
   /** Ends an incarnation. */
   public void onInterrupted() {
-    runner().ifPresent(HandlerRunner::close);
+    stopCalls();
     trialLock.endCalls();
     trialLock.release();
     var unused = memory.resize(0);

@@ -341,6 +341,22 @@ class FailingEventsSimTest {
   }
 
   @Test
+  void aCallIsRevokedBeforeAnotherMemberGetsItsKey() {
+    SimMember cut = addMember(PATIENT, event -> false);
+    cut.hangsAt = event -> true;
+    publish(1, i -> "long");
+    world.runUntil("the call runs", () -> cut.queue.running() > 0);
+    SimMember successor = addMember(PATIENT, event -> false);
+    world.run(3_000);
+    assertThat(cut.revokedMs).isEmpty();
+
+    world.partition(cut);
+    world.runUntil("the successor has the key", () -> !successor.handled.isEmpty());
+
+    assertThat(cut.revokedMs).singleElement().matches(atMs -> atMs < world.net.nowMs() - 900);
+  }
+
+  @Test
   void aStuckMemberStillSkipsItsEvent() {
     SimMember stuck =
         addMember(new QueuePolicy(1, 1, 0, QueuePolicy.UNLIMITED, 100, 100), event -> false);

@@ -42,6 +42,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   final List<Event> deadLetters = new ArrayList<>();
   final List<MemberJob> givenUp = new ArrayList<>();
   final List<Long> failedCallsMs = new ArrayList<>();
+  final List<Long> revokedMs = new ArrayList<>();
   SubscriptionMember.Options options =
       new SubscriptionMember.Options(
           "billing",
@@ -189,7 +190,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   private void dispatch() {
     long nowMs = world.net.nowMs();
     mostQueuedBytes = Math.max(mostQueuedBytes, queue.bytes());
-    queue.expire(nowMs);
+    queue.expire(nowMs).stream().filter(Task::isRevoked).forEach(task -> revokedMs.add(nowMs));
     for (Task<MemberJob> task = queue.poll(nowMs); task != null; task = queue.poll(nowMs)) {
       run(task, task.jobs().getFirst());
     }

@@ -304,6 +304,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
         retrying.remove(job.letter());
         if (!drop(job)) {
           orphans.add(job);
+          queue.revoke(job, nowMs);
         }
       }
       collectBuckets();
@@ -349,9 +350,9 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
     return new Commit(requested, states);
   }
 
-  /** Records that Kafka has accepted a commit, which lets jobs start until a time. */
-  public void onCommitted(Commit commit, long validUntilMs) {
-    extendLease(validUntilMs);
+  /** Records that Kafka has accepted a commit, which lets jobs run until a time. */
+  public void onCommitted(Commit commit, long validUntilMs, long nowMs) {
+    extendLease(validUntilMs, nowMs);
     if (commit.request == requested && confirmed < requested) {
       confirmed = requested;
       unconfirmed = 0;
@@ -360,9 +361,10 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
     }
   }
 
-  /** Lets jobs start until a time, because the member is known to be in its group. */
-  public void extendLease(long validUntilMs) {
+  /** Lets jobs run until a time, because the member is known to be in its group. */
+  public void extendLease(long validUntilMs, long nowMs) {
     leasedUntilMs = Math.max(leasedUntilMs, validUntilMs);
+    queue.lease(leasedUntilMs, nowMs);
   }
 
   /** Returns all finished numbers of a partition. */
@@ -441,7 +443,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   @Override
   public boolean admit(MemberJob job, long nowMs) {
     job.prepare(attempts.tokenOf(job.bucket()), expiredMs);
-    return nowMs < leasedUntilMs && !isOrphan(job) && probation.admit(job, nowMs);
+    return !isOrphan(job) && probation.admit(job, nowMs);
   }
 
   @Override

@@ -50,10 +50,28 @@ class PartitionDispatcherPropertyTest {
     member.add(event(0, 2), "b", 0);
     assertThat(member.queue().poll(0)).isNull();
 
-    member.onCommitted(member.commit(), 10);
+    member.onCommitted(member.commit(), 10, 0);
 
     assertThat(member.queue().poll(9)).isNotNull();
     assertThat(member.queue().poll(10)).isNull();
+  }
+
+  @Test
+  void revokesARunningJobWhenItsLeaseEndsOrItsPartitionIsLost() {
+    PartitionDispatcher member = newMember();
+    member.assign(partition(0), PartitionState.after(0, 0), 0);
+    member.assign(partition(1), PartitionState.after(0, 0), 0);
+    member.onCommitted(member.commit(), 10, 0);
+    member.add(event(0, 1), "a", 0);
+    member.add(event(1, 1), "b", 0);
+    Task<MemberJob> lost = member.queue().poll(0);
+    Task<MemberJob> lapsed = member.queue().poll(0);
+
+    member.release(List.of(0), 5);
+
+    assertThat(member.queue().expire(5)).containsExactly(lost);
+    assertThat(member.queue().nextTimerMs(5)).isEqualTo(10);
+    assertThat(member.queue().expire(10)).containsExactly(lapsed);
   }
 
   @Test
@@ -69,7 +87,7 @@ class PartitionDispatcherPropertyTest {
     Map<String, List<Long>> handled = new HashMap<>();
     PartitionDispatcher member = newMember();
     member.assign(partition(0), PartitionState.after(0, 0), 0);
-    member.onCommitted(member.commit(), Long.MAX_VALUE);
+    member.onCommitted(member.commit(), Long.MAX_VALUE, 0);
     long offset = 0;
     for (long nowMs = 0; nowMs < 400_000; nowMs += 100) {
       offset = member.relieve(nowMs).getOrDefault(0, offset);
@@ -165,7 +183,7 @@ class PartitionDispatcherPropertyTest {
           member.step(0, nowMs);
           PartitionDispatcher.Commit commit = member.commit();
           committed.putAll(commit.states());
-          member.onCommitted(commit, nowMs + 50);
+          member.onCommitted(commit, nowMs + (crashes ? 50 : 200_000), nowMs);
         } else if (choice < 75) {
           start();
         } else if (!running.isEmpty()) {

@@ -42,7 +42,6 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   private long draining;
   private boolean needsCommit;
   private long stepMs;
-  private long leasedUntilMs;
   private long expiredMs;
   private boolean hadRoom;
   private boolean isWoken;
@@ -219,7 +218,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
    * @param expiredBeforeMs see {@link MemberJob#expiredMs}
    */
   void endStep(long validUntilMs, long expiredBeforeMs) {
-    leasedUntilMs = validUntilMs;
+    queue.lease(validUntilMs, stepMs);
     expiredMs = expiredBeforeMs;
     hadRoom = hasRoom();
     isWoken = false;
@@ -283,7 +282,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   @Override
   public boolean admit(MemberJob job, long nowMs) {
     job.prepare(attempts.tokenOf(job.bucket()), expiredMs);
-    return nowMs < leasedUntilMs && probation.admit(job, nowMs);
+    return probation.admit(job, nowMs);
   }
 
   @Override

@@ -324,6 +324,7 @@ public final class SubscriptionMember
     if (definition != null && !ended && !waitsForTurn()) {
       work(definition, isTick, nowMs, out);
     }
+    dispatcher.deactivate(leases.expire(nowMs));
     dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
   }
 
