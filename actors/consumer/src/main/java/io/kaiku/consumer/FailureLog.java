@@ -18,6 +18,7 @@ public final class FailureLog {
   private final Counters counters;
   private final LogThrottle failures = new LogThrottle();
   private final LogThrottle rejections = new LogThrottle();
+  private final LogThrottle declines = new LogThrottle();
   private final LogThrottle timeouts = new LogThrottle();
   private final LogThrottle revocations = new LogThrottle();
   private final LogThrottle outages = new LogThrottle();
@@ -48,6 +49,15 @@ public final class FailureLog {
     warn(
         rejections,
         "{} has rejected {} events since the last warning; the latest is {}",
+        event + ": " + reason,
+        null);
+  }
+
+  void onDeclined(Object event, String reason) {
+    warn(
+        declines,
+        "{} has left an event to another consumer {} times since the last warning; the latest is"
+            + " {}",
         event + ": " + reason,
         null);
   }

@@ -64,8 +64,8 @@ public final class HandlerRunner<J extends Job<J>> {
   }
 
   /**
-   * Passes the jobs of a task to the application. It may throw {@link PermanentException} and
-   * {@link OutageException}.
+   * Passes the jobs of a task to the application. It may throw {@link PermanentException}, {@link
+   * DeclinedException} and {@link OutageException}.
    */
   @FunctionalInterface
   public interface Handler<J extends Job<J>> {
@@ -341,6 +341,9 @@ public final class HandlerRunner<J extends Job<J>> {
         log.onOutage(subjectOf(task), e.getCause());
         pause();
         return Outcome.RELEASED;
+      } catch (DeclinedException e) {
+        log.onDeclined(subjectOf(task), String.valueOf(e.getMessage()));
+        return new Outcome.Declined(String.valueOf(e.getMessage()));
       } catch (PermanentException e) {
         if (task.jobs().size() == 1) {
           log.onRejected(subjectOf(task), String.valueOf(e.getMessage()));

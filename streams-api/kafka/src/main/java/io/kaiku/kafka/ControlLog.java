@@ -80,13 +80,15 @@ final class ControlLog implements AutoCloseable {
    * @param generation rises with each reset or deletion, which voids the earlier commits
    * @param topicId the Kafka topic to which the start refers
    * @param start the first offset in each partition; later partitions start at 0
+   * @param subjectsChangedMs when the subjects were last changed, or 0
    */
   record Definition(
       long generation,
       String topicId,
       List<String> subjects,
       List<Position> start,
-      boolean deleted) {}
+      boolean deleted,
+      long subjectsChangedMs) {}
 
   /**
    * An entry that refers to an offset.
@@ -225,7 +227,8 @@ final class ControlLog implements AutoCloseable {
         entry.path("topicId").asText(),
         subjects,
         start,
-        entry.path("deleted").asBoolean());
+        entry.path("deleted").asBoolean(),
+        entry.path("subjectsChangedMs").asLong());
   }
 
   /** Returns the definition of a subscription that exists. */
@@ -280,6 +283,9 @@ final class ControlLog implements AutoCloseable {
   void put(String name, Definition definition) {
     ObjectNode entry = newEntry(definition.generation).put("topicId", definition.topicId);
     definition.subjects.forEach(entry.putArray("subjects")::add);
+    if (definition.subjectsChangedMs > 0) {
+      entry.put("subjectsChangedMs", definition.subjectsChangedMs);
+    }
     ArrayNode offsets = entry.putArray("start");
     ArrayNode epochs = entry.put("deleted", definition.deleted).putArray("leaderEpochs");
     for (Position position : definition.start) {

@@ -92,7 +92,7 @@ final class InterventionReader implements AutoCloseable {
             : EventRecords.toEvent(topic.partition(mark.partition()), record);
     if (event != null
         && mark.isForEventAt(event.stored().origin().timeMs())
-        && member.options.filter().test(event.attributes().subject())) {
+        && member.dispatcher.filter().test(event.attributes().subject())) {
       String key = event.attributes().key();
       member.runner.update(
           () -> member.dispatcher.addRetry(event.stored(), key, letter, member.nowMs()));

@@ -82,11 +82,10 @@ final class KafkaMember {
       try (var log = new ControlLog(admin, topic)) {
         var subscription = new KafkaSubscription(admin, log, info, options.name());
         if (!isReady) {
-          subscription.open(options.subjects(), options.start());
+          subscription.join(options.subjects(), options.start());
         }
         try (var session = new MemberSession(this, subscription)) {
           isReady = true;
-          host.onEvent(new MemberEvent.Ready());
           session.run();
         }
       }

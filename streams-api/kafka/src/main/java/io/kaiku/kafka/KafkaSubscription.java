@@ -1,6 +1,7 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.StartPoint;
@@ -47,6 +48,39 @@ record KafkaSubscription(TopicAdmin admin, ControlLog log, TopicInfo topic, Stri
       }
     }
     return require();
+  }
+
+  /** Opens the subscription, and adds the subjects if they extend its own. */
+  ControlLog.Definition join(List<String> subjects, StartPoint start) {
+    if (Definition.isExtension(subjects, open(subjects, start).subjects())) {
+      setSubjects(subjects);
+    }
+    return require();
+  }
+
+  void removeSubjects(List<String> removed) {
+    List<String> present = requireAccess().subjects();
+    try {
+      setSubjects(Definition.without(present, removed));
+    } catch (IllegalArgumentException e) {
+      throw Causes.attach(
+          DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, String.valueOf(e.getMessage())),
+          e);
+    }
+  }
+
+  private void setSubjects(List<String> subjects) {
+    ControlLog.Definition present = require();
+    log.put(
+        name,
+        new ControlLog.Definition(
+            present.generation(),
+            present.topicId(),
+            subjects,
+            present.start(),
+            false,
+            System.currentTimeMillis()));
+    log.flush();
   }
 
   void reset(StartPoint start) {
@@ -116,7 +150,7 @@ record KafkaSubscription(TopicAdmin admin, ControlLog log, TopicInfo topic, Stri
       long generation, List<String> subjects, List<Position> start, boolean deleted) {
     log.put(
         name,
-        new ControlLog.Definition(generation, topic.id().toString(), subjects, start, deleted));
+        new ControlLog.Definition(generation, topic.id().toString(), subjects, start, deleted, 0));
     log.flush();
   }
 

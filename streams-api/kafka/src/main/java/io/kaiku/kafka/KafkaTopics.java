@@ -133,6 +133,8 @@ final class KafkaTopics implements ExternalBackend {
         subscription -> {
           switch (request.kind()) {
             case OPEN -> subscription.open(request.subjects(), request.start());
+            case JOIN -> subscription.join(request.subjects(), request.start());
+            case REMOVE_SUBJECTS -> subscription.removeSubjects(request.subjects());
             case FIND -> subscription.require();
             case RESET -> subscription.reset(request.start());
             case DELETE -> subscription.delete();

@@ -3,6 +3,7 @@ package io.kaiku.kafka;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.consume.MemberEvent;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kafka.core.PartitionDispatcher;
 import io.kaiku.kafka.core.PartitionState;
@@ -19,6 +20,7 @@ import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RetriableException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One Kafka consumer of a member. It reads the assigned partitions into the member's queue, and
@@ -27,6 +29,12 @@ import org.apache.kafka.common.errors.RetriableException;
 final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   private static final long CONTROL_INTERVAL_MS = 200;
   private static final long BACKOFF_MS = 5_000;
+
+  /**
+   * A member with a filter reads only this long after it has read the whole control log. Once a
+   * subject has been added for longer, no member therefore skips its events.
+   */
+  private static final long FILTER_VALID_MS = 9_000;
 
   /** How long a poll waits. The short one applies while the member also waits for its handler. */
   private static final Duration POLL = Duration.ofMillis(100);
@@ -48,6 +56,12 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
 
   private final LogThrottle drainLog = new LogThrottle();
   private long generation;
+  private @Nullable List<String> subjects;
+  private long filterValidUntilMs = Long.MIN_VALUE;
+
+  /** When it reports that the member is ready, unless it has done so. */
+  private long readyMs;
+
   private long controlMs;
   private long takeoverMs;
   private long expiredMs;
@@ -62,6 +76,9 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     this.subscription = subscription;
     this.topic = subscription.topic();
     this.generation = checkDefinition();
+    long sinceChangeMs = System.currentTimeMillis() - subscription.require().subjectsChangedMs();
+    this.readyMs =
+        member.nowMs() + Math.clamp(Leases.DURATION_MS - sinceChangeMs, 0, Leases.DURATION_MS);
     this.drainMs = Long.parseLong(clients.get("max.poll.interval.ms", "300000")) * 4 / 5;
     Map<String, String> properties = new HashMap<>();
     properties.put("group.id", subscription.group());
@@ -86,10 +103,21 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   void run() {
     consumer.subscribe(List.of(topic.kafkaTopic()), this);
     while (!host.hasEnded()) {
+      reportReady();
       if (host.isStopping() && attempt(this::stop)) {
         return;
       }
       step();
+    }
+  }
+
+  /** After a change of the subjects, it waits until no other member can skip their events. */
+  private void reportReady() {
+    if (readyMs != Long.MAX_VALUE
+        && (member.nowMs() >= readyMs
+            || member.runner.read(member.dispatcher::partitions).size() == topic.size())) {
+      readyMs = Long.MAX_VALUE;
+      host.onEvent(new MemberEvent.Ready());
     }
   }
 
@@ -106,7 +134,8 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     }
     boolean isAwaited = member.update(dispatcher -> dispatcher.step(expiredMs, member.nowMs()));
     committer.step(isAwaited, false);
-    boolean isFlowing = reader.resumeWithRoom() && !isAwaited && !host.isStopping();
+    boolean mayRead = member.options.subjects().isEmpty() || member.nowMs() < filterValidUntilMs;
+    boolean isFlowing = reader.resumeWithRoom(mayRead) && !isAwaited && !host.isStopping();
     var unused = attempt(() -> reader.poll(isFlowing ? POLL : SHORT_POLL));
   }
 
@@ -139,31 +168,41 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
 
   private boolean followControl() {
     expiredMs = member.admin.requireUnchanged(topic).expiredMs(System.currentTimeMillis());
+    long nowMs = member.nowMs();
+    boolean renewsFilter =
+        !member.options.subjects().isEmpty()
+            && nowMs + FILTER_VALID_MS * 2 / 3 > filterValidUntilMs;
+    if (renewsFilter) {
+      subscription.log().catchUp();
+    }
     subscription.log().poll(Duration.ZERO);
     followReset();
+    filterValidUntilMs = renewsFilter ? nowMs + FILTER_VALID_MS : filterValidUntilMs;
     followDemand();
     interventions.step(generation);
     subscription.log().flushInBackground();
     return true;
   }
 
-  /** Returns the present generation, or throws if this member cannot work on it. */
+  /**
+   * Adopts the present subjects and returns the generation, or throws if this member cannot work on
+   * it.
+   */
   private long checkDefinition() {
     String name = subscription.name();
     ControlLog.Definition definition = subscription.log().existing(name).orElse(null);
-    List<String> subjects = member.options.subjects();
-    if (definition == null || !definition.subjects().equals(subjects)) {
+    if (definition == null) {
       throw DurableFailure.refused(
-          DurableFailure.Kind.UNAVAILABLE,
-          definition == null
-              ? "the subscription " + name + " has been deleted"
-              : "the subscription "
-                  + name
-                  + " filters by the subjects "
-                  + definition.subjects()
-                  + ", but this member by "
-                  + subjects
-                  + "; use the same ones, or another name");
+          DurableFailure.Kind.UNAVAILABLE, "the subscription " + name + " has been deleted");
+    }
+    List<String> stored = definition.subjects();
+    if (!stored.equals(subjects)) {
+      String objection = member.options.objectionTo(stored);
+      if (objection != null) {
+        throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, objection);
+      }
+      subjects = stored;
+      member.runner.update(() -> member.dispatcher.setFilter(member.options.filterOf(stored)));
     }
     return definition.generation();
   }

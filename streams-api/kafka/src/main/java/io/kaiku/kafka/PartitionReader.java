@@ -141,8 +141,10 @@ final class PartitionReader {
   /**
    * Pauses the partitions whose queue is full, resumes the others, and returns whether none is
    * paused.
+   *
+   * @param mayRead false to pause all
    */
-  boolean resumeWithRoom() {
+  boolean resumeWithRoom(boolean mayRead) {
     member
         .update(dispatcher -> dispatcher.relieve(member.nowMs()))
         .forEach(
@@ -152,7 +154,7 @@ final class PartitionReader {
     Set<Integer> open = member.runner.read(member.dispatcher::withRoom);
     Map<Boolean, List<TopicPartition>> reads =
         consumer.assignment().stream()
-            .collect(Collectors.partitioningBy(each -> open.contains(each.partition())));
+            .collect(Collectors.partitioningBy(each -> mayRead && open.contains(each.partition())));
     List<TopicPartition> paused = Objects.requireNonNull(reads.get(false));
     consumer.pause(paused);
     consumer.resume(Objects.requireNonNull(reads.get(true)));
@@ -196,7 +198,7 @@ final class PartitionReader {
         return false;
       }
       EventRecords.Event event = EventRecords.toEvent(partition, record);
-      if (member.options.filter().test(event.attributes().subject())) {
+      if (member.dispatcher.filter().test(event.attributes().subject())) {
         events.add(event);
       }
     }

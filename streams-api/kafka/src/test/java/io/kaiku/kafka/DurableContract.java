@@ -40,6 +40,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -180,6 +181,34 @@ abstract class DurableContract extends TopicFixture {
     assertThat(inbox.size()).isZero();
     assertThat(Wait.failure(topic.consumer("europe").start(inbox).ended()))
         .hasMessageContaining("filters by the subjects [eu.*]");
+  }
+
+  @Test
+  void gainsASubjectAtItsPositionAndLosesItAgain() {
+    DurableTopic<String> topic = declare("shop");
+    var inbox = new Inbox<String>();
+    Consumer<String> publish = text -> Wait.value(topic.publish(text, Meta.key("k").subject(text)));
+    List.of("paid", "placed").forEach(publish);
+    try (var unused = topic.consumer("billing").subject("placed").start(inbox)) {
+      assertThat(inbox.take().value()).isEqualTo("placed");
+    }
+    List.of("paid", "shipped").forEach(publish);
+
+    try (var unused = topic.consumer("billing").subject("placed").subject("paid").start(inbox)) {
+      assertThat(inbox.take().sequence()).isEqualTo(3);
+    }
+
+    List.of("paid", "placed").forEach(publish);
+    topic.consumer("billing").subject("placed").retry(1, QUICK).start(inbox);
+    Wait.until(
+        "the earlier release holds the event back",
+        () -> Wait.value(topic.status()).subscriptions().getFirst().blockedCount() == 1);
+    assertThat(inbox.size()).isZero();
+    assertThat(Wait.failure(topic.removeSubjects("billing", "paid", "placed")))
+        .hasMessageContaining("but not all");
+    Wait.value(topic.removeSubjects("billing", "paid"));
+    assertThat(inbox.take().value()).isEqualTo("placed");
+    assertThat(replay(topic.deadLetters(), Start.beginning())).isEmpty();
   }
 
   @Test

@@ -51,8 +51,8 @@ public @interface KaikuDurableListener {
   String start() default "beginning";
 
   /**
-   * Returns patterns, of which one must match an event's subject. They cannot change while the
-   * subscription exists.
+   * Returns patterns, of which one must match an event's subject. A later release can add to them;
+   * see {@link io.kaiku.streams.bus.DurableConsumerBuilder#subject}.
    */
   String[] subjects() default {};
 

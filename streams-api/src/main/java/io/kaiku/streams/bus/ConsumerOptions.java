@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import static io.kaiku.streams.internal.spi.ConsumerDefaults.MAX_COUNT;
 import static io.kaiku.streams.internal.spi.ConsumerDefaults.MAX_DURATION;
 
+import io.kaiku.consumer.DeclinedException;
 import io.kaiku.consumer.OutageException;
 import io.kaiku.consumer.PermanentException;
 import io.kaiku.kernel.queue.QueuePolicy;
@@ -119,6 +120,7 @@ final class ConsumerOptions {
   Exception classify(Exception failure) {
     return failure instanceof OutageException
             || failure instanceof PermanentException
+            || failure instanceof DeclinedException
             || !isPermanent.test(failure)
         ? failure
         : new PermanentException(failure.toString());

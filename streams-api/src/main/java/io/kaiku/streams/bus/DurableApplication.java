@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.consumer.DeclinedException;
 import io.kaiku.consumer.HandlerRunner;
 import io.kaiku.consumer.PermanentException;
 import io.kaiku.durable.actor.MemberHost;
@@ -115,14 +116,18 @@ final class DurableApplication<T> implements MemberHost.Application {
         current.onMissed(gap);
         List<Message<T>> messages = new ArrayList<>(task.jobs().size());
         for (MemberJob job : task.jobs()) {
+          var attributes = EventAttributes.decode(job.event().entry().attributes());
+          if (!options.matches(attributes.subject())) {
+            throw new DeclinedException(
+                "the subscription has gained the subject "
+                    + attributes.subject()
+                    + ", which this consumer does not take; deploy one that does, or remove the"
+                    + " subject with `kaiku subscription remove-subject`");
+          }
           var turn = new ReceivedMessage.Turn(job.attempts() + 1, job.token());
           messages.add(
               Objects.requireNonNull(
-                  current.decode(
-                      job.event(),
-                      EventAttributes.decode(job.event().entry().attributes()),
-                      turn,
-                      DurableApplication.this::reject)));
+                  current.decode(job.event(), attributes, turn, DurableApplication.this::reject)));
         }
         return messages;
       } catch (RuntimeException | Error e) {

@@ -25,7 +25,8 @@ public final class DurableConsumer implements ConsumerHandle {
 
   /**
    * Returns a stage that completes once the subscription exists, so that it receives every event
-   * that is published afterwards. It fails if the consumer ends first.
+   * that is published afterwards. If the subscription has just gained a subject and has other
+   * consumers, that takes ten seconds. It fails if the consumer ends first.
    */
   @Override
   public CompletionStage<Done> ready() {
@@ -35,7 +36,7 @@ public final class DurableConsumer implements ConsumerHandle {
   /**
    * Returns a stage that completes when the consumer has stopped. It fails with a {@link
    * io.kaiku.streams.DurableException}, which is also logged, if the subscription is deleted, has
-   * other subjects or has expired, or if the keepers deny access.
+   * unrelated subjects or has expired, or if the keepers deny access.
    */
   @Override
   public CompletionStage<Done> ended() {

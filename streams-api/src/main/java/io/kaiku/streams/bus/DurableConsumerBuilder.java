@@ -76,8 +76,13 @@ public final class DurableConsumerBuilder<T> {
 
   /**
    * Restricts the subscription to the events whose subject matches a pattern, like {@link
-   * ConsumerBuilder#subject}. The patterns are stored with the subscription, and a consumer with
-   * other ones fails.
+   * ConsumerBuilder#subject}. The patterns are stored with the subscription.
+   *
+   * <p>A consumer with all stored patterns and further ones adds those, and the subscription keeps
+   * its position. It gets every such event that is published once that consumer is {@linkplain
+   * DurableConsumer#ready ready}. A consumer with only some of the stored patterns skips no event
+   * of the others: such an event holds back its key until a consumer that takes it gets the key.
+   * Any other difference fails the consumer. See also {@link EventLog#removeSubjects}.
    */
   public DurableConsumerBuilder<T> subject(String pattern) {
     options.addSubject(pattern);
@@ -285,6 +290,7 @@ public final class DurableConsumerBuilder<T> {
         name,
         EventLog.checkSubjects(fixed.subjects()),
         fixed::matches,
+        SubjectPattern::filterOf,
         start.point,
         policy,
         role,

@@ -134,6 +134,21 @@ public class EventLog<T> {
   }
 
   /**
+   * Removes patterns from the filter of a subscription, which keeps its position and no longer
+   * receives their events. A consumer that starts with such a pattern adds it again. The stage
+   * fails if the subscription lacks one of the patterns, or has no others.
+   */
+  public final CompletionStage<Done> removeSubjects(String subscription, String... subjects) {
+    return change(
+        "changing",
+        SubscriptionChange.Kind.REMOVE_SUBJECTS,
+        subscription,
+        checkSubjects(List.of(subjects)),
+        Start.beginning(),
+        OriginFilter.UNSTATED);
+  }
+
+  /**
    * Makes one blocked event a dead letter, so that its key goes on. No other event is repeated or
    * skipped. The consumer of the key does that within a second, or when it next runs. A call that
    * is running can still succeed until its timeout. It needs the right to manage the topic.

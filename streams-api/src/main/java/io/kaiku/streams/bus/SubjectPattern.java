@@ -6,6 +6,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * A filter for subjects, which are tokens separated by dots. As in NATS, {@code *} matches one
@@ -43,6 +44,12 @@ final class SubjectPattern {
     if (hasWildcard(subject)) {
       throw invalid(subject, "has a wildcard", "use * and > only in the filter of a consumer");
     }
+  }
+
+  /** Returns the filter that consists of some patterns. */
+  static Predicate<String> filterOf(List<String> patterns) {
+    List<SubjectPattern> filter = patterns.stream().map(SubjectPattern::of).toList();
+    return subject -> matchesAny(filter, subject);
   }
 
   /** Returns whether a subject passes a filter. An empty filter passes all. */

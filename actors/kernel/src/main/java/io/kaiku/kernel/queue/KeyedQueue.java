@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.PriorityQueue;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,8 +33,8 @@ public final class KeyedQueue<J extends Job<J>> {
   public static final int MAX_FAILING_KEYS = 16;
 
   /**
-   * The minimum delay before retrying a notice or the storing of a dead letter. The number of these
-   * retries is unlimited.
+   * The minimum delay before retrying a notice, a declined job or the storing of a dead letter. The
+   * number of these retries is unlimited.
    */
   private static final long MIN_REPEAT_MS = 1_000;
 
@@ -115,6 +116,24 @@ public final class KeyedQueue<J extends Job<J>> {
       schedule(next);
     }
     return true;
+  }
+
+  /**
+   * Finishes the jobs that meet a condition without a call. Returns false if some of them are
+   * running, and remain.
+   */
+  public boolean finishIf(Predicate<J> condition, long nowMs) {
+    boolean isComplete = true;
+    for (int bucket = 0; bucket < BUCKETS; bucket++) {
+      for (J job : index.jobs(bucket).stream().filter(condition).toList()) {
+        if (job.isRunning()) {
+          isComplete = false;
+        } else {
+          finish(job, nowMs);
+        }
+      }
+    }
+    return isComplete;
   }
 
   /** Sets the buckets in which no task starts. */
@@ -349,6 +368,8 @@ public final class KeyedQueue<J extends Job<J>> {
         fail(task, job, cause, delayMs, false, nowMs);
       } else if (outcome instanceof Outcome.Rejected(String cause)) {
         fail(task, job, cause, -1, true, nowMs);
+      } else if (outcome instanceof Outcome.Declined(String cause)) {
+        decline(task, job, cause, nowMs);
       }
       schedule(job);
     }
@@ -374,6 +395,15 @@ public final class KeyedQueue<J extends Job<J>> {
       if (job.givenUp && !progress.storesDeadLetters()) {
         finish(job, nowMs);
       }
+    }
+  }
+
+  private void decline(Task<J> task, J job, String cause, long nowMs) {
+    job.maxBatch = Math.min(job.maxBatch, Math.ceilDiv(task.jobs.size(), 2));
+    if (task.jobs.size() == 1) {
+      job.error = cause;
+      job.dueMs = nowMs + MIN_REPEAT_MS;
+      progress.onFailed(job, nowMs);
     }
   }
 

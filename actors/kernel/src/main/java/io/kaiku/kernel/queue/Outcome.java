@@ -23,6 +23,11 @@ public sealed interface Outcome {
     }
   }
 
+  /**
+   * The job waits for another consumer like one that has failed, but the attempt does not count.
+   */
+  record Declined(String cause) implements Outcome {}
+
   /** The attempt has failed, and another one cannot help. */
   record Rejected(String cause) implements Outcome {}
 }

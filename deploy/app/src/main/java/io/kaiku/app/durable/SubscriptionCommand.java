@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
       SubscriptionCommand.Skip.class,
       SubscriptionCommand.Create.class,
       SubscriptionCommand.Reset.class,
+      SubscriptionCommand.RemoveSubject.class,
       SubscriptionCommand.Delete.class
     },
     footer = {
@@ -207,7 +208,8 @@ public final class SubscriptionCommand extends ParentCommand {
         names = "--subject",
         paramLabel = "PATTERN",
         description =
-            "Restrict it to matching subjects. Its consumers must give the same patterns.")
+            "Restrict it to matching subjects. Its consumers give the same patterns, or add to"
+                + " them.")
     private List<String> subjects = new ArrayList<>();
 
     @Mixin private final OriginsOption origins = new OriginsOption();
@@ -254,6 +256,25 @@ public final class SubscriptionCommand extends ParentCommand {
     @Override
     Optional<Start> start() {
       return Optional.of(from);
+    }
+  }
+
+  @Command(
+      name = "remove-subject",
+      description = "Remove subjects from the filter of a subscription, which keeps its position.")
+  static final class RemoveSubject extends Change {
+    @Option(
+        names = "--subject",
+        required = true,
+        paramLabel = "PATTERN",
+        description = "A pattern of the filter. Its events that are not yet handled are skipped.")
+    private List<String> subjects = new ArrayList<>();
+
+    @Override
+    String apply(EventLog<?> log) {
+      var unused =
+          ApiStages.join(log.removeSubjects(subscription, subjects.toArray(String[]::new)));
+      return "changed";
     }
   }
 

@@ -133,7 +133,8 @@ class OrderedSampleStoreTest {
             offsets,
             "handler",
             FailureState.EMPTY,
-            new SubscriptionDetails.Load("", 1, 0, 0, false));
+            new SubscriptionDetails.Load("", 1, 0, 0, false),
+            0);
     return keeper.request(topic, heartbeat, Grant.class).progress().offsets().values();
   }
 }

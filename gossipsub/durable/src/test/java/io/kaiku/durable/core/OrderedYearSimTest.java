@@ -181,7 +181,8 @@ class OrderedYearSimTest {
               ends,
               "",
               FailureState.EMPTY,
-              SubscriptionDetails.Load.UNKNOWN);
+              SubscriptionDetails.Load.UNKNOWN,
+              0);
       assertThat(((Grant) request(application, commit)).leases().granted()).isEqualTo(-1);
     }
   }

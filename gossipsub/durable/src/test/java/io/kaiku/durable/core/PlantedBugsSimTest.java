@@ -73,7 +73,8 @@ class PlantedBugsSimTest {
               committed,
               null,
               null,
-              SubscriptionDetails.Load.UNKNOWN);
+              SubscriptionDetails.Load.UNKNOWN,
+              0);
         };
     long total = world.publishFor(1_000).settle().acknowledged();
     world.change(Kind.RESET, SubscriptionChange.BEGINNING);
@@ -128,7 +129,8 @@ class PlantedBugsSimTest {
               ahead,
               null,
               null,
-              SubscriptionDetails.Load.UNKNOWN);
+              SubscriptionDetails.Load.UNKNOWN,
+              0);
         };
     world.publishFor(3_000);
     member.kill();

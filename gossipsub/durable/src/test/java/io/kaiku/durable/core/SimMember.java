@@ -213,6 +213,8 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
     if (job.isNotice()) {
       missed += job.missed();
       later(0, () -> finish(task, true));
+    } else if (!task.storesDeadLetter() && job.isOutside(options.filter())) {
+      later(0, () -> finish(task, new Outcome.Declined("another subject")));
     } else if (!task.storesDeadLetter()) {
       checker().started(name(), job.bucket(), job.token());
 
@@ -248,8 +250,11 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   }
 
   private void finish(Task<MemberJob> task, boolean hasSucceeded) {
-    queue.settle(
-        task, hasSucceeded ? Outcome.SUCCEEDED : new Outcome.Failed("poison"), world.net.nowMs());
+    finish(task, hasSucceeded ? Outcome.SUCCEEDED : new Outcome.Failed("poison"));
+  }
+
+  private void finish(Task<MemberJob> task, Outcome outcome) {
+    queue.settle(task, outcome, world.net.nowMs());
     queue.onReturned(task);
     dispatch();
   }

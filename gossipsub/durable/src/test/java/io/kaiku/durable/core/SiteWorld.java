@@ -212,6 +212,7 @@ final class SiteWorld {
             subscription,
             List.of(),
             subject -> true,
+            null,
             DurableWorld.BEGINNING,
             member.options.policy(),
             "",

@@ -351,7 +351,8 @@ class SubscriptionSimTest {
                     Map.of(),
                     null,
                     null,
-                    SubscriptionDetails.Load.UNKNOWN)
+                    SubscriptionDetails.Load.UNKNOWN,
+                    0)
                 : message;
     world.run(2_000);
     hostile.kill();

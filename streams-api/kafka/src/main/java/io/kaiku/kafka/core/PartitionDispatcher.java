@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 
@@ -74,6 +75,10 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   private long leasedUntilMs = Long.MIN_VALUE;
   private long expiredMs;
   private long reliefMs;
+  private Predicate<String> filter = subject -> true;
+
+  /** Whether no job is left of a subject that the subscription has lost. */
+  private boolean isFiltered = true;
 
   /** The states to commit, by the index of their partition. */
   public record Commit(long request, Map<Integer, PartitionState> states) {}
@@ -121,6 +126,17 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
 
   public KeyedQueue<MemberJob> queue() {
     return queue;
+  }
+
+  /** Returns the filter of the subscription. */
+  public Predicate<String> filter() {
+    return filter;
+  }
+
+  /** Sets the filter of the subscription, which also applies to the queued events. */
+  public void setFilter(Predicate<String> subjects) {
+    filter = subjects;
+    isFiltered = false;
   }
 
   /** Returns the partitions that it owns. */
@@ -336,6 +352,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
    */
   public boolean step(long expiredBeforeMs, long nowMs) {
     expiredMs = expiredBeforeMs;
+    isFiltered = isFiltered || queue.finishIf(job -> job.isOutside(filter), nowMs);
     orphans.removeIf(this::drop);
     requested += probation.step(nowMs) ? 1 : 0;
     return requested > confirmed;

@@ -33,8 +33,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates, resets or deletes a named subscription at a majority of the keepers. The subscription
- * then has the resulting definition, unless a concurrent change replaces it.
+ * Creates, changes, resets or deletes a named subscription at a majority of the keepers. The
+ * subscription then has the resulting definition, unless a concurrent change replaces it.
  *
  * <p>A creation finds its start, and only then checks that the subscription does not exist. Its
  * start therefore precedes the completion of any concurrent creation, and whichever wins skips no
@@ -53,7 +53,11 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
   private final Map<PeerId, Generation> generations = new HashMap<>();
   private final Map<StreamId, Long> start = new TreeMap<>();
 
+  /** The keepers that have not stored changed subjects. */
+  private final Set<PeerId> ignoring = new HashSet<>();
+
   private @Nullable Definition definition;
+  private boolean changesSubjects;
   private Phase phase = Phase.LOCATE;
   private long retryMs = Long.MIN_VALUE;
 
@@ -61,11 +65,22 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
   public enum Kind {
     /** Creates the subscription, unless it exists. */
     OPEN,
+    /**
+     * Does the same, and adds the subjects if they {@linkplain Definition#isExtension extend} its
+     * own.
+     */
+    JOIN,
+    /** Removes the subjects from an existing subscription. It keeps its position. */
+    REMOVE_SUBJECTS,
     /** Returns an existing subscription. */
     FIND,
     /** Moves an existing subscription to a new start. It keeps its subjects. */
     RESET,
-    DELETE
+    DELETE;
+
+    boolean creates() {
+      return this == OPEN || this == JOIN;
+    }
   }
 
   /**
@@ -118,7 +133,9 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
   private enum Phase {
     LOCATE(0),
     CHECK(1),
-    DEFINE(2);
+    DEFINE(2),
+    /** Follows a change of the subjects, which keepers before release 2.0 confirm and ignore. */
+    VERIFY(3);
 
     /** The number of its requests. */
     final long request;
@@ -141,6 +158,13 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
   @Override
   protected void onResponse(Request given, PeerId from, Response message, long nowMs) {
     switch (message) {
+      case Located response when phase == Phase.VERIFY -> {
+        if (response.request() == phase.request && view.counts(from, response.version())) {
+          Definition found = response.definition();
+          boolean lacks = found == null || Objects.requireNonNull(definition).replaces(found);
+          (lacks ? ignoring : responded).add(from);
+        }
+      }
       case Located response
           when response.request() == phase.request
               && phase != Phase.DEFINE
@@ -189,6 +213,13 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
       result = RequestEvent.unavailable(Refusal.NO_OFFSETS.text());
     } else if (refusal != null) {
       result = RequestEvent.refused(refusal);
+    } else if (view.blocksMajority(ignoring)) {
+      result =
+          new RequestEvent.Failed<>(
+              Outcome.REFUSED,
+              "the keepers cannot change the subjects of the subscription "
+                  + request.name
+                  + "; upgrade them to release 2.0");
     } else if (isUnsettled(request)) {
       // The keepers agree within a second, unless the only one that has it fails.
       if (nowMs >= retryMs) {
@@ -198,7 +229,12 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
       }
     } else if (view.isMajority(responded)) {
       result = completePhase(request, nowMs);
-      phase = phase == Phase.LOCATE ? Phase.CHECK : Phase.DEFINE;
+      phase =
+          switch (phase) {
+            case LOCATE -> Phase.CHECK;
+            case CHECK -> Phase.DEFINE;
+            case DEFINE, VERIFY -> Phase.VERIFY;
+          };
       responded.clear();
       retryMs = nowMs;
     }
@@ -225,8 +261,8 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
    */
   private boolean isUnsettled(Request given) {
     Definition found = definition;
-    return given.kind == Kind.OPEN
-        && phase != Phase.DEFINE
+    return given.kind.creates()
+        && (phase == Phase.LOCATE || phase == Phase.CHECK)
         && found != null
         && !found.deleted()
         && !view.isMajority(
@@ -237,14 +273,28 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
 
   private @Nullable RequestEvent<Definition> completePhase(Request given, long nowMs) {
     Definition existing = definition == null || definition.deleted() ? null : definition;
-    if (phase == Phase.DEFINE) {
+    if (phase == Phase.DEFINE && changesSubjects) {
+      return null;
+    } else if (phase == Phase.DEFINE || phase == Phase.VERIFY) {
       return new RequestEvent.Done<>(Objects.requireNonNull(definition));
     }
-    if ((given.kind == Kind.OPEN || given.kind == Kind.FIND) && existing != null) {
+    if (given.kind == Kind.REMOVE_SUBJECTS && existing != null) {
+      try {
+        changeSubjects(existing, Definition.without(existing.subjects(), given.subjects), nowMs);
+        return null;
+      } catch (IllegalArgumentException e) {
+        return new RequestEvent.Failed<>(Outcome.REFUSED, String.valueOf(e.getMessage()));
+      }
+    }
+    if ((given.kind.creates() || given.kind == Kind.FIND) && existing != null) {
       Definition.Options known = existing.options();
       String objection = known.origins().objectionTo(given.origins, given.name);
       if (objection != null) {
         return new RequestEvent.Failed<>(Outcome.REFUSED, objection);
+      }
+      if (given.kind == Kind.JOIN && Definition.isExtension(given.subjects, existing.subjects())) {
+        changeSubjects(existing, given.subjects, nowMs);
+        return null;
       }
       if (given.options.isEmpty()
           || given.options.equals(known.text())
@@ -254,11 +304,16 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
       if (phase == Phase.CHECK) {
         definition =
             existing.with(
-                new Definition.Options(known.revision() + 1, given.options, known.origins()));
+                existing.subjects(),
+                new Definition.Options(
+                    known.revision() + 1,
+                    given.options,
+                    known.origins(),
+                    known.subjectsChangedMs()));
       }
       return null;
     }
-    if (given.kind != Kind.OPEN && existing == null) {
+    if (!given.kind.creates() && existing == null) {
       return new RequestEvent.Failed<>(
           Outcome.NOT_FOUND, "the subscription " + given.name + " does not exist");
     }
@@ -301,6 +356,13 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     return null;
   }
 
+  private void changeSubjects(Definition existing, List<String> subjects, long nowMs) {
+    if (phase == Phase.CHECK) {
+      definition = existing.withSubjects(subjects, view.clockMs(nowMs));
+      changesSubjects = true;
+    }
+  }
+
   /** Dead letters stay in their site. */
   private boolean needsOrigins() {
     return Objects.requireNonNull(view.manifest()).site().isReplicated()
@@ -309,7 +371,7 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
 
   private static Definition.Options optionsOf(Request given, @Nullable Definition existing) {
     if (existing == null) {
-      return new Definition.Options(0, given.options, given.origins);
+      return new Definition.Options(0, given.options, given.origins, 0);
     }
     return given.kind == Kind.DELETE ? Definition.Options.NONE : existing.options();
   }

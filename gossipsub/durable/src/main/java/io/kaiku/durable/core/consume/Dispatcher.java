@@ -31,9 +31,13 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   final LetterRetries retries = new LetterRetries();
   final ReadWindow window;
 
-  private final Predicate<String> filter;
   private final Probation probation;
   private final KeeperView view;
+  private Predicate<String> filter;
+
+  /** Whether no job is left of a subject that the subscription has lost. */
+  private boolean isFiltered = true;
+
   private OriginFilter origins = OriginFilter.UNSTATED;
 
   /** The active buckets whose new owner has not been committed. */
@@ -85,6 +89,12 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     deactivate(-1);
     position.reset(start);
     attempts.reset();
+  }
+
+  /** Applies the subscription's subjects to the queued events, and to those that it reads next. */
+  void setFilter(Predicate<String> subjects) {
+    filter = subjects;
+    isFiltered = false;
   }
 
   /**
@@ -187,6 +197,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
 
   void beginStep(long nowMs) {
     stepMs = nowMs;
+    isFiltered = isFiltered || queue.finishIf(job -> job.isOutside(filter), nowMs);
   }
 
   /**

@@ -86,7 +86,8 @@ final class HeartbeatSender {
               progress.offsets(),
               options.role(),
               isMinimal ? null : failures,
-              load));
+              load,
+              current.subjectsTag()));
     }
   }
 }

@@ -2,9 +2,11 @@ package io.kaiku.durable.core.consume;
 
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.queue.Job;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,6 +94,12 @@ public final class MemberJob extends Job<MemberJob> {
   /** Returns the retention horizon when this job was started: all older events had expired. */
   public long expiredMs() {
     return expiredMs;
+  }
+
+  /** Returns whether it is an event whose subject does not pass a filter. */
+  public boolean isOutside(Predicate<String> filter) {
+    return event != null
+        && !filter.test(EventAttributes.decode(event.entry().attributes()).subject());
   }
 
   EventRef ref() {

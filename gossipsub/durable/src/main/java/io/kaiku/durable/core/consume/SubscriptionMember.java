@@ -40,6 +40,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
@@ -115,6 +116,9 @@ public final class SubscriptionMember
 
   private long usedMs;
 
+  /** When it reports that it is ready, unless it has done so. */
+  private long readyMs = Long.MAX_VALUE;
+
   /** The heartbeat whose response the dispatcher waits for. */
   private long awaitedRequest = Long.MAX_VALUE;
 
@@ -141,9 +145,10 @@ public final class SubscriptionMember
   /**
    * The options of a member.
    *
-   * @param subjects the patterns of the filter, in their natural order; all members must have the
-   *     same
-   * @param filter returns whether an event with a subject is handled
+   * @param subjects the patterns that its handler takes, in their natural order
+   * @param filter returns whether a subject matches those patterns
+   * @param compiler returns the filter for other patterns, or is null if the member cannot follow a
+   *     change of the subscription's subjects
    * @param start where the subscription starts if this member creates it; see {@link
    *     SubscriptionChange.Request}
    * @param role see {@link Heartbeat}; a long one is cut
@@ -153,6 +158,7 @@ public final class SubscriptionMember
       String name,
       List<String> subjects,
       Predicate<String> filter,
+      @Nullable Function<List<String>, Predicate<String>> compiler,
       StartPoint start,
       QueuePolicy policy,
       String role,
@@ -169,7 +175,27 @@ public final class SubscriptionMember
         StartPoint start,
         QueuePolicy policy,
         String role) {
-      this(name, subjects, filter, start, policy, role, OriginFilter.UNSTATED);
+      this(name, subjects, filter, null, start, policy, role, OriginFilter.UNSTATED);
+    }
+
+    /** Returns why this member cannot work on a subscription with some subjects, or null. */
+    public @Nullable String objectionTo(List<String> stored) {
+      boolean isRelated =
+          Definition.isExtension(stored, subjects) || Definition.isExtension(subjects, stored);
+      return stored.equals(subjects) || (compiler != null && isRelated)
+          ? null
+          : "the subscription "
+              + name
+              + " filters by the subjects "
+              + stored
+              + ", but this member by "
+              + subjects
+              + "; use the same ones, add to them, or use another name";
+    }
+
+    /** Returns the filter of a subscription to whose subjects it has no objection. */
+    public Predicate<String> filterOf(List<String> stored) {
+      return compiler == null || stored.equals(subjects) ? filter : compiler.apply(stored);
     }
   }
 
@@ -477,7 +503,7 @@ public final class SubscriptionMember
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     var request =
         new SubscriptionChange.Request(
-            SubscriptionChange.Kind.OPEN,
+            SubscriptionChange.Kind.JOIN,
             options.name,
             options.subjects,
             options.start,
@@ -492,9 +518,22 @@ public final class SubscriptionMember
       confirmedMs = nowMs;
       adopt(opened, out);
       if (!ended) {
-        out.emit(new MemberEvent.Ready());
+        long sinceChangeMs = view.clockMs(nowMs) - opened.options().subjectsChangedMs();
+        readyMs = nowMs + Math.clamp(Leases.DURATION_MS - sinceChangeMs, 0, Leases.DURATION_MS);
+        reportReady(nowMs, out);
         heartbeat(opened, nowMs, out);
       }
+    }
+  }
+
+  /**
+   * After a change of the subjects, another member can still skip their events until it renews its
+   * leases or loses them.
+   */
+  private void reportReady(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    if (readyMs != Long.MAX_VALUE && (nowMs >= readyMs || leases.owned() == -1)) {
+      readyMs = Long.MAX_VALUE;
+      out.emit(new MemberEvent.Ready());
     }
   }
 
@@ -507,18 +546,19 @@ public final class SubscriptionMember
     leases.release(leases.claimed() & ~leaving);
     if (next.deleted()) {
       end(new MemberEvent.Failed("the subscription " + options.name + " has been deleted"), out);
-    } else if (!next.subjects().equals(options.subjects)) {
-      end(
-          new MemberEvent.Failed(
-              "the subscription "
-                  + options.name
-                  + " filters by the subjects "
-                  + next.subjects()
-                  + ", but this member by "
-                  + options.subjects
-                  + "; use the same ones, or another name"),
-          out);
-    } else if (objection != null) {
+    }
+    adoptSubjects(next, out);
+    if (objection != null) {
+      end(new MemberEvent.Failed(objection), out);
+    }
+  }
+
+  private void adoptSubjects(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    definition = next;
+    String objection = options.objectionTo(next.subjects());
+    if (objection == null) {
+      dispatcher.setFilter(options.filterOf(next.subjects()));
+    } else {
       end(new MemberEvent.Failed(objection), out);
     }
   }
@@ -578,6 +618,11 @@ public final class SubscriptionMember
     Definition newer = grant.definition();
     if (newer != null && newer.generation().replaces(definition.generation())) {
       adopt(newer, out);
+    } else if (newer != null && newer.replaces(definition)) {
+      adoptSubjects(newer, out);
+    } else if (newer != null) {
+      // The keeper lacks the latest subjects, perhaps because its store was restored.
+      out.send(from, new Define(view.client, lastRequest, definition));
     }
     Progress progress = grant.progress();
     boolean isCurrent = progress.generation().equals(definition.generation());
@@ -659,6 +704,7 @@ public final class SubscriptionMember
       long nowMs,
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     dispatcher.deactivate(leases.expire(nowMs));
+    reportReady(nowMs, out);
     if (stopsWhenCaughtUp && dispatcher.isIdleInAllBuckets() && reader.isCaughtUp()) {
       hasCaughtUp = true;
       stopping = true;
@@ -713,6 +759,7 @@ public final class SubscriptionMember
 
   private boolean awaitsNothing() {
     return !stopsWhenCaughtUp
+        && readyMs == Long.MAX_VALUE
         && leaving == 0
         && requestedCommits.isEmpty()
         && awaitedRequest == Long.MAX_VALUE

@@ -225,7 +225,7 @@ final class SubscriptionTable {
     return context.readBy(name).and(stream -> !context.isPostbox || streams.get(stream) != null);
   }
 
-  /** Stores a generation or its new options, unless later ones are known. */
+  /** Stores a generation or its new subjects and options, unless later ones are known. */
   void define(Definition definition) {
     String name = definition.name();
     KeptSubscription entry = entries.get(name);
@@ -233,8 +233,11 @@ final class SubscriptionTable {
       return;
     }
     if (entry != null && definition.generation().equals(entry.definition.generation())) {
-      Definition changed = entry.definition.with(definition.options());
+      Definition changed = entry.definition.with(definition.subjects(), definition.options());
       SavedState.putDefinition(context.store, changed);
+      if (changed.subjectsTag() != entry.definition.subjectsTag()) {
+        entry.leases.onGenerationChanged();
+      }
       entry.definition = changed;
       entry.changedMs = context.nowMs;
       context.changes.touch(new KeeperContext.DefinitionChange(name));
@@ -463,6 +466,10 @@ final class SubscriptionTable {
     if (!entry.leases.hasRoomFor(heartbeat, context.nowMs)) {
       return new Refused(heartbeat.client(), heartbeat.request(), Refusal.CONSUMER_LIMIT);
     }
+    if (heartbeat.subjectsTag() == 0 && entry.definition.options().subjectsChangedMs() > 0) {
+      // Such a member would go on skipping the events of an added subject.
+      return new Refused(heartbeat.client(), heartbeat.request(), Refusal.SUBJECTS_CHANGED);
+    }
     if (entry.leases.isObsolete(from, heartbeat)) {
       return null;
     }
@@ -512,9 +519,13 @@ final class SubscriptionTable {
         entry.progressWith(
             acquired == 0 ? Collections.emptyMap() : offsetsForGrant(entry, acquired),
             entry.failures.forGrant(leases.granted(), acquired));
+    boolean hasOtherSubjects =
+        isCurrent
+            && heartbeat.subjectsTag() != 0
+            && heartbeat.subjectsTag() != entry.definition.subjectsTag();
     return grant(
         heartbeat,
-        generation.replaces(heartbeat.generation()) ? entry.definition : null,
+        generation.replaces(heartbeat.generation()) || hasOtherSubjects ? entry.definition : null,
         failures == null ? progress.onlyOffsets() : progress,
         leases,
         commitRefusal,

@@ -10,7 +10,8 @@ import java.util.Map;
 /**
  * One generation of a named subscription.
  *
- * @param subjects the subject patterns by which all members filter, in their natural order
+ * @param subjects the subject patterns that the subscription receives, in their natural order, or
+ *     none for all. They can change within a generation.
  * @param start the number after which each stream starts; other streams start at 1
  * @param key in a postbox, the signed key to which senders encrypt; otherwise empty
  * @param options can change within a generation
@@ -35,13 +36,14 @@ public record Definition(
   public static final String EPHEMERAL_PREFIX = "ephemeral.";
 
   /**
-   * What keepers only store.
+   * What can change within a generation, beside the subjects.
    *
    * @param revision rises with each change; the text decides between concurrent ones
    * @param text tells a gateway how to run the consumers
+   * @param subjectsChangedMs when the subjects were last changed, or 0; it rises with each change
    */
-  public record Options(long revision, String text, OriginFilter origins) {
-    public static final Options NONE = new Options(0, "", OriginFilter.UNSTATED);
+  public record Options(long revision, String text, OriginFilter origins, long subjectsChangedMs) {
+    public static final Options NONE = new Options(0, "", OriginFilter.UNSTATED, 0);
 
     boolean replaces(Options other) {
       return revision == other.revision
@@ -50,11 +52,53 @@ public record Definition(
     }
   }
 
-  /** Returns whether it has a greater generation than another, or the same with later options. */
+  /**
+   * Returns whether it has a greater generation than another, or the same with later subjects or
+   * options.
+   */
   public boolean replaces(Definition other) {
-    return generation.equals(other.generation)
+    if (!generation.equals(other.generation)) {
+      return generation.replaces(other.generation);
+    }
+    if (options.subjectsChangedMs != other.options.subjectsChangedMs) {
+      return options.subjectsChangedMs > other.options.subjectsChangedMs;
+    }
+    return options.subjectsChangedMs == 0 || subjects.equals(other.subjects)
         ? options.replaces(other.options)
-        : generation.replaces(other.generation);
+        : subjects.toString().compareTo(other.subjects.toString()) > 0;
+  }
+
+  /** Returns a number other than 0 that changes with its subjects. */
+  public long subjectsTag() {
+    return (31 * options.subjectsChangedMs + subjects.hashCode()) << 1 | 1;
+  }
+
+  /**
+   * Returns whether a filter has all patterns of another, and further ones. The absence of a filter
+   * extends none, because a consumer that has forgotten its filter must not change a subscription.
+   */
+  public static boolean isExtension(List<String> wider, List<String> narrower) {
+    return !narrower.isEmpty() && wider.size() > narrower.size() && wider.containsAll(narrower);
+  }
+
+  /**
+   * Returns some subjects without others.
+   *
+   * @throws IllegalArgumentException if none would remain, which would stand for all subjects
+   */
+  public static List<String> without(List<String> subjects, List<String> removed) {
+    List<String> rest = subjects.stream().filter(subject -> !removed.contains(subject)).toList();
+    if (rest.isEmpty() || !subjects.containsAll(removed)) {
+      throw new IllegalArgumentException(
+          "its subjects are " + subjects + "; name some of them, but not all");
+    }
+    return rest;
+  }
+
+  /** Returns this generation with subjects that replace the present ones. */
+  public Definition withSubjects(List<String> changed, long clockMs) {
+    long changedMs = Math.max(options.subjectsChangedMs + 1, clockMs);
+    return with(changed, new Options(options.revision, options.text, options.origins, changedMs));
   }
 
   /** Returns a number that changes with its generation and options, or 0 if those have no text. */
@@ -68,9 +112,9 @@ public record Definition(
             | 1;
   }
 
-  /** Returns this generation with other options. */
-  public Definition with(Options changed) {
-    return new Definition(name, generation, deleted, subjects, start, key, changed);
+  /** Returns this generation with other subjects and options. */
+  public Definition with(List<String> patterns, Options changed) {
+    return new Definition(name, generation, deleted, patterns, start, key, changed);
   }
 
   /** Returns what a sender may learn of a recipient's subscription. */

@@ -366,6 +366,7 @@ public sealed interface DurableMessage {
    * @param reading whether it has read since its last heartbeat
    * @param role what its handler does, which all members must agree on; null if it does not say
    * @param failures null if the member knows only offsets
+   * @param subjectsTag see {@link Definition#subjectsTag}; 0 if the member cannot follow a change
    */
   record Heartbeat(
       long client,
@@ -378,7 +379,8 @@ public sealed interface DurableMessage {
       Map<StreamId, BucketOffsets> offsets,
       @Nullable String role,
       @Nullable FailureState failures,
-      SubscriptionDetails.Load load)
+      SubscriptionDetails.Load load,
+      long subjectsTag)
       implements Request {
     /** The longest role. A character takes up to three bytes. */
     public static final int MAX_ROLE_CHARS = 300;

@@ -266,7 +266,8 @@ public record Envelope(String topic, DurableMessage message) {
             progress.offsets(),
             body.hasRole() ? body.getRole() : null,
             progress.failures(),
-            ValueDecoder.load(body.getLoad()));
+            ValueDecoder.load(body.getLoad()),
+            body.getSubjectsTag());
       }
       case GRANT -> {
         Wire.Grant body = wire.getGrant();

@@ -215,6 +215,7 @@ final class EnvelopeEncoder {
         Wire.Heartbeat.newBuilder()
             .setAvailable(request.available())
             .setReading(request.reading())
+            .setSubjectsTag(request.subjectsTag())
             .setLoad(ValueEncoder.load(request.load()))
             .setProgress(ValueEncoder.progress(progress));
     for (Claim claim : request.claims()) {

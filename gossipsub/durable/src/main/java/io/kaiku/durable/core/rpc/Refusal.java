@@ -63,6 +63,8 @@ public enum Refusal {
       43,
       "its site is new or restored, and first imports what the other sites have; if one of them"
           + " is lost, remove it from the topic, or run kaiku topics resume"),
+  SUBJECTS_CHANGED(
+      49, "the subscription has changed its subjects, which this consumer's release cannot follow"),
   OTHER_SITE(44, "it keeps the topic for another site");
 
   private final int code;
@@ -97,6 +99,7 @@ public enum Refusal {
           PRODUCER_LIMIT,
           TOPIC_LIMIT,
           RECIPIENT_LIMIT,
+          SUBJECTS_CHANGED,
           RESERVED_STATE_LIMIT,
           STATE_LIMIT ->
           TOO_MANY;

@@ -117,7 +117,8 @@ public final class ValueDecoder {
         new Definition.Options(
             number(wire.getOptionsRevision()),
             wire.getOptions(),
-            new OriginFilter(wire.getOrigins())));
+            new OriginFilter(wire.getOrigins()),
+            number(wire.getSubjectsChangedMs())));
   }
 
   public Progress progress(Wire.Progress wire) throws MalformedException {

@@ -105,6 +105,7 @@ public final class ValueEncoder {
         .setOptions(definition.options().text())
         .setOptionsRevision(definition.options().revision())
         .setOrigins(definition.options().origins().text())
+        .setSubjectsChangedMs(definition.options().subjectsChangedMs())
         .build();
   }
 

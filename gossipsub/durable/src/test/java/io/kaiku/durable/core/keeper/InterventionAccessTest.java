@@ -98,7 +98,8 @@ class InterventionAccessTest {
             Map.of(),
             "",
             state,
-            SubscriptionDetails.Load.UNKNOWN));
+            SubscriptionDetails.Load.UNKNOWN,
+            0));
   }
 
   private List<String> blockedAsSeenBy(PeerId peer, boolean extended) {

@@ -226,6 +226,7 @@ class KeeperLimitsTest {
             offsets,
             null,
             null,
-            SubscriptionDetails.Load.UNKNOWN));
+            SubscriptionDetails.Load.UNKNOWN,
+            0));
   }
 }

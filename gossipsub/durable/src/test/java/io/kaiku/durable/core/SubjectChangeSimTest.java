@@ -1,0 +1,66 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.OriginFilter;
+import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.simkit.DurableHistoryChecker.Verdict;
+import io.kaiku.simkit.SeedRunner;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** A rolling deployment in which a subscription gains a subject. */
+class SubjectChangeSimTest {
+
+  @Test
+  void noEventOfTheNewSubjectIsSkippedOnceTheFirstNewReplicaIsReady() {
+    SeedRunner.each(6, SubjectChangeSimTest::deploy);
+  }
+
+  private static void deploy(long seed) {
+    var world = new DurableWorld(seed, seed % 2 == 0 ? 1 : 3).run(Leases.DURATION_MS);
+    SimPublisher publisher = world.addPublisher();
+    SimMember first = addMember(world, "placed");
+    SimMember second = addMember(world, "placed");
+    publish(world, publisher, "placed");
+    world.run(world.random.nextInt(2) * 10_000); // The members may be quiescent.
+
+    SimMember added = addMember(world, "paid", "placed");
+    world.runUntil("the new replica is ready", () -> added.ready);
+    publish(world, publisher, "paid", "placed");
+    assertThat(List.of(first.failure, second.failure)).containsOnly("");
+    first.stop();
+    first.start();
+    publish(world, publisher, "paid", "placed");
+    addMember(world, "paid", "placed");
+    first.stop();
+    second.stop();
+
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(world.members).allMatch(member -> member.deadLetters.isEmpty());
+  }
+
+  private static void publish(DurableWorld world, SimPublisher publisher, String... subjects) {
+    for (int i = 0; i < 100; i++) {
+      publisher.publish("k" + i % 30, subjects[world.random.nextInt(subjects.length)]);
+      world.run(world.random.nextInt(40));
+    }
+  }
+
+  private static SimMember addMember(DurableWorld world, String... subjects) {
+    return world.addMember(
+        member ->
+            member.options =
+                new SubscriptionMember.Options(
+                    "billing",
+                    List.of(subjects),
+                    List.of(subjects)::contains,
+                    stored -> stored::contains,
+                    DurableWorld.BEGINNING,
+                    new QueuePolicy(4, 1, 100),
+                    "",
+                    OriginFilter.UNSTATED));
+  }
+}
