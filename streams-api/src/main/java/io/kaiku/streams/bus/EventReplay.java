@@ -1,10 +1,10 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.flow.PullSubscription;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
@@ -115,17 +115,25 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
 
   /**
    * Starts a replay that calls a handler for each event. The stage completes at its end, and fails
-   * with the first exception of the handler. Cancelling its future ends the replay.
+   * with the first exception of the handler. The failure is also logged if the replay is
+   * {@linkplain #following following}, or if the caller ignores the stage. Cancelling its future
+   * ends the replay.
    */
   public CompletionStage<Done> forEach(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
     ConsumerObserver observer = observerOf(handler);
     try {
       return new ReplayConsumer<T>(
-              log, open(), options.policy(1, 0), message -> observer.handle(message, handler::on))
+              log,
+              open(),
+              options.policy(1, 0),
+              follows,
+              message -> observer.handle(message, handler::on))
           .start();
     } catch (DurableFailure e) {
-      return CompletableFuture.failedFuture(log.failureOf("a replay", e));
+      var failed = new ObservedFuture<Done>();
+      failed.fail(log.failureOf("a replay", e), cause -> ReplayConsumer.logFailure(log, cause));
+      return failed;
     }
   }
 

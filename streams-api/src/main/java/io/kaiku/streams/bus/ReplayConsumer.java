@@ -9,7 +9,7 @@ import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import java.util.concurrent.CompletableFuture;
+import io.kaiku.streams.internal.flow.ObservedFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
 import org.slf4j.Logger;
@@ -29,7 +29,9 @@ final class ReplayConsumer<T> {
   private final MessageHandler<T> handler;
   private final KeyedQueue<Part> queue;
   private final HandlerRunner<Part> runner;
-  private final CompletableFuture<Done> done = new CompletableFuture<>();
+  private final EventLog<T> log;
+  private final boolean follows;
+  private final ObservedFuture<Done> done = new ObservedFuture<>();
 
   private static final class Part extends Job<Part> {
     final Replay.Event content;
@@ -44,8 +46,14 @@ final class ReplayConsumer<T> {
   }
 
   ReplayConsumer(
-      EventLog<T> log, ReplayReader<T> reader, QueuePolicy policy, MessageHandler<T> handler) {
+      EventLog<T> log,
+      ReplayReader<T> reader,
+      QueuePolicy policy,
+      boolean follows,
+      MessageHandler<T> handler) {
     Tools tools = log.runtime.tools();
+    this.log = log;
+    this.follows = follows;
     this.reader = reader;
     this.handler = handler;
     this.queue = new KeyedQueue<>(policy, (part, nowMs) -> {});
@@ -61,7 +69,7 @@ final class ReplayConsumer<T> {
 
   /** Starts reading, and returns the result of {@link EventReplay#forEach}. */
   CompletionStage<Done> start() {
-    var unused = done.whenComplete((result, failure) -> reader.close());
+    done.watch(failure -> reader.close());
     ApiFutures.runCallback(this::queueNext);
     return done;
   }
@@ -84,7 +92,20 @@ final class ReplayConsumer<T> {
       }
       queueNext();
     } catch (Exception | Error e) {
-      done.completeExceptionally(e); // The caller receives it, so it is not logged.
+      done.fail(e, follows ? cause -> {} : cause -> logFailure(log, cause));
+      if (follows && !done.isCancelled()) {
+        logFailure(log, e); // Such a replay should never end, so its caller may not wait for that.
+      }
+    }
+  }
+
+  /** Logs the failure of a replay, unless the bus is stopping. */
+  static void logFailure(EventLog<?> log, Throwable cause) {
+    if (!log.runtime.isShuttingDown()) {
+      LOG.atError()
+          .addKeyValue("topic", log.name())
+          .setCause(cause)
+          .log("a replay of topic {} has failed, and delivers no further events", log.name());
     }
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
@@ -221,6 +222,21 @@ class DurableTopicTest {
     assertThat(Orders.valuesOf(replay.onUnreadable(event -> unreadable.add(event.bytes().utf8()))))
         .containsExactly(2);
     assertThat(unreadable).containsExactly("not a number");
+  }
+
+  @Test
+  void aReplayWhoseStageIsIgnoredLogsItsFailure() {
+    EventBus bus = keeper("");
+    Wait.value(bus.topic("orders", Codec.utf8()).durable().publish("not a number"));
+    EventReplay<Integer> replay = Orders.of(bus).replay(Start.beginning());
+
+    try (CapturedLog log = CapturedLog.warningsOf(EventReplay.class)) {
+      var unusedFollowing = replay.following().forEach(message -> {}).thenRun(() -> {});
+      log.awaitLine("a replay of topic orders has failed");
+      log.clear();
+      var unusedFinite = replay.forEach(message -> {});
+      log.awaitLine("a replay of topic orders has failed");
+    }
   }
 
   @Test

@@ -128,7 +128,7 @@ public final class PullSubscription<T> implements Flow.Subscription {
   private @Nullable T read() {
     try {
       return subscriber == null || failure != null ? null : source.next();
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       failure = Objects.requireNonNullElse(failure, e);
       return null;
     }
