@@ -3,6 +3,9 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.kernel.queue.QueuePolicy;
@@ -17,6 +20,58 @@ class SubjectChangeSimTest {
   @Test
   void noEventOfTheNewSubjectIsSkippedOnceTheFirstNewReplicaIsReady() {
     SeedRunner.each(6, SubjectChangeSimTest::deploy);
+  }
+
+  @Test
+  void aMemberOfAnEarlierReleaseEndsInsteadOfSkippingTheNewSubject() {
+    var world = new DurableWorld(1, 1);
+    SimPublisher publisher = world.addPublisher();
+    SimMember earlier = addMember(world, "placed");
+    earlier.tamper =
+        message ->
+            message instanceof Heartbeat beat
+                ? new Heartbeat(
+                    beat.client(),
+                    beat.request(),
+                    beat.name(),
+                    beat.generation(),
+                    beat.available(),
+                    beat.reading(),
+                    beat.claims(),
+                    beat.offsets(),
+                    beat.role(),
+                    beat.failures(),
+                    beat.load(),
+                    0)
+                : message;
+    publish(world, publisher, "placed");
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+
+    SimMember added = addMember(world, "paid", "placed");
+    world.runUntil("the new replica is ready", () -> added.ready);
+    publish(world, publisher, "paid", "placed");
+
+    assertThat(earlier.failure).contains("has changed its subjects");
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
+  void aMemberFailsIfTheKeepersIgnoreItsFurtherSubject() {
+    var world = new DurableWorld(1, 3).run(Leases.DURATION_MS);
+    SimMember first = addMember(world, "placed");
+    world.runUntil("it is ready", () -> first.ready);
+
+    SimMember added = addMember(world, "paid", "placed");
+    added.tamper =
+        message ->
+            message instanceof Define(long client, long request, Definition changed)
+                ? new Define(
+                    client, request, changed.with(changed.subjects(), Definition.Options.NONE))
+                : message;
+    world.runUntil("it has ended", () -> !added.failure.isEmpty());
+
+    assertThat(added.failure).contains("upgrade them");
+    assertThat(first.failure).isEmpty();
   }
 
   private static void deploy(long seed) {

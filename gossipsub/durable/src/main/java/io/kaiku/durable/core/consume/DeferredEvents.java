@@ -116,9 +116,9 @@ public final class DeferredEvents {
     return due.get().minus(Ranges.of(1, reread)).union(blocked.get());
   }
 
-  /** Returns the number of runs of blocked events. */
+  /** Returns an upper bound for the number of runs of blocked events, in constant time. */
   public int blockedRuns() {
-    return blocked.get().size();
+    return blocked.ranges.size() + blocked.added.size();
   }
 
   boolean isEmpty() {

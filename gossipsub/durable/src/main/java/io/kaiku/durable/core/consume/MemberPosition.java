@@ -48,6 +48,9 @@ final class MemberPosition {
   private Map<StreamId, Long> start = Collections.emptyMap();
   private long tracked;
 
+  /** The buckets that have ever had a deferred event. It spares most members a search. */
+  private long everDeferred;
+
   /** The stream of an ordered topic that was read last. */
   private @Nullable StreamId lastOrderedStream;
 
@@ -344,6 +347,7 @@ final class MemberPosition {
 
   /** Records that a job has left the queue because its key is deferred. */
   void onDeferred(MemberJob job) {
+    everDeferred |= 1L << job.bucket();
     Objects.requireNonNull(job.cursor).deferredOf(job.bucket()).block(job.first, job.previous);
   }
 
@@ -355,8 +359,7 @@ final class MemberPosition {
   /** Returns the buckets that have deferred events. */
   long deferring() {
     return BucketOffsets.filter(
-        cursors.isEmpty() ? 0 : tracked,
-        bucket -> deferredIn(bucket).anyMatch(events -> !events.isEmpty()));
+        everDeferred & tracked, bucket -> deferredIn(bucket).anyMatch(events -> !events.isEmpty()));
   }
 
   int blockedRuns(int bucket) {
