@@ -38,7 +38,7 @@ record KafkaSubscription(TopicAdmin admin, ControlLog log, TopicInfo topic, Stri
    * check, so that the later of two concurrent creations cannot skip the events published since the
    * earlier one.
    */
-  ControlLog.Definition open(List<String> subjects, StartPoint start) {
+  private ControlLog.Definition open(List<String> subjects, StartPoint start) {
     if (log.existing(name).isEmpty()) {
       List<Position> offsets = admin.positionsOf(topic, start);
       log.catchUp();
@@ -48,6 +48,14 @@ record KafkaSubscription(TopicAdmin admin, ControlLog log, TopicInfo topic, Stri
       }
     }
     return require();
+  }
+
+  /** Opens the subscription, and throws if it lacks some of the subjects. */
+  void create(List<String> subjects, StartPoint start) {
+    String objection = Definition.objectionToCreating(subjects, open(subjects, start).subjects());
+    if (objection != null) {
+      throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, objection);
+    }
   }
 
   /** Opens the subscription, and adds the subjects if they extend its own. */

@@ -132,7 +132,7 @@ final class KafkaTopics implements ExternalBackend {
         request.name(),
         subscription -> {
           switch (request.kind()) {
-            case OPEN -> subscription.open(request.subjects(), request.start());
+            case OPEN -> subscription.create(request.subjects(), request.start());
             case JOIN -> subscription.join(request.subjects(), request.start());
             case REMOVE_SUBJECTS -> subscription.removeSubjects(request.subjects());
             case FIND -> subscription.require();

@@ -181,6 +181,8 @@ abstract class DurableContract extends TopicFixture {
     assertThat(inbox.size()).isZero();
     assertThat(Wait.failure(topic.consumer("europe").start(inbox).ended()))
         .hasMessageContaining("filters by the subjects [eu.*]");
+    assertThat(Wait.failure(topic.createSubscription("europe", Start.now(), "eu.*", "us.*")))
+        .hasMessageContaining("exists with only the subjects [eu.*]");
   }
 
   @Test

@@ -81,7 +81,8 @@ public class EventLog<T> {
    * topic's managers.
    *
    * @param subjects the patterns by which its consumers must {@linkplain
-   *     DurableConsumerBuilder#subject filter}
+   *     DurableConsumerBuilder#subject filter}. The stage fails if the subscription exists with a
+   *     filter that lacks one of them.
    */
   public final CompletionStage<Done> createSubscription(
       String subscription, Start start, String... subjects) {

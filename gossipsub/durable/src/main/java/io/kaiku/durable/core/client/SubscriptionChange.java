@@ -289,6 +289,9 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     if ((given.kind.creates() || given.kind == Kind.FIND) && existing != null) {
       Definition.Options known = existing.options();
       String objection = known.origins().objectionTo(given.origins, given.name);
+      if (objection == null && given.kind == Kind.OPEN && given.options.isEmpty()) {
+        objection = Definition.objectionToCreating(given.subjects, existing.subjects());
+      }
       if (objection != null) {
         return new RequestEvent.Failed<>(Outcome.REFUSED, objection);
       }

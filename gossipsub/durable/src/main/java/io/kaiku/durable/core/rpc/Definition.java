@@ -6,6 +6,7 @@ import io.kaiku.kernel.crypto.Sha256;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One generation of a named subscription.
@@ -79,6 +80,15 @@ public record Definition(
    */
   public static boolean isExtension(List<String> wider, List<String> narrower) {
     return !narrower.isEmpty() && wider.size() > narrower.size() && wider.containsAll(narrower);
+  }
+
+  /** Returns why a subscription with the stored subjects cannot count as created, or null. */
+  public static @Nullable String objectionToCreating(List<String> wanted, List<String> stored) {
+    return stored.isEmpty() || stored.containsAll(wanted)
+        ? null
+        : "it exists with only the subjects "
+            + stored
+            + "; start a consumer with these and the further ones, or use another name";
   }
 
   /**
