@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Array;
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -157,7 +158,7 @@ public final class ExpectedProperties {
     if (property.supplied
         || property.inclusion == JsonInclude.Include.NON_DEFAULT
         || property.inclusion == JsonInclude.Include.CUSTOM
-        || (field == null ? !property.creator : HiddenFields.isAnnotated(field, type, null))) {
+        || (field == null ? isOnlySetter(property) : HiddenFields.isAnnotated(field, type, null))) {
       return true;
     }
     // Kotlin's constructors refuse null themselves, unless the type is nullable.
@@ -169,6 +170,15 @@ public final class ExpectedProperties {
                 && property.inclusion != JsonInclude.Include.USE_DEFAULTS));
   }
 
+  /** Returns whether a property without a field is never written, as one for an old name is. */
+  private boolean isOnlySetter(Property property) {
+    String name = property.member.replaceFirst("^set", "");
+    return !property.creator
+        && Arrays.stream(type.getMethods())
+            .map(Method::getName)
+            .noneMatch(getter -> getter.equals("get" + name) || getter.equals("is" + name));
+  }
+
   private static boolean isNullable(Field field) {
     return Stream.of(field.getAnnotations(), field.getAnnotatedType().getAnnotations())
         .flatMap(Arrays::stream)
@@ -176,7 +186,7 @@ public final class ExpectedProperties {
         .anyMatch(annotation -> annotation.getSimpleName().equals("Nullable"));
   }
 
-  /** Returns the field of a property, or null if it has none, as a setter for an old name has. */
+  /** Returns the field of a property, or null if none has its name. */
   private @Nullable Field fieldOf(Property property) {
     List<Field> fields = JavaTypes.fieldsOf(type);
     return fields.stream()

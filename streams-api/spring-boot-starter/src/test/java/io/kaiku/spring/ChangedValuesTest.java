@@ -294,6 +294,24 @@ class ChangedValuesTest {
     }
   }
 
+  /** Its field does not have the name of its property. */
+  public static final class PrefixedBean {
+    public String id = "";
+    private long storedCents;
+
+    public long getCents() {
+      return storedCents;
+    }
+
+    public void setCents(long cents) {
+      storedCents = cents;
+    }
+
+    public void setEuros(long euros) {
+      storedCents = 100 * euros;
+    }
+  }
+
   record Added(String id, long cents, String note, Integer count, Boolean paid, Double rate) {}
 
   record Summary(String id, Optional<String> note, @Nullable Long discount) {}
@@ -309,7 +327,7 @@ class ChangedValuesTest {
   @ParameterizedTest
   @MethodSource("all")
   void aMissingPrimitiveOrARenamedPropertyIsUnreadable(Function<Class<?>, Codec<?>> codecs) {
-    for (Class<?> type : List.of(Order.class, OrderBean.class)) {
+    for (Class<?> type : List.of(Order.class, OrderBean.class, PrefixedBean.class)) {
       Codec<?> codec = codecs.apply(type);
       Map.of(
               "{'id':'1'}", "cents is missing",
@@ -341,6 +359,8 @@ class ChangedValuesTest {
     assertThat(codecs.apply(Renamed.class).decode(old)).isEqualTo(new Renamed("1", 5));
     assertThat(codecs.apply(OrderBean.class).decode(json("{'id':'1','cents':5,'euros':0}")))
         .hasFieldOrPropertyWithValue("retries", 3);
+    assertThat(codecs.apply(PrefixedBean.class).decode(old))
+        .hasFieldOrPropertyWithValue("cents", 5L);
   }
 
   /** Has a field without a getter, and considers only its ID in {@code equals}. */
