@@ -156,7 +156,7 @@ class KryoRegistrationTest {
 
     var first = new CompletableFuture<Before.State>();
     var notes = bus.postbox("notes", kryo(Before.State.class));
-    Wait.value(notes.receive(message -> first.complete(message.value())).ready());
+    Wait.value(notes.receive(1, message -> first.complete(message.value())).ready());
     Wait.value(bus.postbox("notes", kryo(After.State.class)).send(bus.id(), After.State.ABANDONED));
     Wait.value(notes.send(bus.id(), Before.State.REJECTED));
     assertThat(Wait.value(first)).isEqualTo(Before.State.REJECTED);
