@@ -10,11 +10,15 @@ import io.kaiku.streams.bus.Start;
 import io.kaiku.testkit.Inbox;
 import io.nats.client.Connection;
 import io.nats.client.ConsumerContext;
+import io.nats.client.JetStream;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.PublishAck;
+import io.nats.client.impl.Headers;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 /** Tests the names, subjects and limits of streams, and the access to their messages. */
@@ -93,6 +97,77 @@ class StreamsTest extends StreamFixture {
     JsonNode state = call("STREAM.INFO.t", "{}").path("state");
     assertThat(state.path("messages") + " " + state.path("first_seq")).isEqualTo("1 102");
     assertThat(client.jetStreamManagement().getMessage("t", 102).getData()).isEqualTo(bytes("1"));
+  }
+
+  private List<Long> publishIds(List<String> ids) throws Exception {
+    JetStream jetStream = client.jetStream();
+    return ids.stream()
+        .map(id -> jetStream.publishAsync("t", new Headers().add("Nats-Msg-Id", id), bytes(id)))
+        .toList()
+        .stream()
+        .map(acknowledgement -> Wait.value(acknowledgement).getSeqno())
+        .toList();
+  }
+
+  private String state() throws Exception {
+    JsonNode state = call("STREAM.INFO.t", "{}").path("state");
+    return state.path("messages") + " in " + state.path("first_seq") + "-" + state.path("last_seq");
+  }
+
+  private JsonNode consumer(String name, String fields) throws Exception {
+    return call(
+        "CONSUMER.CREATE.t." + name, "{'config': {'name': '" + name + "', " + fields + "}}");
+  }
+
+  @Test
+  void noResultCountsADuplicate() throws Exception {
+    call("STREAM.CREATE.t", "{}");
+
+    assertThat(publishIds(List.of("a", "a", "b", "c", "c", "c")))
+        .containsExactly(1L, 1L, 3L, 4L, 4L, 4L);
+    assertThat(state()).isEqualTo("3 in 1-4");
+    assertThat(send("STREAM.MSG.GET.t", json("{'seq': 2}")).toString()).contains("10037");
+    Map<String, String> kinds =
+        Map.of(
+            "stored",
+            "'durable_name': 'stored', 'ack_policy': 'explicit'",
+            "ordered",
+            "'ack_policy': 'none'");
+    for (var kind : kinds.entrySet()) {
+      assertThat(consumer(kind.getKey(), kind.getValue()).path("num_pending").asInt()).isEqualTo(3);
+      assertThat(
+              client.getConsumerContext("t", kind.getKey()).next(TIMEOUT).metaData().pendingCount())
+          .isEqualTo(2);
+    }
+    consumer("latest", "'ack_policy': 'none', 'deliver_policy': 'last'");
+    assertThat(text(client.getConsumerContext("t", "latest").next(TIMEOUT))).isEqualTo("c");
+
+    assertThat(call("STREAM.PURGE.t", "{'keep': 2}").path("purged").asInt()).isEqualTo(1);
+    assertThat(state()).isEqualTo("2 in 3-4");
+    assertThat(call("STREAM.PURGE.t", "{}").path("purged").asInt()).isEqualTo(2);
+    assertThat(state()).isEqualTo("0 in 5-4");
+  }
+
+  @Test
+  void aPurgeKeepsExactlyTheLastMessagesAmongManyDuplicates() throws Exception {
+    call("STREAM.CREATE.t", "{}");
+    var random = new SplittableRandom(1);
+    publishIds(
+        numbers(900).stream()
+            .flatMap(id -> Collections.nCopies(random.nextInt(1, 5), id).stream())
+            .toList());
+
+    for (int kept : List.of(2_000, 850, 777, 601, 333, 2)) {
+      call("STREAM.PURGE.t", "{'keep': " + kept + "}");
+      long first = call("STREAM.INFO.t", "{}").at("/state/first_seq").asLong();
+      List<String> left = new ArrayList<>();
+      Wait.value(
+          topic("a", "t")
+              .durable()
+              .replay(Start.atOffset(first))
+              .forEach(event -> left.add(event.value())));
+      assertThat(left).isEqualTo(numbers(900).subList(Math.max(0, 900 - kept), 900));
+    }
   }
 
   /** The reference is compared with the official schemas in deploy/interop/nats/run. */

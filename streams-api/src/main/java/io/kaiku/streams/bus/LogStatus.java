@@ -163,8 +163,8 @@ public final class LogStatus {
   }
 
   /**
-   * Returns the highest {@linkplain Stored#offset offset} so far, or 0 if there is none. It is 0 in
-   * a postbox, where each recipient has its own offsets.
+   * Returns the {@linkplain Stored#offset offset} of the last event, or 0 if there is none. It is 0
+   * in a postbox, where each recipient has its own offsets.
    */
   public long lastOffset() {
     return lastOffset;

@@ -75,8 +75,8 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
         index = fromIndex;
       }
       case Replay.Records(List<StoredEvent> events) -> records = events.iterator();
-      case Replay.Missed(StreamId stream, long first, long last) ->
-          reportMissed(describe(new EventRef(stream, last)), last - first + 1);
+      case Replay.Missed missed ->
+          reportMissed(describe(new EventRef(missed.stream(), missed.last())), missed.count());
       case Replay.NotImported(long count) -> reportMissed("origin: another site", count);
       case Replay.Failed(String cause, boolean isDenied) ->
           throw log.unavailable("a replay", cause, isDenied);

@@ -112,11 +112,15 @@ final class KeeperMetrics {
   }
 
   void onAcknowledged(Ack ack) {
-    acknowledged.count(topic, ack.events().count());
+    long dropped = 0;
     for (Receipt receipt : ack.receipts()) {
       if (!receipt.duplicates().isEmpty()) {
-        duplicates.count(topic, BitSet.valueOf(receipt.duplicates().toArray()).cardinality());
+        dropped += BitSet.valueOf(receipt.duplicates().toArray()).cardinality();
       }
+    }
+    acknowledged.count(topic, ack.events().count() - dropped);
+    if (dropped > 0) {
+      duplicates.count(topic, dropped);
     }
   }
 

@@ -14,7 +14,6 @@ import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
@@ -56,7 +55,7 @@ final class ConsumerApi {
       DurableTopic<Bytes> topic,
       Definition definition,
       ConsumerConfig config,
-      long lastOffset,
+      Sequences sequences,
       long lag,
       long floor) {
     Consumers.Key key() {
@@ -88,6 +87,7 @@ final class ConsumerApi {
     String topic = found.topic;
     ConsumerConfig config = ConsumerConfig.of(topic, name, given);
     config.checkFor(found);
+    config.checkStart();
     if (config.isStored()) {
       if (config.subscription().length() > MAX_NAME_CHARS) {
         throw ApiError.invalid(
@@ -96,38 +96,21 @@ final class ConsumerApi {
                 + " characters");
       }
       requireOwner(client, topic, config.subscription());
-      warnOfUnusedStarts(config);
       synchronized (creations[Math.floorMod(Objects.hash(topic, name), creations.length)]) {
         return createStored(stream, found, config, request.path("action").asText(""));
       }
     }
     streams.require(client, new Permission(Right.SUBSCRIBE, topic));
-    warnOfUnusedStarts(config);
     var unusedCheck = config.firstTimeMs();
     DurableTopic<Bytes> log = streams.durable(topic);
-    long lastOffset = Gateway.await(log.status()).lastOffset();
+    Sequences sequences = streams.sequencesOf(found);
     return gateway.call(
         () ->
             gateway
                 .jetStream
                 .consumers
-                .addOrdered(client, stream, log, config, lastOffset)
+                .addOrdered(client, stream, log, config, sequences)
                 .describe());
-  }
-
-  private void warnOfUnusedStarts(ConsumerConfig config) {
-    List<String> fields = config.unusedStarts();
-    if (!fields.isEmpty()) {
-      gateway.report(
-          "start.ignored",
-          1,
-          () ->
-              "the gateway ignores the options "
-                  + fields
-                  + " of the consumer "
-                  + config.name()
-                  + "; set the matching deliver_policy");
-    }
   }
 
   private void requireOwner(Client client, String topic, String name) {
@@ -138,7 +121,7 @@ final class ConsumerApi {
       String name, StreamConfig stream, ConsumerConfig config, String action) {
     String topic = stream.topic;
     List<String> subjects = config.subjectsIn(gateway.names);
-    Inspection.Reports status = inspect(topic);
+    Inspection.Reports status = streams.inspect(topic);
     Definition existing = findIfAny(topic, config.subscription());
     if (existing == null && SubscriptionState.of(status).size() >= stream.limit("max_consumers")) {
       throw new ApiError(400, 10_026, "maximum consumers limit reached");
@@ -195,7 +178,7 @@ final class ConsumerApi {
         : !existing.options().equals(opened.options())) {
       gateway.links.announce(topic, config.subscription());
     }
-    return describe(name, durableOf(stream, opened, inspect(topic)));
+    return describe(name, durableOf(stream, opened, streams.inspect(topic)));
   }
 
   /** Returns whether a push consumer has a subscriber, which would miss a change of its subject. */
@@ -330,7 +313,7 @@ final class ConsumerApi {
   }
 
   private Durable load(StreamConfig stream, List<String> names) {
-    Inspection.Reports status = inspect(stream.topic);
+    Inspection.Reports status = streams.inspect(stream.topic);
     Set<String> reported = SubscriptionState.of(status).keySet();
     // Keepers refuse to look up a name that the gateway could not consume, even an unused one.
     return names.stream()
@@ -359,33 +342,22 @@ final class ConsumerApi {
   }
 
   Map<String, SubscriptionState> statesOf(String topic) {
-    return SubscriptionState.of(inspect(topic));
-  }
-
-  private Inspection.Reports inspect(String topic) {
-    try {
-      return Gateway.await(module.inspect(topic, new Inspection.Request(false)));
-    } catch (DurableFailure e) {
-      if (gateway.topics.find(topic).isEmpty()) {
-        throw Causes.attach(ApiError.noStream(), e);
-      }
-      throw e;
-    }
+    return SubscriptionState.of(streams.inspect(topic));
   }
 
   private Durable durableOf(StreamConfig stream, Definition definition, Inspection.Reports status) {
     SubscriptionState state = SubscriptionState.of(status).get(definition.name());
+    Sequences sequences = Sequences.of(status, stream.purged());
     return new Durable(
         stream,
         streams.durable(stream.topic),
         definition,
         ConsumerConfig.of(stream.topic, definition),
-        status.lastOffset(),
+        sequences,
         state == null
             ? 0
             : Math.min(
-                state.lag(),
-                stream.purged() == 0 ? Long.MAX_VALUE : status.lastOffset() - stream.purged()),
+                state.lag(), stream.purged() == 0 ? Long.MAX_VALUE : sequences.countAfter(0)),
         Math.max(stream.purged(), state == null ? 0 : state.floor()));
   }
 

@@ -275,17 +275,22 @@ final class ConsumerConfig {
         .findFirst();
   }
 
-  /** Returns the fields that name a start which the deliver policy does not use. */
-  List<String> unusedStarts() {
+  /** Throws {@link ApiError} if it has a start that its delivery policy would not use. */
+  void checkStart() {
     String used =
         switch (deliverPolicy()) {
           case "by_start_sequence" -> "opt_start_seq";
           case "by_start_time" -> "opt_start_time";
           default -> "";
         };
-    return Stream.of("opt_start_seq", "opt_start_time")
-        .filter(field -> Json.isSet(json, field) && !field.equals(used))
-        .toList();
+    for (String field : List.of("opt_start_seq", "opt_start_time")) {
+      if (Json.isSet(json, field) && !field.equals(used)) {
+        throw new ApiError(
+            400,
+            10_094,
+            "consumer delivery policy is " + deliverPolicy() + ", but " + field + " is also set");
+      }
+    }
   }
 
   boolean hasFiltersOf(ConsumerConfig other) {

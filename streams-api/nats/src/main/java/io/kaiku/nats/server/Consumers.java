@@ -88,7 +88,7 @@ final class Consumers {
       String stream,
       DurableTopic<Bytes> topic,
       ConsumerConfig config,
-      long lastOffset) {
+      Sequences sequences) {
     var key = new Key(topic.name(), config.name(), client.service());
     if (running.get(key) instanceof OrderedConsumer existing && existing.config.equals(config)) {
       return existing;
@@ -109,7 +109,7 @@ final class Consumers {
           MAX_READING_AHEAD
               + " ordered consumers are catching up, which is the most for this heap");
     }
-    var consumer = new OrderedConsumer(gateway, key, stream, config, client, topic, lastOffset);
+    var consumer = new OrderedConsumer(gateway, key, stream, config, client, topic, sequences);
     running.put(key, consumer);
     pushes.put(key, stream, config);
     return consumer;

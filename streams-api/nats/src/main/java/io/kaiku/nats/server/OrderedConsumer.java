@@ -41,7 +41,7 @@ final class OrderedConsumer extends JetStreamConsumer {
   private final DurableTopic<Bytes> topic;
   private final Instant created = Instant.now();
   private final long firstOffset;
-  private final long lastOffset;
+  private final Sequences sequences;
   private final Deque<Message<Bytes>> buffer = new ArrayDeque<>();
   private final Semaphore room = new Semaphore(MAX_BUFFER_BYTES);
   private CompletableFuture<?> replay;
@@ -58,12 +58,12 @@ final class OrderedConsumer extends JetStreamConsumer {
       ConsumerConfig config,
       Client owner,
       DurableTopic<Bytes> topic,
-      long lastOffset) {
+      Sequences sequences) {
     super(gateway, key, stream, config);
     this.owner = owner;
     this.topic = topic;
-    this.lastOffset = lastOffset;
-    this.firstOffset = config.firstOffset(lastOffset, purged());
+    this.sequences = sequences;
+    this.firstOffset = config.firstOffset(sequences.last(), purged());
     this.replay = read(topic.replay(start()));
     wake();
   }
@@ -73,7 +73,7 @@ final class OrderedConsumer extends JetStreamConsumer {
       return Start.atOffset(readOffset + 1);
     }
     return firstOffset > 0
-        ? Start.atOffset(Math.min(firstOffset, lastOffset + 1))
+        ? Start.atOffset(Math.min(firstOffset, sequences.last() + 1))
         : Start.at(Instant.ofEpochMilli(config.firstTimeMs()));
   }
 
@@ -130,7 +130,7 @@ final class OrderedConsumer extends JetStreamConsumer {
 
   @Override
   long pendingAfter(Message<Bytes> event) {
-    return Math.max(buffer.size() - 1, isFollowing ? 0 : lastOffset - event.offset());
+    return Math.max(buffer.size() - 1, isFollowing ? 0 : sequences.countAfter(event.offset()));
   }
 
   @Override
@@ -181,7 +181,7 @@ final class OrderedConsumer extends JetStreamConsumer {
   @Override
   Progress progress() {
     long position = Math.max(Math.max(streamSequence(), purged()), firstOffset - 1);
-    return progress(0, 0, isFollowing ? buffer.size() : Math.max(0, lastOffset - position));
+    return progress(0, 0, isFollowing ? buffer.size() : sequences.countAfter(position));
   }
 
   ObjectNode describe() {

@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 /** Gets single messages of a stream by their sequence. Its methods block. */
 final class StoredMessages {
@@ -84,28 +85,39 @@ final class StoredMessages {
       throw ApiError.invalid("bad request");
     }
     DurableTopic<Bytes> log = streams.durable(topic);
-    if (sequence > found.purged() && sequence <= Gateway.await(log.status()).lastOffset()) {
-      var first = new CompletableFuture<Optional<Message<Bytes>>>();
-      CompletableFuture<?> replay =
-          log.replay(Start.atOffset(sequence))
-              .onMissed(count -> {})
-              .forEach(event -> first.complete(Optional.of(event)))
-              .toCompletableFuture();
-      var unused =
-          replay.handle(
-              (done, failure) ->
-                  failure == null
-                      ? first.complete(Optional.empty())
-                      : first.completeExceptionally(failure));
-      try {
-        return Gateway.await(first)
-            .filter(event -> event.offset() == sequence)
-            .orElseThrow(StoredMessages::absent);
-      } finally {
-        replay.cancel(false);
-      }
+    if (sequence <= found.purged() || sequence > Gateway.await(log.status()).lastOffset()) {
+      throw absent();
     }
-    throw absent();
+    return find(log, sequence, event -> true)
+        .filter(event -> event.offset() == sequence)
+        .orElseThrow(StoredMessages::absent);
+  }
+
+  /** Reads from a sequence on, and returns the first message that meets a condition. */
+  static Optional<Message<Bytes>> find(
+      DurableTopic<Bytes> log, long sequence, Predicate<Message<Bytes>> condition) {
+    var first = new CompletableFuture<Optional<Message<Bytes>>>();
+    CompletableFuture<?> replay =
+        log.replay(Start.atOffset(sequence))
+            .onMissed(count -> {})
+            .forEach(
+                event -> {
+                  if (!first.isDone() && condition.test(event)) {
+                    first.complete(Optional.of(event));
+                  }
+                })
+            .toCompletableFuture();
+    var unused =
+        replay.handle(
+            (done, failure) ->
+                failure == null
+                    ? first.complete(Optional.empty())
+                    : first.completeExceptionally(failure));
+    try {
+      return Gateway.await(first);
+    } finally {
+      replay.cancel(false);
+    }
   }
 
   private static ApiError absent() {

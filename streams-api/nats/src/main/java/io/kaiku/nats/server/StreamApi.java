@@ -4,19 +4,22 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.streams.bus.DurableTopic;
-import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** Finds and describes streams, which are ordered topics. Its methods block. */
 final class StreamApi {
@@ -147,38 +150,59 @@ final class StreamApi {
     if (!isVisible(client, topic)) {
       requireReader(client, topic);
     }
-    LogStatus status = seesState(client, topic) ? Gateway.await(durable(topic).status()) : null;
+    Inspection.Reports status = seesState(client, topic) ? inspect(topic) : null;
     // Without the status, report the smallest group whose majority has the required copies.
     long replicas =
         status == null
             ? Math.max(1, 2 * stream.entry.spec().copies() - 1)
-            : status.keepers().stream().filter(one -> !one.retired()).count();
+            : status.manifest().keepers().size();
     ObjectNode response =
         Json.object().put("created", stream.created()).put("ts", Instant.now().toString());
     response.set("config", stream.describe(name, replicas));
-    return response.set("state", stateOf(status, stream.purged()));
+    return response.set(
+        "state",
+        status == null
+            ? stateOf(Sequences.UNKNOWN, 0, 0)
+            : stateOf(
+                Sequences.of(status, stream.purged()),
+                stream.purged(),
+                SubscriptionState.of(status).size()));
   }
 
-  private static ObjectNode stateOf(@Nullable LogStatus status, long purged) {
-    Optional<LogStatus.Keeper> fullest =
-        Stream.ofNullable(status)
-            .flatMap(known -> known.keepers().stream())
-            .max(Comparator.comparingLong(LogStatus.Keeper::events));
-    long last = status == null ? 0 : status.lastOffset();
-    // Keepers apply a purge within a few seconds.
-    long events =
-        Math.min(
-            fullest.map(LogStatus.Keeper::events).orElse(0L),
-            purged == 0 ? Long.MAX_VALUE : Math.max(0, last - purged));
+  /** Returns the reports of a topic's keepers. */
+  Inspection.Reports inspect(String topic) {
+    try {
+      return Gateway.await(
+          PeerAccess.durableOf(gateway.bus.peer()).inspect(topic, new Inspection.Request(false)));
+    } catch (DurableFailure e) {
+      if (gateway.topics.find(topic).isEmpty()) {
+        throw Causes.attach(ApiError.noStream(), e);
+      }
+      throw e;
+    }
+  }
+
+  Sequences sequencesOf(StreamConfig stream) {
+    return Sequences.of(inspect(stream.topic), stream.purged());
+  }
+
+  private static ObjectNode stateOf(Sequences sequences, long purged, int consumers) {
+    Wire.Report report = sequences.report();
+    // The events from before a conversion have no sequences, and any purge removes them.
+    long messages =
+        Math.min(report.getHeld(), purged == 0 ? Long.MAX_VALUE : sequences.countAfter(0));
+    long last = sequences.last();
     return Json.object()
-        .put("messages", events)
-        .put("bytes", events == 0 ? 0 : fullest.map(LogStatus.Keeper::bytes).orElse(0L))
-        .put("first_seq", last == 0 ? 0 : Math.max(1, last - events + 1))
+        .put("messages", messages)
+        .put("bytes", messages == 0 ? 0 : report.getBytes())
+        .put("first_seq", last == 0 ? 0 : sequences.first())
         .put(
             "first_ts",
-            fullest.flatMap(LogStatus.Keeper::oldest).map(Instant::toString).orElse(Json.NO_TIME))
+            report.getOldestMs() == 0
+                ? Json.NO_TIME
+                : Instant.ofEpochMilli(report.getOldestMs()).toString())
         .put("last_seq", last)
         .put("last_ts", Json.NO_TIME)
-        .put("consumer_count", status == null ? 0 : status.subscriptions().size());
+        .put("consumer_count", consumers);
   }
 }

@@ -1,16 +1,20 @@
 package io.kaiku.nats.server;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
 
 /** Creates, updates and deletes streams. Its methods block. */
@@ -135,10 +139,12 @@ final class StreamChanges {
     } else if (before > 0 && kept > 0) {
       throw ApiError.invalid("bad request");
     }
-    JsonNode state = streams.describe(client, name, stream).path("state");
+    Sequences sequences = streams.sequencesOf(stream);
     long offset =
-        Math.min(state.path("last_seq").asLong() - kept, before > 0 ? before - 1 : Long.MAX_VALUE);
-    long count = Math.max(0, offset + 1 - Math.max(1, state.path("first_seq").asLong()));
+        kept > 0
+            ? beforeLast(kept, stream, sequences)
+            : Math.min(sequences.last(), before > 0 ? before - 1 : Long.MAX_VALUE);
+    long count = sequences.duplicates().eventsIn(sequences.first(), offset);
     if (count > 0) {
       var options = new TopicSpec.Options("", List.of(), offset);
       UnaryOperator<TopicEntry> change =
@@ -150,6 +156,41 @@ final class StreamChanges {
       }
     }
     return Json.object().put("success", true).put("purged", count);
+  }
+
+  /**
+   * Returns the highest sequence that some number of messages follow. Where the keepers do not know
+   * exactly which sequences have messages, it reads them, so that a purge never deletes too many.
+   */
+  private long beforeLast(long messages, StreamConfig stream, Sequences sequences) {
+    long estimate = sequences.beforeLast(messages);
+    Duplicates.Run unclear =
+        sequences.isComplete()
+            ? sequences.duplicates().runAt(estimate + 1)
+            : new Duplicates.Run(sequences.first(), sequences.last(), 0);
+    if (unclear == null || unclear.isPure()) {
+      return estimate;
+    }
+    long from = Math.max(sequences.first(), unclear.first());
+    long to = Math.min(sequences.last(), unclear.last());
+    DurableTopic<Bytes> topic = streams.durable(stream.topic);
+    var seen = new AtomicLong();
+    var unused =
+        StoredMessages.find(
+            topic,
+            from,
+            event -> {
+              seen.addAndGet(event.offset() <= to ? 1 : 0);
+              return event.offset() >= to;
+            });
+    long surplus = seen.getAndSet(0) + sequences.countAfter(to) - messages;
+    return surplus <= 0
+        ? from - 1
+        : StoredMessages.find(topic, from, event -> seen.incrementAndGet() == surplus)
+            // A purge or an expiry between the two readings would otherwise move the result.
+            .filter(event -> streams.sequencesOf(stream).first() <= from)
+            .map(Message::offset)
+            .orElse(from - 1);
   }
 
   ObjectNode delete(Client client, String name) {

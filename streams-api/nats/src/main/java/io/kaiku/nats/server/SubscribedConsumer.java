@@ -1,6 +1,7 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.durable.core.consume.SubscriptionMember.Outlook;
+import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
@@ -76,6 +77,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private boolean isPaused;
   private boolean hasLeft;
   private long lastOffset;
+  private Duplicates duplicates;
   private long reportedMs = startMs;
   private long sweptMs = startMs;
   private long knownPurged = purged();
@@ -140,7 +142,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
     this.api = api;
     this.generation = found.definition().generation();
     this.isSelective = config.isSelectiveIn(found.stream());
-    this.lastOffset = found.lastOffset();
+    this.lastOffset = found.sequences().last();
+    this.duplicates = found.sequences().duplicates();
     this.lag = found.lag();
     DurableConsumerBuilder<Bytes> builder =
         found
@@ -216,7 +219,10 @@ final class SubscribedConsumer extends JetStreamConsumer {
   @Override
   long pendingAfter(Message<Bytes> event) {
     Outlook known = outlook();
-    long unread = isSelective ? 0 : lastOffset - Math.max(streamSequence(), event.offset());
+    long unread =
+        isSelective
+            ? 0
+            : duplicates.eventsIn(Math.max(streamSequence(), event.offset()) + 1, lastOffset);
     return Math.max(
         undelivered - 1, known.ownsAll() && known.hasReadAll() ? 0 : Math.max(1, unread));
   }
@@ -475,7 +481,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
    * and the next pull starts a new one.
    */
   void onReport(ConsumerApi.Durable found) {
-    lastOffset = Math.max(lastOffset, found.lastOffset());
+    lastOffset = Math.max(lastOffset, found.sequences().last());
+    duplicates = found.sequences().duplicates();
     lag = found.lag();
     lagMs = Gateway.nowMs();
     wake();

@@ -284,9 +284,9 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   }
 
   @Override
-  public void onMissed(StreamId stream, long last) {
+  public void onMissed(StreamId stream, long last, long count) {
     if (!isInactive()) {
-      add(position.onMissed(stream, last, window.reading()));
+      position.onMissed(stream, last, count, window.reading(), this::add);
     }
   }
 

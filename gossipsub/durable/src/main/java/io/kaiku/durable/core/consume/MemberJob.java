@@ -30,6 +30,9 @@ public final class MemberJob extends Job<MemberJob> {
   /** For the notice of events that were never imported, their number, and otherwise 0. */
   private long unimported;
 
+  /** For the notice of a gap, how many of its numbers were taken up by duplicates. */
+  private long duplicates;
+
   private long expiredMs;
 
   private final @Nullable StoredEvent event;
@@ -51,6 +54,13 @@ public final class MemberJob extends Job<MemberJob> {
     this.last = last;
     this.event = null;
     this.letter = null;
+  }
+
+  /** Returns the notice of a range of numbers that had this many events. */
+  static MemberJob gap(StreamId stream, long first, long last, long missed, int bucket) {
+    var notice = new MemberJob(stream, first, last, bucket);
+    notice.duplicates = last - first + 1 - missed;
+    return notice;
   }
 
   /** Returns the notice of events of other sites that would have preceded an event. */
@@ -77,7 +87,7 @@ public final class MemberJob extends Job<MemberJob> {
 
   /** Returns the number of events that a notice reports. It includes all subjects and buckets. */
   public long missed() {
-    return unimported > 0 ? unimported : last - first + 1;
+    return unimported > 0 ? unimported : last - first + 1 - duplicates;
   }
 
   /** Sets the {@link #token} and the {@link #expiredMs} of an attempt that is about to start. */

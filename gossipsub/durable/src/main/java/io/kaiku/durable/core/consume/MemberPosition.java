@@ -252,18 +252,21 @@ final class MemberPosition {
   }
 
   /**
-   * Returns the notice of a gap. The bucket that is furthest behind carries it, so a crash before
-   * it is handled repeats it.
+   * Makes the notice of a gap, unless it has no events. The bucket that is furthest behind carries
+   * it, so a crash before it is handled repeats it.
    */
-  MemberJob onMissed(StreamId stream, long last, long reading) {
+  void onMissed(StreamId stream, long last, long count, long reading, Consumer<MemberJob> jobs) {
     long first = next(stream, reading);
     int bucket =
         Long.numberOfTrailingZeros(
             BucketOffsets.filter(reading, one -> next(stream, 1L << one) == first));
     Cursor cursor = cursorOf(stream);
-    MemberJob notice = link(new MemberJob(stream, first, last, bucket), cursor);
+    MemberJob notice =
+        count > 0 ? link(MemberJob.gap(stream, first, last, count, bucket), cursor) : null;
     advance(cursor, reading, reading, last);
-    return notice;
+    if (notice != null) {
+      jobs.accept(notice);
+    }
   }
 
   /**

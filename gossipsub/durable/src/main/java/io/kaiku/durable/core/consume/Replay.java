@@ -97,8 +97,15 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
   /**
    * Events that have expired, were given up, or exist only in the claim of their publisher. Those
    * that expired before the replay found its start are not reported.
+   *
+   * @param count excludes the numbers that duplicates had taken up
    */
-  public record Missed(StreamId stream, long first, long last) implements Event {}
+  public record Missed(StreamId stream, long first, long last, long count) implements Event {
+    /** Creates a range without duplicates. */
+    public Missed(StreamId stream, long first, long last) {
+      this(stream, first, last, last - first + 1);
+    }
+  }
 
   /** Events of other sites that had expired before this site could import them. */
   public record NotImported(long count) implements Event {}
@@ -199,7 +206,7 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
     end.forEach(
         (stream, last) -> {
           if (nextOf(stream) <= last && reader.isUnsubstantiated(stream, last)) {
-            skip(stream, last);
+            skip(stream, last, last - nextOf(stream) + 1);
           }
         });
   }
@@ -208,8 +215,10 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
     return position.getOrDefault(stream, 0L) + 1;
   }
 
-  private void skip(StreamId stream, long last) {
-    events.add(new Missed(stream, nextOf(stream), last));
+  private void skip(StreamId stream, long last, long count) {
+    if (count > 0) {
+      events.add(new Missed(stream, nextOf(stream), last, count));
+    }
     advance(stream, last);
   }
 
@@ -326,8 +335,8 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
     }
 
     @Override
-    public void onMissed(StreamId stream, long last) {
-      skip(stream, last);
+    public void onMissed(StreamId stream, long last, long count) {
+      skip(stream, last, count);
     }
   }
 }

@@ -111,8 +111,12 @@ final class StreamReader {
     /** Takes a batch that contains the next event. */
     void onBatch(KeptBatch batch);
 
-    /** Takes note that the events from the next one up to a number will never arrive. */
-    void onMissed(StreamId stream, long last);
+    /**
+     * Takes note that the events from the next one up to a number will never arrive.
+     *
+     * @param count how many they are, which is 0 if duplicates have taken up all those numbers
+     */
+    void onMissed(StreamId stream, long last, long count);
   }
 
   private static final class Source {
@@ -479,7 +483,8 @@ final class StreamReader {
         continue;
       }
       if (state.gone().contains(next) && !merger.hasWaiting(id)) {
-        destination.onMissed(id, state.gone().runEnd(next));
+        long last = state.gone().runEnd(next);
+        destination.onMissed(id, last, state.duplicates().all().eventsIn(next, last));
       }
       if (state.held().contains(merger.next(id))) {
         outstanding.add(state);

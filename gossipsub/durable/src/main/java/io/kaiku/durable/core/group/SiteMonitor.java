@@ -223,7 +223,16 @@ final class SiteMonitor {
     OriginVector confirmed = confirmedBy(site, tables);
     Importer importer = Objects.requireNonNull(importers.get(entry.name()));
     SiteFeed feed = importer.feeds.get(site);
-    long unconfirmed = lack(confirmed, held, entry.site().name());
+    long unconfirmed =
+        held.ends().stream()
+            .filter(end -> end.site().equals(entry.site().name()) && !confirmed.has(end))
+            .mapToLong(
+                end ->
+                    context
+                        .topics
+                        .duplicatesOf(entry.name(), end.origin())
+                        .eventsIn(confirmed.lastOf(end.origin()) + 1, end.last()))
+            .sum();
     return Wire.SiteReport.newBuilder()
         .setSite(site)
         .setUnconfirmed(unconfirmed)

@@ -537,7 +537,7 @@ public final class Keeper {
             .setUpToDate(replicator.isUpToDate())
             .setBytes(context.store.bytes())
             .setStreams(streams.all().size())
-            .setHeld(count(stream -> stream.synced.minus(stream.gone)))
+            .setHeld(streams.held())
             .setOldestMs(streams.oldestMsAfter(stream -> 0))
             .setBehind(
                 count(
@@ -550,6 +550,8 @@ public final class Keeper {
             .addAllSubscriptions(subscriptions.status())
             .setHealth(health)
             .setLastOffset(context.order.lastOffset())
+            .setOffsets(
+                context.isPostbox ? Wire.OffsetReport.getDefaultInstance() : streams.offsets())
             .addAllSites(context.order.sites())
             .build());
   }

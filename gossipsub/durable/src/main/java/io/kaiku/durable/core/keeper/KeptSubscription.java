@@ -75,7 +75,7 @@ final class KeptSubscription {
     long lag =
         streams.all().stream()
             .filter(stream -> isRead.test(stream.id))
-            .mapToLong(stream -> positionIn(stream.id).lag(stream.stable))
+            .mapToLong(stream -> stream.lagOf(positionIn(stream.id)))
             .sum();
     long oldestMs =
         streams.oldestMsAfter(
@@ -141,7 +141,7 @@ final class KeptSubscription {
 
   private long unfinishedOffset() {
     return streams.all().stream()
-        .filter(stream -> positionIn(stream.id).lag(stream.stable) > 0)
+        .filter(stream -> stream.lagOf(positionIn(stream.id)) > 0)
         .mapToLong(stream -> LogStream.offsetOf(stream.id, positionIn(stream.id).lowest(-1) + 1))
         .min()
         .orElse(0);

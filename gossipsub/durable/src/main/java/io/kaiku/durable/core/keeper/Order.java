@@ -41,7 +41,7 @@ sealed interface Order permits PublisherOrder, TopicOrder {
   /** Returns the latest time of day that a new event can get. */
   long clockMs();
 
-  /** Returns the last offset of the topic, or 0. */
+  /** Returns the offset of the topic's last event, or 0. */
   long lastOffset();
 
   /** Returns the state of the other sites, if it leads a replicated topic. */

@@ -3,11 +3,13 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.order.StreamEnd;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.StoreException;
@@ -16,6 +18,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.NavigableSet;
@@ -34,6 +37,9 @@ public final class OrderedTopics {
   private static final long IDLE_TICK_MS = 20_000;
   private static final int TOPICS_PER_SYNC = 256;
 
+  /** How much each tick reads for {@link StreamIndex#countStored}. */
+  private static final long COUNT_BYTES = 2 << 20;
+
   final KeeperHost host;
   private final GroupView group;
   private final BiFunction<String, Manifest, Keeper.Config> configs;
@@ -45,6 +51,10 @@ public final class OrderedTopics {
   /** The topics with records for which there is no space. */
   private final Set<String> full = new LinkedHashSet<>();
 
+  /** The topics whose stores may have records with duplicates that are not counted yet. */
+  private final Set<String> uncounted = new LinkedHashSet<>();
+
+  private long countBytes = COUNT_BYTES;
   private @Nullable Refusal halt;
   private String lastIdle = "";
 
@@ -79,6 +89,8 @@ public final class OrderedTopics {
               group);
       order.keeper.halt(halt);
       host.byTopic.put(topic, order);
+      uncounted.add(topic);
+      countStored();
     } else if (known.manifest().version() != manifest.version()) {
       if (!known.manifest().keepers().keySet().equals(manifest.keepers().keySet())) {
         host.begin(topic)
@@ -98,6 +110,7 @@ public final class OrderedTopics {
     group.onProgress();
     written.remove(topic);
     full.remove(topic);
+    uncounted.remove(topic);
     host.remove(topic);
   }
 
@@ -136,6 +149,8 @@ public final class OrderedTopics {
   }
 
   public void tick() {
+    countBytes = COUNT_BYTES;
+    countStored();
     for (long turns = Math.ceilDiv(host.byTopic.size() * KeeperHost.TICK_MS, IDLE_TICK_MS);
         turns > 0;
         turns--) {
@@ -154,6 +169,20 @@ public final class OrderedTopics {
     written.addAll(full);
     host.unsynced.addAll(full);
     full.removeIf(topic -> recordsOf(topic).unwrittenBytes() == 0);
+  }
+
+  private void countStored() {
+    for (Iterator<String> topics = uncounted.iterator(); countBytes > 0 && topics.hasNext(); ) {
+      String topic = topics.next();
+      long before = countBytes;
+      countBytes = host.keeperOf(topic).streams.countStored(before);
+      if (countBytes < before) {
+        host.unsynced.add(topic);
+      }
+      if (countBytes > 0) {
+        topics.remove();
+      }
+    }
   }
 
   private void wake(String topic) {
@@ -185,6 +214,18 @@ public final class OrderedTopics {
       return Refusal.RECIPIENT_LIMIT;
     }
     return full.isEmpty() ? keeper.appender.refusalAfter(admitted, stream) : Refusal.DISK_FULL;
+  }
+
+  /**
+   * Returns the duplicates that local publishers have added to an origin, by their numbers in it.
+   */
+  public Duplicates duplicatesOf(String topic, long origin) {
+    return host.keeperOf(topic).streams.all().stream()
+        .filter(
+            stream -> LogStream.termOf(stream.id) > 0 && OriginPlace.originOf(stream.id) == origin)
+        .map(stream -> stream.duplicates.own())
+        .findAny()
+        .orElse(Duplicates.NONE);
   }
 
   /** Returns the log of a replicated topic, for use in this step. */

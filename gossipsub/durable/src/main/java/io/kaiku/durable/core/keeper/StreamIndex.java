@@ -1,15 +1,22 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.StreamEnd;
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.DuplicateIndex;
+import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -35,6 +42,12 @@ final class StreamIndex {
   /** The number of streams at which publishers cannot start more. Replication can exceed it. */
   static final int MAX_STREAMS = DurableMessage.MAX_STREAMS / 2;
 
+  /** Release 1.2 rejects a report with more than 4 KiB of fields that it does not know. */
+  private static final int MAX_REPORTED_RUNS = 160;
+
+  /** What reading a record costs besides its bytes. */
+  private static final int READ_BYTES = 1 << 10;
+
   /** The changes that readers can see. */
   final ChangeLog<StreamId> readable = new ChangeLog<>();
 
@@ -55,6 +68,7 @@ final class StreamIndex {
     Ranges gone = Ranges.EMPTY;
     long stable;
     long lastMs;
+    DuplicateIndex duplicates = DuplicateIndex.EMPTY;
 
     /**
      * The highest number that another keeper has reported as stable. A log may not have delivered
@@ -68,20 +82,29 @@ final class StreamIndex {
 
     /** Returns what another keeper needs to know. */
     StreamState state() {
-      return stateWith(synced);
+      return stateWith(synced, DuplicateIndex.EMPTY);
     }
 
     StreamState readableState() {
-      return stateWith(synced.intersect(Ranges.of(1, stable)));
+      return stateWith(
+          synced.intersect(Ranges.of(1, stable)),
+          DuplicateIndex.of(
+              duplicates.all().upTo(gone.highest()).limit(StreamState.MAX_INTERVALS)));
     }
 
-    private StreamState stateWith(Ranges held) {
+    /** Returns the number of stable events that a position has not finished. */
+    long lagOf(BucketOffsets position) {
+      return position.lag(stable, duplicates.all());
+    }
+
+    private StreamState stateWith(Ranges held, DuplicateIndex known) {
       return new StreamState(
           id,
           held.minus(gone).limit(StreamState.MAX_INTERVALS),
           gone.limit(StreamState.MAX_INTERVALS),
           stable,
-          lastMs);
+          lastMs,
+          known);
     }
   }
 
@@ -97,6 +120,7 @@ final class StreamIndex {
       stream.gone = state.gone();
       stream.stable = state.stable();
       stream.lastMs = state.lastMs();
+      stream.duplicates = state.duplicates();
     }
     context.store.streams().forEach(this::getOrAdd);
     streams.values().forEach(this::refresh);
@@ -145,6 +169,85 @@ final class StreamIndex {
   /** Records that the store's part of a stream has changed. It is announced after the next sync. */
   void onStoreChanged(StreamId id) {
     unsynced.add(getOrAdd(id));
+  }
+
+  /** Counts the duplicates of a record that the store holds. */
+  void count(KeptBatch record) {
+    KeptStream stream = getOrAdd(record.stream());
+    stream.duplicates = stream.duplicates.with(record);
+    unsaved.add(stream);
+  }
+
+  /**
+   * Counts the duplicates in stored records that an earlier release has written, or that a crash
+   * has kept from being saved. It begins with the newest, where most subscriptions are.
+   *
+   * @return the part of the budget that is left, which is positive only if all are counted
+   */
+  long countStored(long budgetBytes) {
+    long left = budgetBytes;
+    for (KeptStream stream : newestFirst()) {
+      for (long below = Long.MAX_VALUE; left > 0; ) {
+        Ranges rest = context.store.held(stream.id).minus(stream.duplicates.counted());
+        if (rest.isEmpty() || rest.highest() >= below) {
+          break;
+        }
+        below = rest.highest();
+        KeptBatch record = KeptBatch.read(context.store, stream.id, below);
+        left -= READ_BYTES + (record == null ? 0 : record.size());
+        if (record != null) {
+          count(record);
+        }
+      }
+    }
+    return left;
+  }
+
+  /** Returns the streams of records, by descending terms. */
+  private List<KeptStream> newestFirst() {
+    return streams.values().stream()
+        .filter(stream -> LogStream.termOf(stream.id) > 0)
+        .sorted(Comparator.comparingInt(stream -> -LogStream.termOf(stream.id)))
+        .toList();
+  }
+
+  /** Returns the number of events that this keeper holds. */
+  long held() {
+    return streams.values().stream()
+        .mapToLong(stream -> stream.duplicates.eventsIn(stream.synced.minus(stream.gone)))
+        .sum();
+  }
+
+  /** Returns the highest offset up to a given one that no duplicate has taken up. */
+  long lastEventUpTo(long offset) {
+    long last = offset;
+    for (KeptStream stream : newestFirst()) {
+      long base = LogStream.offsetOf(stream.id, 0);
+      last = last > base ? base + stream.duplicates.all().lastEventUpTo(last - base) : last;
+    }
+    return last;
+  }
+
+  /** Returns which offsets are events. A postbox has no single sequence of offsets. */
+  Wire.OffsetReport offsets() {
+    var report = Wire.OffsetReport.newBuilder().setComplete(true);
+    Duplicates all = Duplicates.NONE;
+    for (KeptStream stream : newestFirst()) {
+      long base = LogStream.offsetOf(stream.id, 0);
+      Ranges retained = Ranges.of(1, stream.stable).minus(stream.gone);
+      if (!retained.isEmpty()) {
+        Duplicates own = stream.duplicates.all().upTo(stream.stable);
+        long first = own.firstEventFrom(retained.first(0));
+        all = all.plus(own.shiftedBy(base));
+        report.setFirst(first <= stream.stable ? base + first : report.getFirst());
+        report.setComplete(
+            report.getComplete()
+                && retained.size() == 1
+                && retained.highest() == stream.stable
+                && retained.minus(stream.duplicates.counted()).isEmpty());
+      }
+    }
+    return report.addAllDuplicates(all.limit(MAX_REPORTED_RUNS).toWire()).build();
   }
 
   /** Announces what the store holds now. */
@@ -309,7 +412,9 @@ final class StreamIndex {
           Ranges.of(position.applyAsLong(stream.id) + 1, stream.stable)
               .intersect(stream.synced)
               .minus(stream.gone);
-      long timeMs = later.isEmpty() ? -1 : context.store.timeOf(stream.id, later.first(0));
+      long first = later.isEmpty() ? 0 : stream.duplicates.all().firstEventFrom(later.first(0));
+      long timeMs =
+          later.isEmpty() || first > later.highest() ? -1 : context.store.timeOf(stream.id, first);
       oldestMs = timeMs < 0 ? oldestMs : Math.min(oldestMs, timeMs);
     }
     return oldestMs == Long.MAX_VALUE ? 0 : oldestMs;
@@ -318,7 +423,8 @@ final class StreamIndex {
   /** Writes what a restart could not conclude from the store alone. */
   void save() {
     for (Iterator<KeptStream> pending = unsaved.iterator(); pending.hasNext(); pending.remove()) {
-      SavedState.putStream(context.store, pending.next().stateWith(Ranges.EMPTY));
+      KeptStream stream = pending.next();
+      SavedState.putStream(context.store, stream.stateWith(Ranges.EMPTY, stream.duplicates));
     }
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.StreamEnd;
 import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DuplicateIndex;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
@@ -27,10 +28,12 @@ public final class TopicAudit {
   /** The events that the store listed when it was opened. */
   private final SortedMap<StreamId, Ranges> listed = new TreeMap<>();
 
+  private final SortedMap<StreamId, DuplicateIndex> duplicates = new TreeMap<>();
+
   /**
    * What a store holds of a topic.
    *
-   * @param events includes the duplicates, which readers skip
+   * @param events excludes the duplicates that the keeper has counted
    * @param behind the number of acknowledged events that this keeper lacks, of several keepers
    * @param damaged the events of each stream that are damaged or missing. They are empty if the
    *     damage hides which events it has affected.
@@ -58,6 +61,7 @@ public final class TopicAudit {
     this.store = store;
     this.saved = new SavedState(name, store);
     store.streams().forEach(stream -> listed.put(stream, store.held(stream)));
+    saved.streams.forEach(state -> duplicates.put(state.stream(), state.duplicates()));
   }
 
   /** Sets or clears the flag that makes keepers and audits refuse a topic, and syncs. */
@@ -138,7 +142,8 @@ public final class TopicAudit {
       if (!lost.isEmpty()) {
         damaged.put(stream, lost);
       }
-      events += held.minus(unneeded).count();
+      events +=
+          duplicates.getOrDefault(stream, DuplicateIndex.EMPTY).eventsIn(held.minus(unneeded));
       behind += lacking.minus(lost).count();
     }
     int subscriptions =

@@ -123,7 +123,7 @@ final class TopicOrder implements Order {
       if (context.isPostbox) {
         return Refusal.NO_OFFSETS;
       }
-      return locate.start().offset() > lastOffset() + 1 ? Refusal.BEYOND_END : null;
+      return locate.start().offset() > endOffset() + 1 ? Refusal.BEYOND_END : null;
     }
     return EarlierClients.hasSent(request) ? Refusal.DENIED : null;
   }
@@ -157,6 +157,11 @@ final class TopicOrder implements Order {
 
   @Override
   public long lastOffset() {
+    return context.isPostbox ? 0 : streams.lastEventUpTo(endOffset());
+  }
+
+  /** Returns the last offset that an event or a duplicate has taken up. */
+  private long endOffset() {
     TopicTables tables = group.tablesOf(context.topic);
     return tables == null ? 0 : tables.lastOffset(0);
   }

@@ -100,7 +100,7 @@ final class TopicWriter {
     }
     StoredBatch stored = context.store.read(id, record.first());
     if (stored != null && stored.body().equals(record.encoded())) {
-      lastHash = record.hash();
+      onStored(record);
       return true;
     }
     if (!context.store.held(id).intersect(Ranges.of(record.first(), record.last())).isEmpty()
@@ -115,8 +115,13 @@ final class TopicWriter {
     if (!appender.write(record)) {
       return false;
     }
-    lastHash = record.hash();
+    onStored(record);
     return true;
+  }
+
+  private void onStored(KeptBatch record) {
+    lastHash = record.hash();
+    streams.count(record);
   }
 
   private boolean followsPredecessor(KeptBatch record) {

@@ -146,8 +146,8 @@ public final class BucketOffsets {
    * Returns the number of unfinished events up to a number. Events that only some members have
    * counted are taken to be spread evenly over the buckets.
    */
-  public long lag(long last) {
-    long afterLowest = Math.max(0, last - lowest(-1));
+  public long lag(long last, Duplicates duplicates) {
+    long afterLowest = duplicates.eventsIn(lowest(-1) + 1, last);
     if (ahead.isEmpty()) {
       return afterLowest;
     }
@@ -155,7 +155,7 @@ public final class BucketOffsets {
     long uncounted = 0;
     for (int bucket = 0; bucket < BUCKETS; bucket++) {
       counted += ahead(bucket).unhandled;
-      uncounted += Math.max(0, last - Math.max(get(bucket), ahead(bucket).scanned));
+      uncounted += duplicates.eventsIn(Math.max(get(bucket), ahead(bucket).scanned) + 1, last);
     }
     return Math.min(afterLowest, counted + Math.ceilDiv(uncounted, BUCKETS));
   }

@@ -103,7 +103,10 @@ public final class ValueDecoder {
         ranges(wire.getHeldList()),
         ranges(wire.getGoneList()),
         number(wire.getStable()),
-        number(wire.getLastMs()));
+        number(wire.getLastMs()),
+        wire.hasDuplicates()
+            ? DuplicateIndex.fromWire(wire.getDuplicates())
+            : DuplicateIndex.EMPTY);
   }
 
   public Definition definition(Wire.Definition wire) throws MalformedException {

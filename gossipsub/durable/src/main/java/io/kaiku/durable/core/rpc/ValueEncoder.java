@@ -85,8 +85,11 @@ public final class ValueEncoder {
   }
 
   public static Wire.StreamState streamState(StreamState state) {
-    return Wire.StreamState.newBuilder()
-        .setStream(stream(state.stream()))
+    var wire = Wire.StreamState.newBuilder();
+    if (!state.duplicates().equals(DuplicateIndex.EMPTY)) {
+      wire.setDuplicates(state.duplicates().toWire());
+    }
+    return wire.setStream(stream(state.stream()))
         .addAllHeld(ranges(state.held()))
         .addAllGone(ranges(state.gone()))
         .setStable(state.stable())

@@ -81,7 +81,7 @@ class BatchMergerPropertyTest {
     }
 
     @Override
-    public void onMissed(StreamId stream, long last) {
+    public void onMissed(StreamId stream, long last, long count) {
       throw new AssertionError("no event is missing");
     }
   }

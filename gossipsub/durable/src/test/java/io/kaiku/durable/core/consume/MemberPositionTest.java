@@ -35,7 +35,7 @@ class MemberPositionTest {
   }
 
   private Set<StreamId> changesAfterPassing(StreamId stream, long last) {
-    var unused = position.onMissed(stream, last, ALL_BUCKETS);
+    position.onMissed(stream, last, last, ALL_BUCKETS, notice -> {});
     return position.takeChanges().keySet();
   }
 }
