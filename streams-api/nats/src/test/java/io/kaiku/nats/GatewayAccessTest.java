@@ -164,8 +164,11 @@ class GatewayAccessTest extends GatewayFixture {
     Connection billing = withCertificate(authority.issue("billing", List.of(), 0, untilMs));
     Inbox<String> atAdmin = Inbox.of(admin.topic("orders", Codec.utf8()));
 
-    shop.jetStreamManagement()
-        .addStream(StreamConfiguration.builder().name("ORDERS").subjects("orders.>").build());
+    var stream = StreamConfiguration.builder().name("ORDERS").subjects("orders.>");
+    assertThatThrownBy(() -> shop.jetStreamManagement().addStream(stream.build()))
+        .as("a declaration that would end the topic's age limit")
+        .hasMessageContaining("shop may not manage orders");
+    shop.jetStreamManagement().addStream(stream.maxAge(Duration.ofDays(7)).build());
     shop.jetStream()
         .publish("orders.placed", new Headers().add("Kaiku-Acting-For", "billing"), bytes("tea"));
     Message order =

@@ -2,14 +2,15 @@ package io.kaiku.nats;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Level;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kaiku.harness.CapturedLog;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicCatalogue;
 import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.internal.spi.PeerAccess;
+import io.nats.client.impl.Headers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -49,12 +50,10 @@ class JetStreamUpdateTest extends StreamFixture {
               "{'max_bytes': -1}", original.withMaxBytes(0),
               "{'discard': 'new'}", original.withDiscardOldest(false));
       for (var change : changes.entrySet()) {
-        for (boolean editsDescription : List.of(true, false)) {
-          Wait.value(catalogue.change("t", topic -> original));
-          ObjectNode config = editsDescription ? configOf("STREAM.INFO.t") : json("{}");
-          call("STREAM.UPDATE.t", config.setAll(json(change.getKey())));
-          assertThat(current()).as("%s", config).isEqualTo(change.getValue());
-        }
+        Wait.value(catalogue.change("t", topic -> original));
+        ObjectNode config = configOf("STREAM.INFO.t");
+        call("STREAM.UPDATE.t", config.setAll(json(change.getKey())));
+        assertThat(current()).as("%s", config).isEqualTo(change.getValue());
       }
     }
   }
@@ -109,34 +108,80 @@ class JetStreamUpdateTest extends StreamFixture {
   }
 
   @Test
-  void ignoredOptionsCauseOneWarningHoweverOftenTheyAreSent() throws Exception {
-    client = connect(gateway("b")); // The first has already warned.
-    var log = new CapturedLog(Level.WARN, "io.kaiku.nats");
-    try (log) {
-      call(
-          "STREAM.CREATE.warned",
-          json(
-              "{'max_age': 7200000000000, 'max_bytes': 5000000, 'discard': 'new', 'storage':"
-                  + " 'file', 'compression': 'none', 'allow_direct': false}"));
-      for (int i = 0; i < 2; i++) {
-        call(
-            "STREAM.UPDATE.warned",
-            json("{'max_age': 7200000000000, 'compression': 's2', 'discard': 'old'}"));
-        call(
-            "CONSUMER.CREATE.t.warned",
-            json(
-                "{'config': {'durable_name': 'warned', 'ack_policy': 'explicit', 'opt_start_seq':"
-                    + " 5}}"));
-      }
+  void anOptionThatWouldHaveNoEffectIsRefused() throws Exception {
+    call("STREAM.UPDATE.t", "{'compression': 's2', 'of_a_later_release': false}");
+
+    assertThat(errorOf("STREAM.UPDATE.t", "{'of_a_later_release': true}"))
+        .contains("of_a_later_release");
+    assertThat(
+            errorOf("CONSUMER.CREATE.t.c", "{'config': {'durable_name': 'c', 'opt_start_seq': 5}}"))
+        .contains("10094", "opt_start_seq");
+    client.publish("t", new Headers().add("Nats-TTL", "1s"), bytes("brief"));
+    assertThat(nextError()).contains("Nats-TTL");
+    assertThat(client.jetStream().publish("t", bytes("first")).getSeqno()).isEqualTo(1);
+  }
+
+  @Test
+  void aStreamWithoutAnAgeKeepsItsMessagesForever() throws Exception {
+    assertThat(current().maxAge().toDays()).isGreaterThan(100_000);
+    assertThat(configOf("STREAM.INFO.t").path("max_age").asLong(-1)).isZero();
+
+    Wait.value(catalogue.change("t", topic -> topic.withMaxAge(Duration.ofDays(2))));
+    call("STREAM.UPDATE.t", "{}");
+    assertThat(current().maxAge().toDays()).isGreaterThan(100_000);
+
+    Wait.value(catalogue.declare(TopicDefinition.of("java")));
+    assertThat(call("STREAM.CREATE.java", "{}").at("/config/max_age").asLong(-1)).isZero();
+  }
+
+  @Test
+  void anAgeOfSevenDaysIsAHardLimit() throws Exception {
+    String week = "{'max_age': " + Duration.ofDays(7).toNanos() + "}";
+    call("STREAM.CREATE.week", week);
+
+    assertThat(call("STREAM.CREATE.week", week).at("/config/max_age").asLong())
+        .isEqualTo(Duration.ofDays(7).toNanos());
+    assertThat(Wait.value(catalogue.find("week")).orElseThrow().autoMaxAge()).isFalse();
+  }
+
+  @Test
+  void declaringAStreamWithOtherLimitsIsRefused() throws Exception {
+    String limits = "{'max_bytes': 5000000, 'max_age': 7200000000000, 'discard': 'new'}";
+    call("STREAM.CREATE.limited", limits);
+    call("STREAM.CREATE.limited", limits);
+    for (String other :
+        List.of("'max_bytes': -1", "'max_bytes': 0", "'max_age': 0", "'discard': 'old'")) {
+      assertThat(
+              send("STREAM.CREATE.limited", json(limits).setAll(json("{" + other + "}")))
+                  .toString())
+          .as(other)
+          .contains("10058");
     }
-    assertThat(log.lines())
-        .filteredOn(line -> line.contains("warned") || line.contains("compression"))
-        .containsExactly(
-            "the gateway ignores the stream options [compression]",
-            "the stream warned has {\"discard\":\"new\"}, although its client has asked for"
-                + " {\"discard\":\"old\"}",
-            "the gateway ignores the options [opt_start_seq] of the consumer warned; set the"
-                + " matching deliver_policy");
+
+    Wait.value(catalogue.declare(TopicDefinition.of("java").withMaxAge(Duration.ofHours(2))));
+    call("STREAM.CREATE.java", "{'max_age': 7200000000000}");
+    assertThat(errorOf("STREAM.CREATE.java", "{}")).contains("10058");
+    assertThat(errorOf("STREAM.CREATE.java", "{'max_age': 7200000000000, 'deny_purge': true}"))
+        .contains("10058");
+  }
+
+  @Test
+  void theSevenDaysThatAnEarlierGatewayHasImposedAreLifted() throws Exception {
+    var options = new TopicSpec.Options("{\"name\":\"old\",\"subjects\":[\"old\"]}", List.of(), 0);
+    Wait.value(
+        PeerAccess.durableOf(network.bus("a").peer())
+            .catalogue()
+            .declare("old", defaults -> defaults.with(options), List.of()));
+
+    gateway("b");
+    Wait.until(
+        "the stream has no age",
+        () -> Wait.value(catalogue.find("old")).orElseThrow().maxAge().toDays() > 100_000);
+    call("STREAM.CREATE.old", "{'subjects': ['old']}");
+  }
+
+  private String errorOf(String operation, String body) throws IOException {
+    return send(operation, json(body)).path("error").toString();
   }
 
   private TopicDefinition current() {

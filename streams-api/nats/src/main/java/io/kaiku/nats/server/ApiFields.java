@@ -8,8 +8,8 @@ import java.util.Map;
  * What the gateway does with each field of the JetStream API. The reference has the same table.
  *
  * @param honoured the fields that take effect
- * @param advisory those that change nothing that a client receives, and cause a warning
- * @param refused those that must have their default
+ * @param advisory those that change nothing that a client receives
+ * @param refused those that must have their default, as must all unknown fields
  */
 record ApiFields(String kind, List<String> honoured, List<String> advisory, List<String> refused) {
   private static final List<String> NAMED_DEFAULTS =
@@ -21,11 +21,11 @@ record ApiFields(String kind, List<String> honoured, List<String> advisory, List
           "name subjects retention max_age max_bytes max_msg_size max_consumers discard"
               + " duplicate_window num_replicas deny_delete deny_purge allow_direct"
               + " description metadata",
-          "storage compression persist_mode mirror_direct discard_new_per_subject"
-              + " subject_delete_marker_ttl allow_atomic allow_batched pedantic",
+          "storage compression persist_mode mirror_direct discard_new_per_subject pedantic",
           "no_ack max_msgs max_msgs_per_subject first_seq mirror sources republish"
               + " subject_transform placement sealed allow_rollup_hdrs allow_msg_ttl"
-              + " allow_msg_counter allow_msg_schedules consumer_limits template_owner");
+              + " allow_msg_counter allow_msg_schedules consumer_limits template_owner"
+              + " subject_delete_marker_ttl allow_atomic allow_batched");
 
   static final ApiFields CONSUMER =
       of(
@@ -73,26 +73,13 @@ record ApiFields(String kind, List<String> honoured, List<String> advisory, List
     return text.isEmpty() ? List.of() : List.of(text.split(" "));
   }
 
-  /**
-   * Throws {@link ApiError} if a refused field is set. Clients are often newer than their server,
-   * so an unknown field only causes a warning.
-   */
-  <T extends JsonNode> T check(T given, Gateway gateway) {
-    for (String field : refused) {
-      if (isSet(given, field)) {
+  /** Throws {@link ApiError} if a field is set that is refused or unknown. */
+  <T extends JsonNode> T check(T given) {
+    for (Map.Entry<String, JsonNode> property : given.properties()) {
+      String field = property.getKey();
+      if (!honoured.contains(field) && !advisory.contains(field) && isSet(given, field)) {
         throw ApiError.unsupported("the " + kind + " option " + field);
       }
-    }
-    List<String> ignored =
-        given.properties().stream()
-            .map(Map.Entry::getKey)
-            .filter(field -> !honoured.contains(field) && isSet(given, field))
-            .toList();
-    if (!ignored.isEmpty()) {
-      gateway.report(
-          advisory.containsAll(ignored) ? "option.ignored" : "option.unknown",
-          1,
-          () -> "the gateway ignores the " + kind + " options " + ignored);
     }
     return given;
   }

@@ -71,8 +71,7 @@ final class ConsumerApi {
 
   ObjectNode create(Client client, String stream, String nameInSubject, ObjectNode request) {
     JsonNode given =
-        ApiFields.CONSUMER.check(
-            ApiFields.CREATE_CONSUMER.check(request, gateway).path("config"), gateway);
+        ApiFields.CONSUMER.check(ApiFields.CREATE_CONSUMER.check(request).path("config"));
     String name =
         Stream.of(
                 given.path("durable_name").asText(""), given.path("name").asText(""), nameInSubject)
@@ -283,7 +282,7 @@ final class ConsumerApi {
   private List<String> namesOf(Client client, String stream, JsonNode request) {
     String topic = streams.known(stream).topic;
     streams.requireReader(client, topic);
-    ApiFields.CONSUMER_LIST.check(request, gateway);
+    ApiFields.CONSUMER_LIST.check(request);
     List<String> ordered = gateway.call(() -> gateway.jetStream.consumers.orderedOf(client, topic));
     return Stream.concat(
             statesOf(topic).keySet().stream().map(ConsumerConfig::nameOf), ordered.stream())

@@ -362,7 +362,7 @@ final class Consumers {
     String text = body.size() < 10 ? body.utf8().strip() : "";
     JsonNode given =
         text.matches("\\d+") ? Json.object().put("batch", Long.parseLong(text)) : Json.parse(body);
-    ApiFields.PULL.check(given, gateway);
+    ApiFields.PULL.check(given);
     return new PullQueue.Limits(
         Math.max(1, Json.positive(given, "batch")),
         Json.positive(given, "max_bytes"),

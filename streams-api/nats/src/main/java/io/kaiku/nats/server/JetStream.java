@@ -19,9 +19,9 @@ final class JetStream {
   static final long REQUEST_WEIGHT = 64 << 10;
 
   final Consumers consumers;
+  final StreamChanges changes;
 
   private final StreamApi streamApi;
-  private final StreamChanges changes;
   private final StoredMessages messages;
   private final ConsumerApi consumerApi;
 

@@ -198,8 +198,11 @@ final class Publications {
       isStoredInTopic |= stream.topic.equals(route.address.topic());
       String denial =
           gateway.access.denial(client.service(), new Permission(Right.PUBLISH, stream.topic));
+      String condition = conditionIn(headers);
       if (denial != null) {
         fail(client, message, inbox, ApiError.denied(denial));
+      } else if (condition != null) {
+        fail(client, message, inbox, ApiError.unsupported("the header " + condition));
       } else if ((long) message.headers().size() + message.payload().size()
           > stream.limit("max_msg_size")) {
         fail(
@@ -330,17 +333,6 @@ final class Publications {
       String topic,
       String stream,
       String inbox) {
-    String condition = message.reply().isEmpty() ? conditionIn(headers) : null;
-    if (condition != null) {
-      gateway.report(
-          "header.ignored",
-          1,
-          () ->
-              "the gateway has stored a plain publish of "
-                  + client
-                  + " without regard to its header "
-                  + condition);
-    }
     Meta meta =
         metaOf(client, HeaderMapping.of(headers), gateway.names.storedIn(topic, message.subject()));
     client.track(

@@ -77,7 +77,7 @@ final class StoredMessages {
   }
 
   private Message<Bytes> read(Client client, String stream, ObjectNode request) {
-    long sequence = Json.positive(ApiFields.GET.check(request, gateway), "seq");
+    long sequence = Json.positive(ApiFields.GET.check(request), "seq");
     StreamConfig found = streams.known(stream);
     String topic = found.topic;
     streams.require(client, new Permission(Right.SUBSCRIBE, topic));

@@ -102,7 +102,7 @@ final class StreamApi {
   }
 
   private List<StreamConfig> visible(Client client, JsonNode request) {
-    String subject = ApiFields.LIST.check(request, gateway).path("subject").asText("");
+    String subject = ApiFields.LIST.check(request).path("subject").asText("");
     return gateway.topics.list().stream()
         .filter(stream -> subject.isEmpty() || stream.overlaps(subject))
         .filter(stream -> isVisible(client, stream.topic))
@@ -140,7 +140,7 @@ final class StreamApi {
   }
 
   ObjectNode info(Client client, String stream, JsonNode request) {
-    ApiFields.INFO.check(request, gateway);
+    ApiFields.INFO.check(request);
     return describe(client, stream, find(stream));
   }
 

@@ -31,14 +31,42 @@ final class StreamChanges {
 
   ObjectNode create(Client client, String name, ObjectNode config) {
     check(config);
-    StreamConfig stream = streams.lookUp(name).orElseGet(() -> declare(client, name, config));
+    StreamConfig stream =
+        streams
+            .lookUp(name)
+            .map(this::liftImposedAge)
+            .orElseGet(() -> declare(client, name, config));
     TopicSpec spec = stream.entry.spec();
-    TopicSpec.Options wanted = optionsOf(name, stream, config);
-    if (!StreamLimits.stated(config, spec).equals(spec)
-        || !(stream.isConfigured() ? stream.has(wanted) : wanted.sources().isEmpty())) {
+    TopicSpec wanted = StreamLimits.updated(config, spec);
+    // The default retention of another service's topic is no limit that anyone has stated.
+    boolean endsDefaultAge =
+        !stream.isConfigured()
+            && spec.retention().keepsNeeded()
+            && wanted.equals(StreamLimits.withoutAge(spec));
+    if (!(wanted.equals(spec) || endsDefaultAge)
+        || !stream.meets(optionsOf(name, stream, config))) {
       throw new ApiError(400, 10_058, "stream name already in use with a different configuration");
     }
+    if (endsDefaultAge) {
+      streams.require(client, new Permission(Right.MANAGE, stream.topic));
+      stream = apply(stream, entry -> entry.with(StreamLimits.withoutAge(entry.spec())));
+    }
     return confirm(client, name, stream, config);
+  }
+
+  /** Removes an age limit that the client of a stream has not requested, and returns the stream. */
+  StreamConfig liftImposedAge(StreamConfig stream) {
+    if (!stream.hasImposedAge()) {
+      return stream;
+    }
+    UnaryOperator<TopicEntry> change =
+        entry -> {
+          var current = new StreamConfig(entry, gateway.names);
+          return current.hasImposedAge()
+              ? entry.with(StreamLimits.withoutAge(entry.spec()).with(current.optionsWithoutAge()))
+              : entry;
+        };
+    return apply(stream, change);
   }
 
   private StreamConfig declare(Client client, String name, ObjectNode config) {
@@ -61,7 +89,7 @@ final class StreamChanges {
                     List.of()))
             .orElseThrow(() -> ApiError.needsTopicOrder(topic));
     StreamConfig stream = announce(entry);
-    if (!stream.isConfigured() && !options.sources().isEmpty()) {
+    if (!stream.isConfigured() && !stream.meets(options)) {
       throw notStored(name);
     }
     return stream;
@@ -71,7 +99,7 @@ final class StreamChanges {
     return ApiError.invalid(
         "the stream "
             + name
-            + " exists with the subjects of its own topic, because a keeper runs a"
+            + " exists without its subjects and options, because a keeper runs a"
             + " release before 1.2; upgrade the keepers, and update the stream");
   }
 
@@ -85,7 +113,8 @@ final class StreamChanges {
             500, 10_052, "stream configuration update can not cancel " + field.replace('_', ' '));
       }
     }
-    boolean keepsLimits = StreamLimits.updated(config, stream).equals(stream.entry.spec());
+    boolean keepsLimits =
+        StreamLimits.updated(config, stream.entry.spec()).equals(stream.entry.spec());
     if (!keepsLimits || !stream.has(options)) {
       try {
         stream = change(client, name, stream, config);
@@ -94,13 +123,13 @@ final class StreamChanges {
         // repeats their limits.
         if (stream.isConfigured()
             || !keepsLimits
-            || !options.sources().isEmpty()
+            || !stream.meets(options)
             || ApiError.of(e).isTemporary()) {
           throw e;
         }
       }
     }
-    if (!stream.isConfigured() && !options.sources().isEmpty()) {
+    if (!stream.isConfigured() && !stream.meets(options)) {
       throw notStored(name);
     }
     return confirm(client, name, stream, config);
@@ -114,9 +143,11 @@ final class StreamChanges {
     UnaryOperator<TopicEntry> change =
         entry ->
             entry.with(
-                StreamLimits.updated(config, new StreamConfig(entry, gateway.names))
-                    .with(options)
-                    .replacing(entry.spec()));
+                StreamLimits.updated(config, entry.spec()).with(options).replacing(entry.spec()));
+    return apply(stream, change);
+  }
+
+  private StreamConfig apply(StreamConfig stream, UnaryOperator<TopicEntry> change) {
     return announce(Gateway.await(catalogue.change(stream.topic, change, false, progress -> {})));
   }
 
@@ -127,7 +158,7 @@ final class StreamChanges {
   }
 
   ObjectNode purge(Client client, String name, ObjectNode request) {
-    ApiFields.PURGE.check(request, gateway);
+    ApiFields.PURGE.check(request);
     StreamConfig stream = streams.find(name);
     streams.require(client, new Permission(Right.MANAGE, stream.topic));
     long before = Json.positive(request, "seq");
@@ -149,9 +180,7 @@ final class StreamChanges {
       var options = new TopicSpec.Options("", List.of(), offset);
       UnaryOperator<TopicEntry> change =
           entry -> entry.with(entry.spec().with(options).replacing(entry.spec()));
-      if (announce(Gateway.await(catalogue.change(stream.topic, change, false, progress -> {})))
-              .purged()
-          < offset) {
+      if (apply(stream, change).purged() < offset) {
         throw ApiError.unsupported("purging while a keeper runs a release before 1.2");
       }
     }
@@ -204,7 +233,7 @@ final class StreamChanges {
   }
 
   private void check(ObjectNode config) {
-    String retention = ApiFields.STREAM.check(config, gateway).path("retention").asText("limits");
+    String retention = ApiFields.STREAM.check(config).path("retention").asText("limits");
     if (!retention.equals("limits")) {
       throw ApiError.unsupported("the retention policy " + retention);
     }
@@ -243,37 +272,11 @@ final class StreamChanges {
     }
   }
 
-  /**
-   * Returns the response to a creation or an update, and warns of what differs from the request.
-   */
+  /** Returns the response to a creation or an update. */
   private ObjectNode confirm(Client client, String name, StreamConfig stream, ObjectNode config) {
     ObjectNode response = streams.describe(client, name, stream);
-    ObjectNode actual = response.withObjectProperty("config");
     if (streams.seesState(client, stream.topic)) {
       requireReplicas(config, response);
-    }
-    // The discard policy matters only with a size limit.
-    List<String> differing =
-        ApiFields.STREAM.honoured().stream()
-            .filter(field -> !field.matches("name|num_replicas"))
-            .filter(field -> !field.equals("discard") || Json.isSet(actual, "max_bytes"))
-            .filter(
-                field ->
-                    Json.isSet(config, field)
-                        || (field.equals("max_age") && Json.isSet(actual, field)))
-            .filter(field -> !config.path(field).toString().equals(actual.path(field).toString()))
-            .toList();
-    if (!differing.isEmpty()) {
-      gateway.report(
-          "option.differs",
-          1,
-          () ->
-              "the stream "
-                  + name
-                  + " has "
-                  + actual.deepCopy().retain(differing)
-                  + ", although its client has asked for "
-                  + config.deepCopy().retain(differing));
     }
     return response;
   }

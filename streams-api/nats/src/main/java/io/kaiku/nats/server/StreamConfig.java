@@ -26,8 +26,11 @@ final class StreamConfig {
               Stream.of("description", "metadata", "deny_delete", "deny_purge", "allow_direct"))
           .toList();
 
-  private static final List<String> LIMITS =
-      List.of("max_age", "max_bytes", "max_msg_size", "max_consumers");
+  private static final List<String> LIMITS = List.of("max_bytes", "max_msg_size", "max_consumers");
+
+  /** The fields that have an effect only if they are stored. */
+  private static final List<String> RESTRICTIONS =
+      List.of("max_msg_size", "max_consumers", "deny_delete", "deny_purge");
 
   final TopicEntry entry;
   final String topic;
@@ -95,6 +98,7 @@ final class StreamConfig {
         json.set(field, request.get(field));
       }
     }
+    json.put("max_age", Json.positive(request, "max_age"));
     LIMITS.stream()
         .filter(field -> Json.positive(request, field) > 0)
         .forEach(field -> json.put(field, Json.positive(request, field)));
@@ -117,6 +121,29 @@ final class StreamConfig {
   boolean has(TopicSpec.Options options) {
     List<String> ignored = List.of(CREATED, "name", "max_age", "max_bytes");
     return stored.deepCopy().without(ignored).equals(parse(options.text()).without(ignored));
+  }
+
+  /**
+   * Returns whether it behaves as other options demand. A topic that no client has configured does
+   * so unless they add subjects of other topics, or a restriction.
+   */
+  boolean meets(TopicSpec.Options options) {
+    ObjectNode wanted = parse(options.text());
+    return isConfigured()
+        ? has(options)
+        : options.sources().isEmpty() && RESTRICTIONS.stream().noneMatch(wanted::has);
+  }
+
+  /** Returns whether release 1.2 has given it seven days, although its client had set no age. */
+  boolean hasImposedAge() {
+    return isConfigured() && !stored.has("max_age") && entry.spec().retention().keepsNeeded();
+  }
+
+  /** Returns its options with the record that its client has set no age. */
+  TopicSpec.Options optionsWithoutAge() {
+    TopicSpec.Options options = entry.spec().options();
+    return new TopicSpec.Options(
+        stored.deepCopy().put("max_age", 0).toString(), options.sources(), options.purged());
   }
 
   /** Returns the sequence up to which it has been purged. */
@@ -144,7 +171,6 @@ final class StreamConfig {
   /** Returns the configuration as clients see it. */
   ObjectNode describe(String requested, long replicas) {
     TopicSpec spec = entry.spec();
-    long ageNanos = TimeUnit.MILLISECONDS.toNanos(spec.retention().maxAgeMs());
     long maxBytes = spec.retention().maxBytes();
     ObjectNode config =
         Json.object().put("name", requested).put("retention", "limits").put("storage", "file");
@@ -154,7 +180,7 @@ final class StreamConfig {
     config.remove(CREATED);
     subjects.forEach(config.putArray("subjects")::add);
     return config
-        .put("max_age", ageNanos == Long.MAX_VALUE && isConfigured() ? 0 : ageNanos)
+        .put("max_age", StreamLimits.describedAgeOf(spec.retention()))
         .put("max_bytes", maxBytes == Long.MAX_VALUE ? -1 : maxBytes)
         .put("discard", spec.retention().discardsOldest() ? "old" : "new")
         .put("duplicate_window", TimeUnit.MILLISECONDS.toNanos(spec.deduplicationMs()))

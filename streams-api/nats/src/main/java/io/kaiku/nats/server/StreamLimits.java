@@ -14,65 +14,76 @@ final class StreamLimits {
 
   /** Returns the specification of a new topic. */
   static TopicSpec created(ObjectNode config, TopicSpec defaults) {
-    TopicSpec spec = stated(config, defaults);
     int copies = (int) Math.min(Json.positive(config, "num_replicas"), Integer.MAX_VALUE) / 2 + 1;
     return with(
-        spec,
-        spec.retention().maxAgeMs(),
-        spec.retention().maxBytes(),
-        discardsOld(config, true),
-        spec.deduplicationMs(),
-        copies > 1 ? copies : spec.copies());
-  }
-
-  /** Returns a specification with the limits that a configuration states. */
-  static TopicSpec stated(ObjectNode config, TopicSpec base) {
-    Manifest.Retention old = base.retention();
-    long maxBytes = Json.positive(config, "max_bytes");
-    boolean discardsOldest = discardsOld(config, old.discardsOldest());
-    return with(
-        base,
-        millisOf(config, "max_age", old.maxAgeMs()),
-        maxBytes > 0 ? maxBytes : old.maxBytes(),
-        maxBytes > 0 ? discardsOldest : old.discardsOldest(),
-        millisOf(config, "duplicate_window", base.deduplicationMs()),
-        base.copies());
+        config,
+        defaults,
+        ageOf(config),
+        discardsOld(config),
+        copies > 1 ? copies : defaults.copies());
   }
 
   /**
-   * Returns a specification after an update. Clients send limits of 0 and the policy "old" unasked,
-   * so those change only what a client has set.
+   * Returns the specification of an existing topic with the limits of a configuration. As in NATS,
+   * a size or an age that is absent or 0 means no limit. A value that repeats the topic's
+   * description changes nothing, and neither does the policy "old" without a size limit, which
+   * clients send unasked.
    */
-  static TopicSpec updated(ObjectNode config, StreamConfig current) {
-    TopicSpec base = current.entry.spec();
-    Manifest.Retention old = base.retention();
-    boolean endsAge =
-        current.isSet("max_age")
-            && config.has("max_age")
-            && Json.positive(config, "max_age") == 0
-            && old.maxAgeMs() < NO_AGE_LIMIT_MS;
-    long maxBytes = Json.number(config, "max_bytes");
-    boolean endsBytes =
-        maxBytes < 0 || (maxBytes == 0 && config.has("max_bytes") && current.isSet("max_bytes"));
-    return stated(
+  static TopicSpec updated(ObjectNode config, TopicSpec current) {
+    Manifest.Retention old = current.retention();
+    return with(
         config,
-        with(
-            base,
-            endsAge ? NO_AGE_LIMIT_MS : old.maxAgeMs(),
-            endsBytes ? Long.MAX_VALUE : old.maxBytes(),
-            old.discardsOldest() && discardsOld(config, true),
-            base.deduplicationMs(),
-            base.copies()));
+        current,
+        Json.positive(config, "max_age") == describedAgeOf(old) ? old.maxAgeMs() : ageOf(config),
+        discardsOld(config) && (old.discardsOldest() || Json.positive(config, "max_bytes") > 0),
+        current.copies());
+  }
+
+  /** Returns a specification whose events never expire. */
+  static TopicSpec withoutAge(TopicSpec spec) {
+    return with(
+        spec, spec.retention().withAge(NO_AGE_LIMIT_MS), spec.deduplicationMs(), spec.copies());
+  }
+
+  /** Returns the {@code max_age} of a topic. */
+  static long describedAgeOf(Manifest.Retention retention) {
+    return retention.maxAgeMs() >= NO_AGE_LIMIT_MS
+        ? 0
+        : TimeUnit.MILLISECONDS.toNanos(Manifest.Retention.shown(retention.maxAgeMs()));
+  }
+
+  private static long ageOf(ObjectNode config) {
+    if (Json.number(config, "max_age") < 0) {
+      throw ApiError.invalid("max_age must not be negative");
+    }
+    long ageMs = Json.millis(config, "max_age");
+    if (ageMs > 0 && ageMs < TopicSpec.MIN_AGE_MS) {
+      throw ApiError.unsupported("a max_age of less than an hour");
+    }
+    return ageMs == 0 ? NO_AGE_LIMIT_MS : Manifest.Retention.stated(ageMs);
   }
 
   private static TopicSpec with(
-      TopicSpec base, long ageMs, long bytes, boolean discardsOldest, long windowMs, int copies) {
-    if (ageMs < TopicSpec.MIN_AGE_MS && ageMs != base.retention().maxAgeMs()) {
-      throw ApiError.unsupported("a max_age of less than an hour");
-    }
-    return new TopicSpec(
+      ObjectNode config, TopicSpec base, long ageMs, boolean discardsOldest, int copies) {
+    long bytes = Json.positive(config, "max_bytes");
+    long windowNanos = Json.positive(config, "duplicate_window");
+    return with(
+        base,
         new Manifest.Retention(
-            ageMs, bytes, discardsOldest, base.retention().maxEventsPerPublisher()),
+            ageMs,
+            bytes == 0 ? Long.MAX_VALUE : bytes,
+            discardsOldest,
+            base.retention().maxEventsPerPublisher()),
+        windowNanos == 0 || windowNanos == TimeUnit.MILLISECONDS.toNanos(base.deduplicationMs())
+            ? base.deduplicationMs()
+            : Json.millis(config, "duplicate_window"),
+        copies);
+  }
+
+  private static TopicSpec with(
+      TopicSpec base, Manifest.Retention retention, long windowMs, int copies) {
+    return new TopicSpec(
+        retention,
         base.access(),
         copies,
         base.dataCentres(),
@@ -81,18 +92,9 @@ final class StreamLimits {
         base.options());
   }
 
-  /** Returns a duration if it is given, unless it repeats one that was too long to describe. */
-  private static long millisOf(ObjectNode config, String field, long currentMs) {
-    long nanos = Json.positive(config, field);
-    return nanos == 0 || nanos == TimeUnit.MILLISECONDS.toNanos(currentMs)
-        ? currentMs
-        : Json.millis(config, field);
-  }
-
-  private static boolean discardsOld(ObjectNode config, boolean otherwise) {
+  private static boolean discardsOld(ObjectNode config) {
     return switch (config.path("discard").asText("")) {
-      case "" -> otherwise;
-      case "old" -> true;
+      case "", "old" -> true;
       case "new" -> false;
       default -> throw ApiError.invalid("discard must be old or new");
     };

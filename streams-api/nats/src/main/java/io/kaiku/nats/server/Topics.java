@@ -151,7 +151,7 @@ final class Topics {
 
   /** Runs {@link #list}, and logs its failure. Thread-safe. */
   CompletableFuture<List<StreamConfig>> listInBackground() {
-    return Gateway.inBackground(this::list)
+    return Gateway.inBackground(() -> list().stream().map(this::liftImposedAge).toList())
         .whenComplete(
             (names, failure) -> {
               if (failure != null) {
@@ -165,6 +165,22 @@ final class Topics {
               }
             })
         .copy();
+  }
+
+  private StreamConfig liftImposedAge(StreamConfig stream) {
+    try {
+      return stream.hasImposedAge() ? gateway.jetStream.changes.liftImposedAge(stream) : stream;
+    } catch (ApiError | DurableFailure e) {
+      gateway.report(
+          "upgrade.failed",
+          1,
+          () ->
+              "cannot remove the age limit that release 1.2 has given the stream "
+                  + stream.name
+                  + ", so its messages still expire: "
+                  + Causes.describe(e));
+      return stream;
+    }
   }
 
   /** Returns the ordered topics that subjects can name. Any thread may call it, and it blocks. */
