@@ -191,14 +191,15 @@ abstract class DurableContract extends TopicFixture {
     var inbox = new Inbox<String>();
     Consumer<String> publish = text -> Wait.value(topic.publish(text, Meta.key("k").subject(text)));
     List.of("paid", "placed").forEach(publish);
-    try (var unused = topic.consumer("billing").subject("placed").start(inbox)) {
-      assertThat(inbox.take().value()).isEqualTo("placed");
-    }
+    DurableConsumer first = topic.consumer("billing").subject("placed").start(inbox);
+    assertThat(inbox.take().value()).isEqualTo("placed");
+    first.close();
     List.of("paid", "shipped").forEach(publish);
 
-    try (var unused = topic.consumer("billing").subject("placed").subject("paid").start(inbox)) {
-      assertThat(inbox.take().sequence()).isEqualTo(3);
-    }
+    DurableConsumer second =
+        topic.consumer("billing").subject("placed").subject("paid").start(inbox);
+    assertThat(inbox.take().sequence()).isEqualTo(3);
+    second.close();
 
     List.of("paid", "placed").forEach(publish);
     topic.consumer("billing").subject("placed").retry(1, QUICK).start(inbox);

@@ -80,8 +80,15 @@ final class MemberPosition {
 
     private DeferredEvents deferredOf(int bucket) {
       DeferredEvents events = deferred[bucket];
-      deferred[bucket] = events = events == null ? new DeferredEvents() : events;
+      if (events == null) {
+        events = new DeferredEvents();
+        deferred[bucket] = events;
+      }
       return events;
+    }
+
+    private boolean defers(long buckets) {
+      return BucketOffsets.filter(buckets, bucket -> deferred[bucket] != null) != 0;
     }
 
     private boolean needs(int bucket, long number) {
@@ -371,8 +378,8 @@ final class MemberPosition {
 
   private Stream<DeferredEvents> deferredIn(int bucket) {
     return cursors.values().stream()
-        .map(cursor -> cursor.deferred[bucket])
-        .filter(Objects::nonNull);
+        .filter(cursor -> cursor.deferred[bucket] != null)
+        .map(cursor -> cursor.deferredOf(bucket));
   }
 
   /** Counts all streams as changed, because a keeper may have lost earlier commits. */
@@ -413,7 +420,7 @@ final class MemberPosition {
       Map<Integer, List<MemberJob>> jobs = waiting.get(entry.getValue());
       if (jobs != null) {
         settle(entry.getKey(), entry.getValue(), jobs);
-        if (jobs.isEmpty() && Stream.of(entry.getValue().deferred).allMatch(Objects::isNull)) {
+        if (jobs.isEmpty() && !entry.getValue().defers(everDeferred)) {
           entries.remove();
         }
       }
