@@ -113,6 +113,24 @@ public abstract sealed class KaikuException extends RuntimeException {
       super("seeds", "no seed is reachable: " + problem(cause), remedy(cause), cause);
     }
 
+    /**
+     * Creates the exception for an event of a peer that has no connection to its network.
+     *
+     * @param outcome what has become of the event
+     */
+    public Unreachable(String topic, String outcome, Throwable cause) {
+      super(
+          "seeds",
+          "an event of topic "
+              + topic
+              + " "
+              + outcome
+              + ", because no seed is reachable: "
+              + problem(cause),
+          remedy(cause),
+          cause);
+    }
+
     /** Creates the exception for a peer ID or an address. */
     public Unreachable(String target, Throwable cause) {
       super(

@@ -198,6 +198,7 @@ final class GossipsubActorAdapter
           pubSub.batches.onDispatched(batch, held);
       case GossipsubEvent.Published result -> pubSub.completePublish(result);
       case GossipsubEvent.PublishRejected result -> pubSub.completePublish(result);
+      case GossipsubEvent.PublishIsolated result -> pubSub.completePublish(result);
       case GossipsubEvent.PublishLost result -> pubSub.completePublish(result);
       case GossipsubEvent.Flushed() -> {
         if (!pubSub.publishQueue.hasUnsubmitted()) { // otherwise a Wake is in the mailbox
@@ -537,6 +538,11 @@ final class GossipsubActorAdapter
     @Override
     public boolean hasConnections() {
       return !context.swarm().peers().isEmpty();
+    }
+
+    @Override
+    public boolean isIsolated() {
+      return pubSub.isIsolated();
     }
 
     @Override

@@ -102,6 +102,7 @@ public final class PubSub {
   private final TopicUsage usage = new TopicUsage(router::get);
   private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
   private volatile @Nullable Outlet outlet;
+  private volatile @Nullable Isolation isolation;
 
   /** The event loop that last had input for the router, and so probably writes its output. */
   private volatile @Nullable Executor lastLoop;
@@ -373,6 +374,24 @@ public final class PubSub {
     wakeRouter();
   }
 
+  /** Whether the peer is cut off from the network that it is meant to join. No method blocks. */
+  public interface Isolation {
+    boolean isIsolated();
+
+    /** Returns the latest reason for which the peer could not join. */
+    Throwable cause();
+  }
+
+  /** Makes a publish fail if the peer is isolated for as long as its message is held. */
+  public void setIsolation(Isolation source) {
+    isolation = source;
+  }
+
+  public boolean isIsolated() {
+    Isolation source = isolation;
+    return source != null && source.isIsolated();
+  }
+
   public boolean isExpectingPeers() {
     return expectingPeers;
   }
@@ -625,6 +644,10 @@ public final class PubSub {
       }
       case GossipsubEvent.PublishRejected(long token, String reason) ->
           publishQueue.fail(token, topic -> new PublishException.Rejected(topic, reason));
+      case GossipsubEvent.PublishIsolated(long token) ->
+          publishQueue.fail(
+              token,
+              topic -> new PublishException.Isolated(Objects.requireNonNull(isolation).cause()));
       case GossipsubEvent.PublishLost(long token, SendOutcome cause) ->
           publishQueue.fail(token, topic -> lost(topic, cause));
       default -> throw new IllegalArgumentException("not the result of a publish: " + result);

@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.kernel.error.Causes;
+
 /**
  * The failure of a publish. It completes the publish's future, and is thrown only by {@link
  * Rebroadcaster#check}.
@@ -50,6 +52,21 @@ public abstract sealed class PublishException extends Exception {
       super(
           "no remote peer received it, because "
               + (expired ? "it expired in a send queue" : "a send queue overflowed"));
+    }
+  }
+
+  /** The message has not left the local peer, which has no connection to its network. */
+  public static final class Isolated extends PublishException {
+    private final Throwable reason;
+
+    Isolated(Throwable reason) {
+      super("no remote peer received it, because no seed is reachable: " + Causes.describe(reason));
+      this.reason = reason;
+    }
+
+    /** Returns why the peer could not connect. */
+    public Throwable reason() {
+      return reason;
     }
   }
 

@@ -57,6 +57,9 @@ public sealed interface GossipsubEvent {
   /** A message cannot be published; {@code reason} gives the cause and the remedy. */
   record PublishRejected(long token, String reason) implements GossipsubEvent {}
 
+  /** A message has not left this peer, which was isolated for as long as it held the message. */
+  record PublishIsolated(long token) implements GossipsubEvent {}
+
   /** A message was dropped from every send queue; {@code cause} is that of the last drop. */
   record PublishLost(long token, SendOutcome cause) implements GossipsubEvent {}
 

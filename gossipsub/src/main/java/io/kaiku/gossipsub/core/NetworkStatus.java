@@ -62,6 +62,11 @@ public interface NetworkStatus {
     return false;
   }
 
+  /** Returns whether this peer is meant to be part of a network, but no peer of it is connected. */
+  default boolean isIsolated() {
+    return false;
+  }
+
   /** Returns whether a subscriber of a topic is about to connect. */
   default boolean expectsSubscriber(String topic) {
     return false;

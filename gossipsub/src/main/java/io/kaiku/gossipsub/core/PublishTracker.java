@@ -177,6 +177,10 @@ public final class PublishTracker {
     }
   }
 
+  void failIsolated(Publication publication) {
+    finish(publication, new GossipsubEvent.PublishIsolated(publication.token));
+  }
+
   void reject(Publication publication, String reason) {
     finish(publication, new GossipsubEvent.PublishRejected(publication.token, reason));
   }

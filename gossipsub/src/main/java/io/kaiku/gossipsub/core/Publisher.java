@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Publishes local messages: takes them from the {@link PublishTracker} while the send queues have
  * room, checks them, delivers them locally and sends them to remote subscribers. A message whose
- * topic has no remote subscriber is held for the first one.
+ * topic has no remote subscriber is held for the first one. Its publish fails if the peer is
+ * isolated until that hold ends.
  */
 final class Publisher {
   /**
@@ -73,6 +74,7 @@ final class Publisher {
   private long heldBytes;
   private boolean expectingPeers;
   private boolean hasConnections;
+  private boolean isolated;
   private boolean paused;
   private boolean blocked;
 
@@ -176,7 +178,9 @@ final class Publisher {
 
   void finish() {
     tracker.beginFinishing();
+    readConnections();
     flush();
+    topicsWithHeld.forEach(this::completeHeld);
   }
 
   void awaitFlush() {
@@ -185,7 +189,7 @@ final class Publisher {
 
   void expectPeers(boolean expected) {
     expectingPeers = expected;
-    hasConnections = context.network.hasConnections();
+    readConnections();
     topicsWithHeld.forEach(this::completeHeld);
   }
 
@@ -274,10 +278,15 @@ final class Publisher {
 
   private boolean hasRoom(String topic) {
     List<Neighbour> firstHop = forwarder.firstHop(use(topic));
-    if (firstHop.isEmpty() && !expectingPeers) {
-      hasConnections = context.network.hasConnections();
+    if (firstHop.isEmpty()) {
+      readConnections();
     }
     return context.network.hasRoom(NeighbourTable.ids(firstHop));
+  }
+
+  private void readConnections() {
+    hasConnections = context.network.hasConnections();
+    isolated = context.network.isIsolated();
   }
 
   private LocalTopic use(String name) {
@@ -446,11 +455,14 @@ final class Publisher {
 
   /** Discards the held messages that have expired. */
   void heartbeat() {
+    if (!topicsWithHeld.isEmpty()) {
+      readConnections();
+    }
     for (LocalTopic topic : List.copyOf(topicsWithHeld)) {
       sendHeld(topic);
       while (!topic.held.isEmpty() && context.nowMs - topic.held.element().heldSinceMs > HOLD_MS) {
         HeldMessage expired = removeOldest(topic);
-        trackHeld(expired, List.of());
+        endUnsent(expired);
         reportUnclaimed(expired);
       }
       completeHeld(topic);
@@ -463,6 +475,9 @@ final class Publisher {
     int size = held.entry.message().encodedSize();
     heldBytes += size;
     topic.heldBytes += size;
+    if (isolated && held.entry.message().isStored()) {
+      trackHeld(held, List.of()); // The publish has had its effect.
+    }
     completeHeld(topic);
     long share = Math.max(MIN_STORED_SHARE_BYTES, MAX_HELD_STORED_BYTES / topicsWithHeld.size());
     while (topic.heldBytes > share
@@ -477,20 +492,34 @@ final class Publisher {
 
   /**
    * Completes the publishes of the messages that wait for a first subscriber, unless a subscriber
-   * is expected soon. The messages themselves keep waiting.
+   * is expected soon or the peer is isolated. The messages themselves keep waiting.
    */
   private void completeHeld(LocalTopic topic) {
-    if (expectingPeers
-        || context.network.expectsSubscriber(topic.name)
-        || (hasConnections && context.nowMs - topic.createdMs < FIRST_SUBSCRIBER_MS)) {
+    boolean waits =
+        isolated
+            ? !tracker.isFinishing()
+            : (expectingPeers
+                || context.network.expectsSubscriber(topic.name)
+                || (hasConnections && context.nowMs - topic.createdMs < FIRST_SUBSCRIBER_MS));
+    if (waits) {
       return;
     }
-    // Incomplete publishes are always the newest, so the scan stops at the first complete one.
+    // The scan stops at the first complete publish. One that a stored batch hides completes when
+    // its hold ends.
     topic.held.reversed().stream()
         .takeWhile(held -> held.publication != null)
         .toList()
         .reversed()
-        .forEach(held -> trackHeld(held, List.of()));
+        .forEach(this::endUnsent);
+  }
+
+  /** Completes the publish of a message that no remote peer has been sent. */
+  private void endUnsent(HeldMessage held) {
+    if (isolated && held.publication != null) {
+      tracker.failIsolated(held.publication);
+      held.publication = null;
+    }
+    trackHeld(held, List.of());
   }
 
   private void trackHeld(HeldMessage held, List<Neighbour> targets) {
@@ -509,7 +538,7 @@ final class Publisher {
     Publication incomplete = evicted.publication;
     if (incomplete == null || incomplete.message.isBatch()) {
       // A batch can still be fetched. A failure would make the caller publish it twice.
-      trackHeld(evicted, List.of());
+      endUnsent(evicted);
       reportUnclaimed(evicted);
     } else {
       tracker.reject(

@@ -96,11 +96,14 @@ final class KafkaPublisher implements TopicBackend.Publisher {
     public void onStored(StreamId stream, int index, Receipt receipt) {
       metrics.onStored(topic, 1);
       if (pubSub != null && hasAudience(pubSub)) {
-        var unused =
-            pubSub
-                .batches()
-                .publish(topic, entry, Bytes.EMPTY, PublishWindow.NEVER_BLOCK, false)
-                .whenComplete((result, failure) -> release());
+        var gossiped =
+            pubSub.batches().publish(topic, entry, Bytes.EMPTY, PublishWindow.NEVER_BLOCK, false);
+        // An isolated router delays its results, but Kafka does not need the other peers.
+        if (pubSub.isIsolated()) {
+          release();
+        } else {
+          var unused = gossiped.whenComplete((result, failure) -> release());
+        }
       } else {
         release();
       }

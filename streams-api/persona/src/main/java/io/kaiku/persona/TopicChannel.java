@@ -50,7 +50,7 @@ final class TopicChannel implements Channel {
    * with the neighbour that sent it.
    */
   Registration attach(Peer peer, BiConsumer<PeerId, Bytes> receiver) {
-    Topic joined = peer.topic(topicName, RULES);
+    Topic joined = peer.topic(topicName, RULES).live();
     topic = joined;
     Subscription subscription =
         joined.subscribe(

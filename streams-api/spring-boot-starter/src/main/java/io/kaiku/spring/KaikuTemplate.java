@@ -26,6 +26,7 @@ public class KaikuTemplate {
   private final EventBus bus;
   private final PayloadCodecs codecs;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
+  private final ConcurrentLruCache<Destination, EventTopic<Object>> liveTopics;
   private final ConcurrentLruCache<Destination, DurableTopic<Object>> durableTopics;
   private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
 
@@ -35,6 +36,7 @@ public class KaikuTemplate {
     this.bus = bus;
     this.codecs = codecs;
     this.topics = new ConcurrentLruCache<>(MAX_CACHED, this::topicOf);
+    this.liveTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).live());
     this.durableTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).durable());
     this.subjects =
         new ConcurrentLruCache<>(
@@ -54,7 +56,7 @@ public class KaikuTemplate {
   }
 
   /**
-   * Publishes an event to the live subscribers, without storing it; see {@link
+   * Publishes an event, and stores it if the topic is durable; see {@link
    * EventTopic#publish(Object)}.
    */
   public CompletionStage<Published> publish(String topic, Object event) {
@@ -64,6 +66,13 @@ public class KaikuTemplate {
   /** Publishes an event with a key, a subject or headers. */
   public CompletionStage<Published> publish(String topic, Object event, Meta meta) {
     return topics.get(new Destination(topic, event.getClass(), Void.class)).publish(event, meta);
+  }
+
+  /** Publishes an event only to the running subscribers, even if the topic is durable. */
+  public CompletionStage<Published> publishLive(String topic, Object event, Meta meta) {
+    return liveTopics
+        .get(new Destination(topic, event.getClass(), Void.class))
+        .publish(event, meta);
   }
 
   /**

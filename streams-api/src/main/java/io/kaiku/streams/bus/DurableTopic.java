@@ -23,9 +23,12 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
 import io.kaiku.streams.internal.observe.RunningOperation;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.Done;
@@ -122,7 +125,7 @@ public final class DurableTopic<T> extends EventLog<T> {
     }
   }
 
-  /** Returns the topic of the live subscribers. What is published there is not stored. */
+  /** Returns the {@linkplain EventTopic#live live view}. What is published there is not stored. */
   public EventTopic<T> live() {
     return live;
   }
@@ -280,6 +283,25 @@ public final class DurableTopic<T> extends EventLog<T> {
     return publish(() -> entryOf(event, meta, Map.of()), this::publisher, -1, meta);
   }
 
+  /** Stores an event of {@link EventTopic#publish}, which has already encoded and observed it. */
+  CompletionStage<Published> publishEncoded(
+      Batch.Entry given, Bytes optional, Meta meta, boolean blocking) {
+    long startNanos = System.nanoTime();
+    return publish(
+        () -> checked(() -> given, optional),
+        this::publisher,
+        blocking ? runtime.config().maxBlockMs() : -1,
+        new Result<>(
+            meta,
+            stored ->
+                new Published(
+                    List.of(),
+                    List.of(),
+                    Collections.emptySortedSet(),
+                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos),
+                    Optional.of(stored))));
+  }
+
   private TopicBackend.Publisher publisher() {
     TopicBackend.Publisher current = publisher;
     if (current == null) {
@@ -295,7 +317,14 @@ public final class DurableTopic<T> extends EventLog<T> {
       Supplier<TopicBackend.Publisher> destination,
       long maxBlockMs,
       Meta meta) {
-    var result = new Result(meta.hasCopiedId());
+    return publish(event, destination, maxBlockMs, new Result<>(meta, stored -> stored));
+  }
+
+  private <R> CompletionStage<R> publish(
+      Supplier<Batch.Entry> event,
+      Supplier<TopicBackend.Publisher> destination,
+      long maxBlockMs,
+      Result<R> result) {
     try {
       Batch.Entry entry = event.get();
       destination.get().publish(entry, maxBlockMs, result);
@@ -311,6 +340,10 @@ public final class DurableTopic<T> extends EventLog<T> {
 
   /** Encodes an event, and checks that this peer can publish it. */
   Batch.Entry entryOf(T event, Meta meta, Map<String, String> context) {
+    return checked(() -> live.encode(event, meta), live.optionalFor(meta, context));
+  }
+
+  private Batch.Entry checked(Supplier<Batch.Entry> event, Bytes optional) {
     TopicConfig rules = runtime.pubSub().publishConfig(name());
     Denial denial = rules.access().checkPublisher(runtime.pubSub().authorizer(), name(), peer.id());
     // The event can wait for the first policy, as it waits for its keepers.
@@ -322,7 +355,7 @@ public final class DurableTopic<T> extends EventLog<T> {
               : denial.text(),
           true);
     }
-    Batch.Entry given = live.encode(event, meta);
+    Batch.Entry given = event.get();
     String refusal =
         given.size() > Manifest.MAX_EVENT_BYTES
             ? "the event has "
@@ -334,7 +367,7 @@ public final class DurableTopic<T> extends EventLog<T> {
     if (refusal != null) {
       throw new KaikuException.PublishRefused(name(), refusal);
     }
-    Batch.Entry typed = BatchPublisher.withOptional(rules, given, live.optionalFor(meta, context));
+    Batch.Entry typed = BatchPublisher.withOptional(rules, given, optional);
     return typed.size() <= Manifest.MAX_EVENT_BYTES ? typed : given;
   }
 
@@ -354,11 +387,13 @@ public final class DurableTopic<T> extends EventLog<T> {
                     + " with Meta.eventId");
   }
 
-  private final class Result extends IsolatedFuture<Stored> implements TopicBackend.Outcome {
+  private final class Result<R> extends IsolatedFuture<R> implements TopicBackend.Outcome {
     private final boolean hasCopiedId;
+    private final Function<Stored, R> convert;
 
-    Result(boolean hasCopiedId) {
-      this.hasCopiedId = hasCopiedId;
+    Result(Meta meta, Function<Stored, R> convert) {
+      this.hasCopiedId = meta.hasCopiedId();
+      this.convert = convert;
     }
 
     @Override
@@ -366,11 +401,12 @@ public final class DurableTopic<T> extends EventLog<T> {
       if (hasCopiedId && receipt.isDuplicate(index)) {
         warnOfCopiedId();
       }
-      succeed(new Stored(stream, index, receipt));
+      succeed(convert.apply(new Stored(stream, index, receipt)));
     }
 
     @Override
     public void onFailed(DurableFailure failure) {
+      runtime.durability().onNotStored(name());
       reject(failureOf("publishing an event", failure), live.raw()::complain);
     }
   }

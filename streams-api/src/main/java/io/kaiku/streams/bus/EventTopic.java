@@ -21,6 +21,7 @@ import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.NumberedPublisher;
+import io.kaiku.streams.topic.PublishGate;
 import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicPeers;
@@ -38,6 +39,7 @@ import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A topic of typed events, obtained from {@link EventBus#topic}.
@@ -52,7 +54,7 @@ import org.apache.pekko.stream.javadsl.Source;
  * that it misses during an outage are fetched from the memory of other services, which keep them
  * for a minute. If that fails, it is notified of their number. There is no order between publishers
  * or across a publisher's restart, and events are not stored for services that subscribe later,
- * unless they are published to the {@linkplain #durable durable form} of the topic.
+ * unless the topic is {@linkplain #durable durable}.
  *
  * <p>Peers of other libp2p implementations and of earlier Kaiku releases can take part. They
  * exchange plain gossipsub messages whose payload is exactly the codec's output, at best effort. So
@@ -83,15 +85,14 @@ public final class EventTopic<T> {
   /** The encoded headers of a {@link KryoLayout}, which every numbered event needs, or nothing. */
   private final Bytes layout;
 
-  private final Runnable warnIfKept;
   private final OperationPoint publishing;
+  private volatile @Nullable DurableTopic<T> stored;
 
   EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
-    this.warnIfKept = PeerAccess.runtimeOf(peer).durable().warningIfKept(topic.name());
     this.publishing =
         PeerAccess.runtimeOf(peer).observations().point(Kind.PUBLISH, topic.name(), "");
     this.publisher = new NumberedPublisher<>(topic, this::toPublished);
@@ -114,17 +115,29 @@ public final class EventTopic<T> {
   }
 
   /**
+   * Returns a view of this topic that publishes only to the running subscribers, even if the topic
+   * is durable. Its events are never stored.
+   */
+  public EventTopic<T> live() {
+    return new EventTopic<>(topic.live(), codec, peer, counters);
+  }
+
+  /**
    * Publishes an event to the subscribers in this service and in others. The event is encoded on
    * the calling thread. It is sent at once if the topic is idle, and otherwise within a
    * millisecond, in one signed batch with the events that follow. If no other service subscribes,
    * the stage succeeds and the event is kept for 10 seconds for the first that does.
    *
+   * <p>If the topic is durable, the event is stored as by {@link DurableTopic#publish(Object)}, and
+   * the stage fails in the same ways. A service that is still joining its network holds its events
+   * until it knows that.
+   *
    * <p>While too many events are in flight, this method blocks for up to {@code
    * kaiku.streams.publish.max-block}, so a plain loop cannot overrun the network. A failure is
    * logged if the caller ignores the stage.
    *
-   * @return a stage that completes with the recipients. It fails with {@link
-   *     KaikuException.CodecFailed}, or as described at {@link Topic#publish}.
+   * @return a stage that completes with the recipients, or with the position of a stored event. It
+   *     fails with {@link KaikuException.CodecFailed}, or as described at {@link Topic#publish}.
    */
   public CompletionStage<Published> publish(T event) {
     return publish(event, Meta.none(), true);
@@ -192,7 +205,34 @@ public final class EventTopic<T> {
       failed.fail(e, topic::complain);
       return failed;
     }
-    return publisher.publish(entry, optionalFor(meta, context), blocking, meta.isTraced());
+    Bytes optional = optionalFor(meta, context);
+    if (PublishGate.isKnownLive(topic)) {
+      return publisher.publish(entry, optional, blocking, meta.isTraced());
+    }
+    return PublishGate.publish(
+        topic,
+        entry.size(),
+        blocking,
+        (isDurable, mayBlock) ->
+            isDurable
+                ? store(entry, optional, meta, mayBlock)
+                : publisher.publish(entry, optional, mayBlock, meta.isTraced()));
+  }
+
+  private CompletionStage<Published> store(
+      Batch.Entry entry, Bytes optional, Meta meta, boolean blocking) {
+    DurableTopic<T> log = stored;
+    if (log == null) {
+      try {
+        log = durable();
+      } catch (KaikuException.TopicRefused e) {
+        var failed = new ObservedFuture<Published>();
+        failed.fail(e, topic::complain);
+        return failed;
+      }
+      stored = log;
+    }
+    return log.publishEncoded(entry, optional, meta, blocking);
   }
 
   /** Encodes an event, or throws {@link KaikuException.CodecFailed}. */
@@ -252,12 +292,11 @@ public final class EventTopic<T> {
   public DurableTopic<T> durable() {
     publisher.retainRules();
     PeerAccess.durableOf(peer).lists().warnIfUndeclared(name());
-    return new DurableTopic<>(this, codec, peer, counters);
+    return new DurableTopic<>(live(), codec, peer, counters);
   }
 
   /** Creates the result of a batch once the data centres of its recipients are resolved. */
   private CompletionStage<Published> toPublished(Handed handed, long startNanos) {
-    warnIfKept.run();
     return peer.dataCentres(handed)
         .thenApply(
             dataCentres ->

@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
@@ -17,14 +18,26 @@ import java.util.TreeSet;
  * @param dataCentres the data centres that the event reached, directly or through other peers
  * @param millis the time from the call of {@code publish} to this result. The events of a batch
  *     share one result, which counts from the first of them.
+ * @param stored the position of the event if the topic is durable. Live subscribers receive such an
+ *     event after this result, so it lists no recipients.
  */
 public record Published(
-    List<String> received, List<String> sent, SortedSet<String> dataCentres, long millis) {
+    List<String> received,
+    List<String> sent,
+    SortedSet<String> dataCentres,
+    long millis,
+    Optional<Stored> stored) {
   /** Copies the collections. */
   public Published {
     received = List.copyOf(received);
     sent = List.copyOf(sent);
     dataCentres = Collections.unmodifiableSortedSet(new TreeSet<>(dataCentres));
+  }
+
+  /** Creates the result of a live event. */
+  public Published(
+      List<String> received, List<String> sent, SortedSet<String> dataCentres, long millis) {
+    this(received, sent, dataCentres, millis, Optional.empty());
   }
 
   /**
@@ -50,6 +63,9 @@ public record Published(
   /** Returns a summary for logs, such as "received by 5 peers in ap, eu, us". */
   @Override
   public String toString() {
+    if (stored.isPresent()) {
+      return stored.get().toString();
+    }
     if (received.isEmpty() && sent.isEmpty()) {
       return "no other peer subscribes to it";
     }

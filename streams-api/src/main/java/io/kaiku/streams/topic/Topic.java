@@ -68,7 +68,18 @@ public final class Topic {
   /** The rules of the topic; null if the defaults of {@code kaiku.gossipsub.topic} apply. */
   private final @Nullable TopicRules rules;
 
+  private final boolean isLiveOnly;
+
+  // The revisions of the peer's Durability at which the topic was last found to be live or durable.
+  volatile long liveRevision;
+  volatile long durableRevision;
+
   Topic(String name, TopicManager manager, @Nullable TopicRules rules) {
+    this(name, manager, rules, false);
+  }
+
+  private Topic(String name, TopicManager manager, @Nullable TopicRules rules, boolean isLiveOnly) {
+    this.isLiveOnly = isLiveOnly;
     this.name = name;
     this.manager = manager;
     this.registry = manager.registry();
@@ -84,23 +95,36 @@ public final class Topic {
   }
 
   /**
+   * Returns a view of this topic that publishes only to the running subscribers, even if the topic
+   * is durable.
+   */
+  public Topic live() {
+    return isLiveOnly ? this : new Topic(name, manager, rules, true);
+  }
+
+  /**
    * Publishes a message to the local and remote subscribers. This peer need not have joined the
    * topic. If no remote peer subscribes, the stage succeeds and the message is kept for 10 seconds
-   * for the first that does.
+   * for the first that does. Keepers cannot store a plain message, so a durable topic refuses it
+   * unless it is published through {@link #live}.
    *
    * <p>While the publish queue is full, this method blocks for up to {@code
    * kaiku.streams.publish.max-block}. A failure is logged if the caller ignores the stage.
    *
    * @return a stage that completes with the recipients once every responsive peer has acknowledged
    *     the message. It fails with {@link KaikuException.PublishRefused}, {@link
-   *     KaikuException.Stopped} or {@link KaikuException.BacklogFull}. The last also reports a
+   *     KaikuException.Stopped}, {@link KaikuException.Unreachable} if this peer has seeds but no
+   *     connection for 10 seconds, or {@link KaikuException.BacklogFull}. The last also reports a
    *     message that was dropped from the send queue of every remote peer; local subscribers have
    *     received it in that case. With an {@linkplain io.kaiku.streams.PeerBuilder#uplink uplink},
    *     the only recipient is the uplink server that has confirmed the message, and the stage fails
    *     with {@link KaikuException.Unanswered} if none does.
    */
   public CompletionStage<Handed> publish(Bytes data) {
-    return publish(() -> pubSub.publish(name, data, maxBlockMs));
+    return ifLive(
+        data.size(),
+        true,
+        blocking -> publish(() -> pubSub.publish(name, data, blocking ? maxBlockMs : NEVER_BLOCK)));
   }
 
   /**
@@ -108,7 +132,8 @@ public final class Topic {
    * waits outside it, so the caller must limit the number of incomplete stages.
    */
   public CompletionStage<Handed> publishInTurn(Bytes data) {
-    return publish(() -> pubSub.publish(name, data, NEVER_BLOCK));
+    return ifLive(
+        data.size(), false, blocking -> publish(() -> pubSub.publish(name, data, NEVER_BLOCK)));
   }
 
   /**
@@ -116,7 +141,7 @@ public final class Topic {
    * the path of the message appears in {@code Overlay.events()}. Unsigned messages are not traced.
    */
   public CompletionStage<Handed> publishTraced(Bytes data) {
-    return publish(() -> pubSub.publishTraced(name, data));
+    return ifLive(data.size(), false, blocking -> publish(() -> pubSub.publishTraced(name, data)));
   }
 
   /**
@@ -127,16 +152,44 @@ public final class Topic {
    *     stop the others.
    */
   public CompletionStage<List<Handed>> publishAll(List<Bytes> batch) {
+    List<Bytes> messages = List.copyOf(batch);
     Supplier<CompletionStage<List<Handed>>> publishBatch =
         () -> {
           var results =
-              pubSub.publishAll(name, batch).stream()
+              pubSub.publishAll(name, messages).stream()
                   .map(CompletionStage::toCompletableFuture)
                   .toList();
           return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
               .thenApply(done -> results.stream().map(result -> toHanded(result.join())).toList());
         };
-    return publish(publishBatch, Function.identity());
+    int size = Math.clamp(messages.stream().mapToLong(Bytes::size).sum(), 0, Integer.MAX_VALUE);
+    return ifLive(size, false, blocking -> publish(publishBatch, Function.identity()));
+  }
+
+  /**
+   * Runs a publish once the topic is known not to be durable, and tells it whether it may block.
+   */
+  private <R> CompletionStage<R> ifLive(
+      int size, boolean blocking, Function<Boolean, CompletionStage<R>> publish) {
+    return PublishGate.isKnownLive(this)
+        ? publish.apply(blocking)
+        : PublishGate.publish(
+            this,
+            size,
+            blocking,
+            (isDurable, mayBlock) -> isDurable ? refuse() : publish.apply(mayBlock));
+  }
+
+  private <R> CompletionStage<R> refuse() {
+    var failed = new ObservedFuture<R>();
+    failed.fail(
+        new KaikuException.PublishRefused(
+            name,
+            "the topic is durable, and its keepers cannot store a plain message: publish through"
+                + " EventBus.topic to store it, or through live() to reach only the running"
+                + " subscribers"),
+        this::complain);
+    return failed;
   }
 
   private CompletionStage<Handed> publish(Supplier<CompletionStage<PublishResult>> operation) {
@@ -291,6 +344,15 @@ public final class Topic {
         : new KaikuException.NotReady(name, waitedMs, expired);
   }
 
+  /** Returns a topic that may be passed to any caller, and so is not live only. */
+  Topic withoutView() {
+    return isLiveOnly ? new Topic(name, manager, rules) : this;
+  }
+
+  boolean isLiveOnly() {
+    return isLiveOnly;
+  }
+
   TopicManager manager() {
     return manager;
   }
@@ -400,6 +462,8 @@ public final class Topic {
               name,
               reason,
               "check the subscribers and the network for overload, and publish it again");
+      case PublishException.Isolated isolated ->
+          new KaikuException.Unreachable(name, "has not left this peer", isolated.reason());
       case PublishException.Unconfirmed unconfirmed ->
           new KaikuException.Unanswered(
               "kaiku.uplink.timeout", "publishing to " + name, unconfirmed);

@@ -33,6 +33,7 @@ public final class TopicManager {
   private final MessageBuffer.SpillBudget spillBudget;
   private final TopicRegistry registry;
   private final TopicMetrics metrics;
+  private final PublishGate gate;
   private final Set<Subscription> openSubscriptions = ConcurrentHashMap.newKeySet();
 
   /**
@@ -46,7 +47,9 @@ public final class TopicManager {
       String peerTag,
       StreamsConfig config,
       Counters counters,
-      BiConsumer<String, @Nullable TopicAccess> onRules) {
+      BiConsumer<String, @Nullable TopicAccess> onRules,
+      Durability durability) {
+    this.gate = new PublishGate(durability, pubSub);
     this.pubSub = pubSub;
     this.config = config;
     this.counters = counters;
@@ -81,6 +84,11 @@ public final class TopicManager {
     return new Router(pubSub);
   }
 
+  /** Returns a stage that completes when no event waits to learn whether its topic is durable. */
+  public CompletionStage<Void> whenDecided() {
+    return gate.whenIdle();
+  }
+
   /**
    * Flushes pending publishes, leaves every topic, and waits for subscribers to empty their
    * buffers.
@@ -98,8 +106,14 @@ public final class TopicManager {
             .map(open -> open.ended().handle((done, failure) -> done).toCompletableFuture())
             .toArray(CompletableFuture[]::new);
     return CompletableFuture.allOf(published, CompletableFuture.allOf(delivered))
+        .thenCompose(done -> gate.whenIdle())
         .completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS)
         .thenRunAsync(this::abandonSubscriptions, SUBSCRIBER_THREADS);
+  }
+
+  /** Fails the events that are still held, because the peer is about to disconnect. */
+  public void close() {
+    gate.close();
   }
 
   private void abandonSubscriptions() {
@@ -125,6 +139,10 @@ public final class TopicManager {
 
   void exportMetrics(String topic) {
     metrics.export(topic);
+  }
+
+  PublishGate gate() {
+    return gate;
   }
 
   PubSub pubSub() {

@@ -107,7 +107,7 @@ final class TopicRegistry {
   private Entry entryOf(Topic topic) {
     Entry entry = entries.get(topic.name());
     if (entry == null) {
-      entry = new Entry(topic, apply(topic));
+      entry = new Entry(topic.withoutView(), apply(topic));
       entries.put(topic.name(), entry);
       return entry;
     }
@@ -118,7 +118,7 @@ final class TopicRegistry {
     }
     if (known == null) {
       entry.validator = apply(topic);
-      entry.topic = topic;
+      entry.topic = topic.withoutView();
       idlePlain.remove(entry);
     } else if (!known.isSameAs(wanted)) {
       throw new KaikuException.TopicRefused(

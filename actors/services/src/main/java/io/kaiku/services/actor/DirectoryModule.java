@@ -63,6 +63,9 @@ public final class DirectoryModule
   private final Set<String> hints = new TreeSet<>();
   private volatile @Nullable Swarm swarm;
   private TopicFilter topics = TopicFilter.EMPTY;
+  private TopicFilter catalogue = TopicFilter.EMPTY;
+  private volatile Runnable onJoined = () -> {};
+  private volatile boolean hasNeighbours;
   private long token;
   private List<Multiaddr> addresses = List.of();
 
@@ -135,11 +138,38 @@ public final class DirectoryModule
     peer.protocol(this).tell(localState(peer.self()));
   }
 
+  /** Replaces the topics of this keeper's catalogue in its offer. */
+  public synchronized void announceCatalogue(PeerHandle peer, TopicFilter kept) {
+    if (!kept.equals(catalogue)) {
+      catalogue = kept;
+      token++;
+      peer.protocol(this).tell(localState(peer.self()));
+    }
+  }
+
+  /** Sets whether this peer still waits for the offers of its seeds, which its responses state. */
+  public void setJoining(PeerHandle peer, boolean joining) {
+    peer.protocol(this).tell(new ServiceDirectory.SetJoining(joining));
+  }
+
+  /** Returns whether a connected peer takes part in the directory. */
+  public boolean hasNeighbours() {
+    return hasNeighbours;
+  }
+
+  /**
+   * Sets the observer that runs whenever {@link #hasNeighbours} is about to become true. It must
+   * not block.
+   */
+  public void observeJoining(Runnable observer) {
+    onJoined = observer;
+  }
+
   /**
    * Asks the neighbours for the providers of a service, and completes when they are in the {@link
    * #index}.
    *
-   * @return false if the neighbours have not responded in time
+   * @return false if the neighbours have not responded in time, or are still joining the network
    */
   public CompletionStage<Boolean> lookUp(PeerHandle peer, Claim claim) {
     String protocol = claim.protocol();
@@ -195,12 +225,13 @@ public final class DirectoryModule
       addresses = current;
       token++;
     }
-    return new ServiceDirectory.SetLocal(token, addresses, offered, topics);
+    return new ServiceDirectory.SetLocal(token, addresses, offered, topics, catalogue);
   }
 
   @Override
   protected ServiceDirectory machine(ProtocolContext context) {
     index.clear();
+    hasNeighbours = false;
     if (swarm == null) {
       swarm = context.swarm();
       PeerId self = context.localPeer();
@@ -250,8 +281,15 @@ public final class DirectoryModule
       case ServiceDirectory.Removed(PeerId peer) -> index.set(peer, null);
       case ServiceDirectory.Announced(long upTo) ->
           announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(true));
-      case ServiceDirectory.LookedUp(String protocol) ->
-          Optional.ofNullable(lookups.remove(protocol)).ifPresent(done -> done.complete(true));
+      case ServiceDirectory.LookedUp(String protocol, boolean isConclusive) ->
+          Optional.ofNullable(lookups.remove(protocol))
+              .ifPresent(done -> done.complete(isConclusive));
+      case ServiceDirectory.Connected(boolean isConnected) -> {
+        if (isConnected) {
+          onJoined.run();
+        }
+        hasNeighbours = isConnected;
+      }
       case ServiceDirectory.Ignored(PeerId from, String cause) -> {
         Tools tools = incarnation.context().tools();
         tools.counters().count("offer.ignored." + cause);

@@ -16,13 +16,15 @@ import org.jspecify.annotations.Nullable;
  * @param topicsChecksum its {@link OfferTable#topicsChecksum}; also null in releases up to 1.1
  * @param recipients the {@linkplain #tagOf tags} of neighbours to which the sender pushes its own
  *     offer itself; empty unless the message has that offer
+ * @param joining whether the responder has not yet received the offers of its seeds
  */
 public record DirectoryMessage(
     List<LeasedOffer> offers,
     String lookup,
     @Nullable Long checksum,
     @Nullable Long topicsChecksum,
-    List<Long> recipients) {
+    List<Long> recipients,
+    boolean joining) {
   /** The size limit of a message. */
   public static final int MAX_BYTES = 256 << 10;
 
@@ -40,7 +42,7 @@ public record DirectoryMessage(
       String lookup,
       @Nullable Long checksum,
       @Nullable Long topicsChecksum) {
-    this(offers, lookup, checksum, topicsChecksum, List.of());
+    this(offers, lookup, checksum, topicsChecksum, List.of(), false);
   }
 
   /** Returns the last eight bytes of a PeerId, which belong to its key or to the hash of that. */
@@ -51,7 +53,8 @@ public record DirectoryMessage(
 
   /** Returns the protobuf encoding. */
   public Bytes encode() {
-    var message = Wire.Sync.newBuilder().setLookup(lookup).addAllRecipients(recipients);
+    var message =
+        Wire.Sync.newBuilder().setLookup(lookup).addAllRecipients(recipients).setJoining(joining);
     if (checksum != null) {
       message.setChecksum(checksum);
     }
@@ -81,7 +84,8 @@ public record DirectoryMessage(
         message.getLookup(),
         message.hasChecksum() ? message.getChecksum() : null,
         message.hasTopicsChecksum() ? message.getTopicsChecksum() : null,
-        List.copyOf(message.getRecipientsList()));
+        List.copyOf(message.getRecipientsList()),
+        message.getJoining());
   }
 
   private static long remainingMs(Wire.AgedOffer offer) {

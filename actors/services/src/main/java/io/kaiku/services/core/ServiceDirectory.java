@@ -77,7 +77,11 @@ public final class ServiceDirectory
    * @param token is reported in {@link Announced}; it increases with each change of the offer
    */
   public record SetLocal(
-      long token, List<Multiaddr> addresses, Map<String, Integer> services, TopicFilter topics)
+      long token,
+      List<Multiaddr> addresses,
+      Map<String, Integer> services,
+      TopicFilter topics,
+      TopicFilter catalogue)
       implements Command {
     private boolean isEmpty() {
       return services.isEmpty() && topics.isEmpty();
@@ -93,6 +97,9 @@ public final class ServiceDirectory
   /** Reports that a provider could not be dialed, so that its offer must be renewed or expire. */
   public record Suspect(PeerId provider) implements Command {}
 
+  /** Sets whether this peer still waits for the offers of its seeds. */
+  public record SetJoining(boolean joining) implements Command {}
+
   /** An output for the local peer. */
   public sealed interface Event {}
 
@@ -105,8 +112,15 @@ public final class ServiceDirectory
   /** Reports that every neighbour has received a {@link SetLocal}, or has failed to. */
   public record Announced(long token) implements Event {}
 
-  /** Reports that the neighbours have answered, or that one has named a provider. */
-  public record LookedUp(String protocol) implements Event {}
+  /**
+   * Reports that the neighbours have answered, or that one has named a provider.
+   *
+   * @param isConclusive false if only neighbours have answered that are still joining the network
+   */
+  public record LookedUp(String protocol, boolean isConclusive) implements Event {}
+
+  /** Reports that the first neighbour has connected, or that the last one has left. */
+  public record Connected(boolean hasNeighbours) implements Event {}
 
   /** Reports offers that were forged, or that exceeded a limit. */
   public record Ignored(PeerId from, String cause) implements Event {}
@@ -177,7 +191,8 @@ public final class ServiceDirectory
 
   private final ForwardingDelay delay = new ForwardingDelay(offers);
 
-  private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap(), TopicFilter.EMPTY);
+  private SetLocal local =
+      new SetLocal(0, List.of(), Collections.emptyMap(), TopicFilter.EMPTY, TopicFilter.EMPTY);
   private long announced;
   private long seq;
   private long signedMs;
@@ -186,6 +201,7 @@ public final class ServiceDirectory
   /** Whether an offer has found no room since the last tick. */
   private boolean overflowed;
 
+  private boolean joining;
   private long lastRequest;
   private boolean ticking;
   private long nowMs;
@@ -208,10 +224,12 @@ public final class ServiceDirectory
       Outbox<DirectoryMessage, Timer, Event> outbox) {
     nowMs = now;
     out = outbox;
+    boolean wasAlone = neighbours.isEmpty();
     switch (in) {
       case In.Do(SetLocal next) -> setLocal(next);
       case In.Do(Lookup(String protocol)) -> lookUp(protocol);
       case In.Do(Suspect(PeerId provider)) -> suspect(provider);
+      case In.Do(SetJoining(boolean value)) -> joining = value;
       case In.PeerUp(var peer, var link) -> addNeighbour(peer, link.direction());
       case In.PeerDown(var peer) -> removeNeighbour(peer);
       case In.Asked(var from, long id, var request) -> {
@@ -223,12 +241,16 @@ public final class ServiceDirectory
             offers.isNearlyFull() || isDevice.test(from)
                 ? null
                 : Long.valueOf(offers.topicsChecksum());
-        out.reply(id, new DirectoryMessage(found, "", offers.checksum(), topics));
+        out.reply(
+            id, new DirectoryMessage(found, "", offers.checksum(), topics, List.of(), joining));
       }
       case In.Answered(long id, var response) -> onResponse(id, response);
       case In.Failed(long id, var reason) -> onResponse(id, null);
       case In.Fired(var timer) -> tick();
       default -> throw in.unexpected();
+    }
+    if (wasAlone != neighbours.isEmpty()) {
+      out.emit(new Connected(wasAlone));
     }
     neighbours.values().forEach(this::push);
     if (announced < local.token
@@ -261,7 +283,14 @@ public final class ServiceDirectory
     long lifetimeMs =
         local.isEmpty() ? Leases.SHORT_MS : Leases.lifetimeMs(offers.peers().size(), random);
     ServiceOffer offer =
-        ServiceOffer.sign(identity, seq, dataCentre, local.addresses, local.services, local.topics);
+        ServiceOffer.sign(
+            identity,
+            seq,
+            dataCentre,
+            local.addresses,
+            local.services,
+            local.topics,
+            local.catalogue);
     offers.put(new Entry(offer, nowMs + lifetimeMs));
     flood(self, self::equals, 0);
   }
@@ -294,6 +323,7 @@ public final class ServiceDirectory
   private static final class OpenLookup {
     int requests;
     boolean answered;
+    boolean isConclusive;
 
     OpenLookup(int requests) {
       this.requests = requests;
@@ -303,7 +333,7 @@ public final class ServiceDirectory
   private void lookUp(String protocol) {
     List<Neighbour> asked = neighbours.values().stream().limit(LOOKUP_PEERS).toList();
     if (asked.isEmpty()) {
-      out.emit(new LookedUp(protocol));
+      out.emit(new LookedUp(protocol, true));
     } else if (lookups.putIfAbsent(protocol, new OpenLookup(asked.size())) == null) {
       asked.forEach(peer -> ask(new Request(peer, protocol, 0, false), List.of()));
     }
@@ -311,7 +341,8 @@ public final class ServiceDirectory
 
   private void ask(Request request, List<LeasedOffer> pushed) {
     requests.put(++lastRequest, request);
-    var message = new DirectoryMessage(pushed, request.lookup, null, null, recipientsOf(pushed));
+    var message =
+        new DirectoryMessage(pushed, request.lookup, null, null, recipientsOf(pushed), false);
     out.ask(request.to.id, lastRequest, message);
   }
 
@@ -365,12 +396,14 @@ public final class ServiceDirectory
   private void onLookupResponse(String protocol, @Nullable DirectoryMessage response) {
     OpenLookup lookup = Objects.requireNonNull(lookups.get(protocol));
     lookup.answered |= response != null;
+    lookup.isConclusive |=
+        response != null && (!response.joining() || !response.offers().isEmpty());
     if (--lookup.requests == 0) {
       lookups.remove(protocol);
     }
     if ((response != null && !response.offers().isEmpty())
         || (lookup.requests == 0 && lookup.answered)) {
-      out.emit(new LookedUp(protocol));
+      out.emit(new LookedUp(protocol, lookup.isConclusive));
     }
   }
 

@@ -22,6 +22,7 @@ import java.util.stream.Stream;
  *
  * @param seq increases with each version
  * @param services the minor version of each service, by protocol ID; empty once all are withdrawn
+ * @param catalogue the topics in the catalogue of a keeper; empty if the peer does not announce any
  * @param envelope a signed envelope with the hash of the encoding, which may be too large for one,
  *     followed by that encoding
  */
@@ -32,6 +33,7 @@ public record ServiceOffer(
     List<Multiaddr> addresses,
     Map<String, Integer> services,
     TopicFilter topics,
+    TopicFilter catalogue,
     Bytes envelope) {
   /** The most services of one peer. */
   public static final int MAX_SERVICES = 256;
@@ -53,7 +55,8 @@ public record ServiceOffer(
       String dataCentre,
       List<Multiaddr> addresses,
       Map<String, Integer> services,
-      TopicFilter topics) {
+      TopicFilter topics,
+      TopicFilter catalogue) {
     List<Multiaddr> included =
         addresses.stream()
             .filter(address -> address.bytes().size() <= MAX_ADDRESS_BYTES)
@@ -64,7 +67,8 @@ public record ServiceOffer(
             .setSeq(seq)
             .setDataCentre(dataCentre)
             .setTopics(ProtoBytes.toByteString(topics.bits()))
-            .setNetwork(topics.network());
+            .setNetwork(topics.network())
+            .setCatalogue(ProtoBytes.toByteString(catalogue.bits()));
     included.forEach(address -> payload.addAddresses(ProtoBytes.toByteString(address.bytes())));
     services.forEach(
         (protocol, version) ->
@@ -76,7 +80,7 @@ public record ServiceOffer(
                 SignedEnvelope.seal(identity, DOMAIN, PAYLOAD_TYPE, Sha256.of(body)).encoded())
             .concat(body);
     return new ServiceOffer(
-        identity.peerId(), seq, dataCentre, included, services, topics, envelope);
+        identity.peerId(), seq, dataCentre, included, services, topics, catalogue, envelope);
   }
 
   /** Identifies one version of a peer's offer. */
@@ -126,6 +130,7 @@ public record ServiceOffer(
         addresses,
         Collections.unmodifiableMap(services),
         new TopicFilter(payload.getNetwork(), ProtoBytes.fromByteString(payload.getTopics())),
+        new TopicFilter("", ProtoBytes.fromByteString(payload.getCatalogue())),
         envelope);
   }
 
@@ -134,7 +139,8 @@ public record ServiceOffer(
     return dataCentre.equals(earlier.dataCentre)
         && addresses.equals(earlier.addresses)
         && services.equals(earlier.services)
-        && topics.equals(earlier.topics);
+        && topics.equals(earlier.topics)
+        && catalogue.equals(earlier.catalogue);
   }
 
   /** Returns whether this offer only withdraws the earlier ones. */

@@ -7,8 +7,9 @@ import java.util.BitSet;
 import java.util.Collection;
 
 /**
- * The topics to which a peer subscribes, as a Bloom filter. Its size is bounded, because every peer
- * holds the filters of all others. A false match costs only a dial.
+ * The topics to which a peer subscribes, or which its catalogue has, as a Bloom filter. Its size is
+ * bounded, because every peer holds the filters of all others. A false match costs only a dial or a
+ * request.
  *
  * @param network the name of the peer's network, or empty
  */
@@ -42,6 +43,13 @@ public record TopicFilter(String network, Bytes bits) {
     private int position(int offset, int filterBytes) {
       return Integer.remainderUnsigned(digest.beInt(offset), Byte.SIZE * filterBytes);
     }
+  }
+
+  /** Returns the filter of a keeper's catalogue, which is not empty even if it has no topic. */
+  public static TopicFilter ofCatalogue(Collection<String> topics) {
+    return topics.isEmpty()
+        ? new TopicFilter("", Bytes.wrap(new byte[MIN_BYTES]))
+        : of("", topics.stream().map(Key::of).toList());
   }
 
   static TopicFilter of(String network, Collection<Key> topics) {

@@ -34,7 +34,14 @@ class OfferIndexTest {
     index.set(
         PEER,
         new ServiceOffer(
-            PEER, 1, "", List.of(), Map.of("/hash", 0), TopicFilter.EMPTY, Bytes.EMPTY));
+            PEER,
+            1,
+            "",
+            List.of(),
+            Map.of("/hash", 0),
+            TopicFilter.EMPTY,
+            TopicFilter.EMPTY,
+            Bytes.EMPTY));
     assertCounts(0, 1);
 
     authorizer =

@@ -44,7 +44,14 @@ class LongLeasesSimTest {
           .mapToObj(i -> Identity.ed25519(Sha256.of(Bytes.utf8("absent " + i))))
           .map(
               identity ->
-                  ServiceOffer.sign(identity, 1, "", List.of(), Map.of(), TopicFilter.EMPTY)
+                  ServiceOffer.sign(
+                          identity,
+                          1,
+                          "",
+                          List.of(),
+                          Map.of(),
+                          TopicFilter.EMPTY,
+                          TopicFilter.EMPTY)
                       .envelope())
           .collect(
               Collectors.toMap(
@@ -145,7 +152,8 @@ class LongLeasesSimTest {
     void offer(int index, Map<String, Integer> services) {
       net.command(
           net.peer(index),
-          new ServiceDirectory.SetLocal(++versions, List.of(), services, TopicFilter.EMPTY));
+          new ServiceDirectory.SetLocal(
+              ++versions, List.of(), services, TopicFilter.EMPTY, TopicFilter.EMPTY));
     }
   }
 
@@ -306,7 +314,8 @@ class LongLeasesSimTest {
     var topics = TopicFilter.of("", List.of(TopicFilter.Key.of("invoices")));
     world.net.command(
         world.net.peer(0),
-        new ServiceDirectory.SetLocal(++world.versions, List.of(), Map.of(), topics));
+        new ServiceDirectory.SetLocal(
+            ++world.versions, List.of(), Map.of(), topics, TopicFilter.EMPTY));
     world.net.runForMs(1_000);
 
     world.members.get(3).restartActor();

@@ -75,7 +75,13 @@ class OfferForwardingTest {
 
   private static Bytes offer(int provider, long seq) {
     return ServiceOffer.sign(
-            PEERS.get(provider), seq, "", List.of(), Map.of("/prices", 1), TopicFilter.EMPTY)
+            PEERS.get(provider),
+            seq,
+            "",
+            List.of(),
+            Map.of("/prices", 1),
+            TopicFilter.EMPTY,
+            TopicFilter.EMPTY)
         .envelope();
   }
 
@@ -112,7 +118,9 @@ class OfferForwardingTest {
     devices.add(device);
 
     receive(0, subscription(30, 1), LEASE_MS);
-    handle(new In.Do<>(new ServiceDirectory.SetLocal(1, List.of(), Map.of(), NEWS)));
+    handle(
+        new In.Do<>(
+            new ServiceDirectory.SetLocal(1, List.of(), Map.of(), NEWS, TopicFilter.EMPTY)));
     runForSeconds(120);
 
     assertThat(asked).contains(PEERS.get(2).peerId()).doesNotContain(device);
@@ -136,7 +144,8 @@ class OfferForwardingTest {
   }
 
   private static Bytes subscription(int peer, long seq) {
-    return ServiceOffer.sign(PEERS.get(peer), seq, "", List.of(), Map.of(), NEWS).envelope();
+    return ServiceOffer.sign(PEERS.get(peer), seq, "", List.of(), Map.of(), NEWS, TopicFilter.EMPTY)
+        .envelope();
   }
 
   @Test
@@ -192,7 +201,7 @@ class OfferForwardingTest {
             .map(peer -> DirectoryMessage.tagOf(peer.peerId()))
             .toList();
     var offers = List.of(new LeasedOffer(envelope, Leases.SHORT_MS));
-    var message = new DirectoryMessage(offers, "", null, null, recipients);
+    var message = new DirectoryMessage(offers, "", null, null, recipients, false);
     handle(new In.Asked<>(PEERS.get(from).peerId(), 1, message));
     runForSeconds(5);
   }
@@ -237,7 +246,14 @@ class OfferForwardingTest {
     for (Identity provider : PEERS.subList(40, 43)) {
       receive(
           0,
-          ServiceOffer.sign(provider, 1, "", List.of(), Map.of("/rare", 1), TopicFilter.EMPTY)
+          ServiceOffer.sign(
+                  provider,
+                  1,
+                  "",
+                  List.of(),
+                  Map.of("/rare", 1),
+                  TopicFilter.EMPTY,
+                  TopicFilter.EMPTY)
               .envelope(),
           LEASE_MS);
     }

@@ -74,7 +74,8 @@ class ServiceDirectorySimTest {
   private void offer(int index, Map<String, Integer> services) {
     net.command(
         net.peer(index),
-        new ServiceDirectory.SetLocal(++token, List.of(), services, TopicFilter.EMPTY));
+        new ServiceDirectory.SetLocal(
+            ++token, List.of(), services, TopicFilter.EMPTY, TopicFilter.EMPTY));
     net.runForMs(2_000);
   }
 
@@ -151,7 +152,8 @@ class ServiceDirectorySimTest {
     for (int index = 0; index < 80; index++) {
       net.command(
           net.peer(index),
-          new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY));
+          new ServiceDirectory.SetLocal(
+              ++token, List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY, TopicFilter.EMPTY));
     }
     net.runForMs(10_000);
     assertThat(providersKnownTo(39)).isEqualTo(39);
@@ -169,7 +171,8 @@ class ServiceDirectorySimTest {
     for (int index = 0; index < 40; index++) {
       net.command(
           net.peer(index),
-          new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY));
+          new ServiceDirectory.SetLocal(
+              ++token, List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY, TopicFilter.EMPTY));
     }
     net.runForMs(10_000);
     List<Integer> received = new ArrayList<>();
@@ -227,7 +230,9 @@ class ServiceDirectorySimTest {
 
     assertThat(providersKnownTo(1)).isOne();
     assertThat(events)
-        .contains(new ServiceDirectory.LookedUp(PRICES), new ServiceDirectory.LookedUp("/other"));
+        .contains(
+            new ServiceDirectory.LookedUp(PRICES, true),
+            new ServiceDirectory.LookedUp("/other", true));
   }
 
   @Test
@@ -247,7 +252,14 @@ class ServiceDirectorySimTest {
             .boxed()
             .collect(Collectors.toMap(i -> i + "x".repeat(150), i -> i));
     byte[] forged =
-        ServiceOffer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), TopicFilter.EMPTY)
+        ServiceOffer.sign(
+                identity(2),
+                1,
+                "",
+                List.of(),
+                Map.of(PRICES, 1),
+                TopicFilter.EMPTY,
+                TopicFilter.EMPTY)
             .envelope()
             .toArray();
     forged[forged.length - 1] ^= 1;
@@ -257,7 +269,8 @@ class ServiceDirectorySimTest {
                 Stream.of(neighbour))
             .map(
                 signer ->
-                    ServiceOffer.sign(signer, 1, "", List.of(), many, TopicFilter.EMPTY)
+                    ServiceOffer.sign(
+                            signer, 1, "", List.of(), many, TopicFilter.EMPTY, TopicFilter.EMPTY)
                         .envelope());
 
     Stream.concat(Stream.of(Bytes.wrap(forged)), flood)
@@ -305,11 +318,15 @@ class ServiceDirectorySimTest {
         out);
     var topics = new TopicFilter("", Bytes.wrap(new byte[TopicFilter.MAX_BYTES]));
     ServiceOffer provider =
-        ServiceOffer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1), topics);
+        ServiceOffer.sign(
+            identity(2), 1, "", List.of(), Map.of(PRICES, 1), topics, TopicFilter.EMPTY);
 
     Stream.concat(
             IntStream.range(3, 2_700)
-                .mapToObj(i -> ServiceOffer.sign(identity(i), 1, "", List.of(), Map.of(), topics)),
+                .mapToObj(
+                    i ->
+                        ServiceOffer.sign(
+                            identity(i), 1, "", List.of(), Map.of(), topics, TopicFilter.EMPTY)),
             Stream.of(provider))
         .map(offer -> new DirectoryMessage.LeasedOffer(offer.envelope(), Leases.SHORT_MS))
         .map(offer -> new DirectoryMessage(List.of(offer), "", null, null))

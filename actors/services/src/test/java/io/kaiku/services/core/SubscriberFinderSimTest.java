@@ -266,7 +266,15 @@ class SubscriberFinderSimTest {
     PeerId id = service.peer().id();
     offers.put(
         id,
-        new ServiceOffer(id, net.nowMs(), service.site, List.of(), Map.of(), topics, Bytes.EMPTY));
+        new ServiceOffer(
+            id,
+            net.nowMs(),
+            service.site,
+            List.of(),
+            Map.of(),
+            topics,
+            TopicFilter.EMPTY,
+            Bytes.EMPTY));
     if (!isSpreading) {
       isSpreading = true;
       net.after(

@@ -20,7 +20,8 @@ class TopicFilterTest {
       throws MalformedException {
     List<TopicFilter.Key> joined = keys("joined.", topics);
     ServiceOffer signed =
-        ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.of("", joined));
+        ServiceOffer.sign(
+            identity(0), 1, "", List.of(), Map.of(), TopicFilter.of("", joined), TopicFilter.EMPTY);
 
     TopicFilter filter = ServiceOffer.open(signed.envelope()).topics();
 
@@ -34,9 +35,11 @@ class TopicFilterTest {
   void theLargestFilterFitsIntoTheUnknownFieldsThatRelease11Allows() {
     var filter = TopicFilter.of("n".repeat(64), keys("joined.", 10_000));
 
-    ServiceOffer with = ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), filter);
+    ServiceOffer with =
+        ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), filter, TopicFilter.EMPTY);
     ServiceOffer without =
-        ServiceOffer.sign(identity(0), 1, "", List.of(), Map.of(), TopicFilter.EMPTY);
+        ServiceOffer.sign(
+            identity(0), 1, "", List.of(), Map.of(), TopicFilter.EMPTY, TopicFilter.EMPTY);
 
     assertThat(with.envelope().size() - without.envelope().size()).isBetween(3_072, 4_096);
     assertThat(filter.isSelective()).isFalse();

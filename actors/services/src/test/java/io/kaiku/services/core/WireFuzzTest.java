@@ -102,6 +102,7 @@ class WireFuzzTest {
             "eu",
             List.of(Multiaddr.parse("/ip4/10.0.0.1/tcp/1")),
             Map.of("/a", 2),
+            TopicFilter.EMPTY,
             TopicFilter.EMPTY);
     var message =
         new DirectoryMessage(
@@ -111,7 +112,8 @@ class WireFuzzTest {
             "/a",
             0L,
             null,
-            List.of(-1L, 7L));
+            List.of(-1L, 7L),
+            true);
 
     assertThat(ServiceOffer.open(offer.envelope())).isEqualTo(offer);
     assertThat(ServiceOffer.claimedVersion(offer.envelope()))

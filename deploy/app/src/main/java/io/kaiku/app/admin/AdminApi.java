@@ -86,10 +86,11 @@ final class AdminApi {
   }
 
   List<HttpRoute> routes() {
-    return Stream.concat(nodeRoutes().stream(), new DurableApi(bus).routes().stream()).toList();
+    var durable = new DurableApi(bus);
+    return Stream.concat(nodeRoutes(durable).stream(), durable.routes().stream()).toList();
   }
 
-  private List<HttpRoute> nodeRoutes() {
+  private List<HttpRoute> nodeRoutes(DurableApi durable) {
     return List.of(
         new HttpRoute("GET", "/livez", Scope.PUBLIC, this::checkLiveness),
         new HttpRoute("GET", "/readyz", Scope.PUBLIC, this::checkReadiness),
@@ -103,8 +104,9 @@ final class AdminApi {
         new HttpRoute("GET", "/api/overlay", this::overlay),
         new HttpRoute("GET", "/api/stream", this::streamOverlay),
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
-        new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve)
-            .withParameters("key", "subject", "header", "traced")
+        new HttpRoute(
+                "POST", "/api/topics/{topic}/events", new PublishEndpoint(peer, durable)::serve)
+            .withParameters("key", "subject", "header", "traced", "live")
             .forServicesThatMay(Right.PUBLISH)
             .withBody(Body.PAYLOAD),
         new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve)

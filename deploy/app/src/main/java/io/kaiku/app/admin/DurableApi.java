@@ -188,8 +188,7 @@ final class DurableApi {
   }
 
   /** Refuses an unknown topic, because its publisher would last as long as the node. */
-  private CompletionStage<Stored> store(DurableTopic<Bytes> topic, Bytes payload, Meta meta) {
-
+  CompletionStage<Stored> store(DurableTopic<Bytes> topic, Bytes payload, Meta meta) {
     if (!pendingBytes.tryAcquire(payload.size())) {
       return CompletableFuture.failedStage(
           new DurableException.NotStored(

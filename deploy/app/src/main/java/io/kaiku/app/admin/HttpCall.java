@@ -152,6 +152,7 @@ record HttpCall(
       case DurableException failed -> failed.isDenied() ? 403 : 503;
       case KaikuException.BacklogFull full -> 503;
       case KaikuException.Stopped stopped -> 503;
+      case KaikuException.Unreachable isolated -> 503;
       case KaikuException known -> 400;
       case CommandException known -> 400;
       case IllegalArgumentException invalid -> 400;

@@ -7,8 +7,12 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.TraceParent;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.Audience;
 import io.kaiku.streams.internal.spi.ObservedPublish;
+import io.kaiku.streams.topic.Topic;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -19,20 +23,49 @@ import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Publishes the body of a request as an event, and responds with its position and recipients. */
+/**
+ * Publishes the body of a request as an event, stores it if the topic is durable, and responds with
+ * its position and recipients.
+ */
 final class PublishEndpoint {
   private final Peer peer;
 
-  PublishEndpoint(Peer peer) {
+  private final DurableApi durable;
+
+  PublishEndpoint(Peer peer, DurableApi durable) {
     this.peer = peer;
+    this.durable = durable;
   }
 
   void serve(HttpCall call) {
     boolean traced = call.parameters().flag("traced");
-    var event = new ObservedPublish(peer, peer.topic(call.variable()), traceHeaders(call));
+    Topic named = peer.topic(call.variable());
+    Topic topic = call.parameters().flag("live") ? named.live() : named;
+    // The wait for the network or the keepers has its own timeout.
+    call.request().addIdleTimeoutListener(timeout -> false);
+    call.respondWith(
+        Audience.isDurable(topic)
+            .thenCompose(isDurable -> isDurable ? store(call, topic) : send(call, topic, traced)));
+  }
+
+  private CompletionStage<JsonFields> store(HttpCall call, Topic topic) {
+    var log = EventBus.of(peer).topic(topic.name(), Codec.bytes()).durable();
+    return publish(call, (payload, meta) -> durable.store(log, payload, meta))
+        .thenApply(
+            stored ->
+                DurableFormat.stored(stored)
+                    .put("stored", true)
+                    .put("id", (String) null)
+                    .put("received", List.of())
+                    .put("sent", List.of())
+                    .put("dataCentres", List.of()));
+  }
+
+  private CompletionStage<JsonFields> send(HttpCall call, Topic topic, boolean traced) {
+    var event = new ObservedPublish(peer, topic, traceHeaders(call));
     BiFunction<Bytes, Meta, CompletionStage<ObservedPublish.Result>> publisher =
         (payload, meta) -> event.send(meta.key(), meta.subject(), meta.headers(), payload, traced);
-    call.respondWith(event.endWith(() -> publish(call, publisher)).thenCompose(this::response));
+    return event.endWith(() -> publish(call, publisher)).thenCompose(this::response);
   }
 
   /** Returns the trace context of a request, from its query or else from its headers. */
@@ -108,6 +141,7 @@ final class PublishEndpoint {
         .thenApply(
             dataCentres ->
                 JsonFields.document()
+                    .put("stored", false)
                     .put("id", handed.id().hex())
                     .put("received", AdminApi.strings(handed.received()))
                     .put("sent", AdminApi.strings(handed.sent()))

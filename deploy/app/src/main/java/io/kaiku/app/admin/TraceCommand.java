@@ -92,7 +92,7 @@ public final class TraceCommand implements Callable<Integer> {
   /** Publishes a traced event and returns its id. */
   private String publish(Overlay overlay, TokenFile token, String text) {
     var path = "/api/topics/" + URLEncoder.encode(topic, UTF_8).replace("+", "%20");
-    var result = node.json(node.post(path + "/events?traced", token, text.getBytes(UTF_8)));
+    var result = node.json(node.post(path + "/events?traced&live", token, text.getBytes(UTF_8)));
     if (result.path("received").isEmpty() && result.path("sent").isEmpty()) {
       throw noSubscribers(overlay);
     }

@@ -22,14 +22,14 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.internal.spi.ApiStages;
-import io.kaiku.streams.internal.spi.KeeperGroups;
+import io.kaiku.streams.internal.spi.Audience;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.time.Duration;
@@ -55,10 +55,11 @@ import picocli.CommandLine.Parameters;
     name = "pub",
     description =
         "Publish lines of text as events. Succeeds if every event was sent to at least one peer, or"
-            + " with --durable, was stored.",
+            + " on a durable topic, was stored.",
     footer = {"", "Example: kaiku pub news \"hello world\" --seed eu-1.example.org:4001"})
 public final class PublishCommand implements Callable<Integer> {
   private static final long PING_TIMEOUT_S = 5;
+  private static final long KEEPER_POLL_MS = 500;
   private static final int MAX_IN_FLIGHT = 64;
 
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic.")
@@ -74,9 +75,14 @@ public final class PublishCommand implements Callable<Integer> {
   @Option(
       names = "--durable",
       description =
-          "Store the events at the topic's keepers, and wait until they are synced. Without it,"
-              + " only running subscribers receive them.")
+          "Fail unless the topic's keepers store the events. Without it, the events are stored if"
+              + " the topic is known to be durable.")
   private boolean durable;
+
+  @Option(
+      names = "--live",
+      description = "Send the events only to running subscribers, even if the topic is durable.")
+  private boolean liveOnly;
 
   @Option(
       names = "--wait",
@@ -84,7 +90,7 @@ public final class PublishCommand implements Callable<Integer> {
       paramLabel = "SECONDS",
       defaultValue = "20",
       description =
-          "Maximum time to wait for a subscriber, unless --durable is set (default:"
+          "Maximum time to wait for a subscriber, unless the events are stored (default:"
               + " ${DEFAULT-VALUE}).")
   private Duration wait = Duration.ZERO;
 
@@ -126,6 +132,7 @@ public final class PublishCommand implements Callable<Integer> {
   private final Set<String> recipients = new TreeSet<>();
   private final Set<String> reachedDataCentres = new TreeSet<>();
   private long accepted;
+  private long stored;
   private long failed;
   private @Nullable Throwable lastFailure;
   private volatile boolean noRecipients;
@@ -143,6 +150,10 @@ public final class PublishCommand implements Callable<Integer> {
     if (eventId != null && (!durable || eventId.isEmpty())) {
       throw new CommandException(
           ExitCode.USAGE, "--event-id needs --durable, and an ID that is not empty");
+    }
+    if (liveOnly && (durable || uplink.isSet())) {
+      throw new CommandException(
+          ExitCode.USAGE, "--live cannot be combined with --durable or --uplink");
     }
     if (wait.toMillis() < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
@@ -175,8 +186,9 @@ public final class PublishCommand implements Callable<Integer> {
         return ExitCode.OK;
       }
       requireRight(peer);
-      var notReady = awaitSubscriber(peer, joined);
-      publishAll(joined, meta);
+      var target = liveOnly ? joined.live() : joined;
+      var notReady = awaitReceiver(peer, target);
+      publishAll(target, meta);
       awaitArrival(peer);
       summarise(peer, output);
       if (failed > 0) {
@@ -215,37 +227,26 @@ public final class PublishCommand implements Callable<Integer> {
     }
   }
 
-  /** Waits for a subscriber, and returns the failure if none appears in time. */
-  private Optional<RuntimeException> awaitSubscriber(Peer peer, EventTopic<Bytes> target) {
+  /** Waits for a subscriber or a keeper, and returns the failure if none appears in time. */
+  private Optional<RuntimeException> awaitReceiver(Peer peer, EventTopic<Bytes> target) {
+    var subscribed = target.ready(1, wait).toCompletableFuture();
+    while (!subscribed.isDone()) {
+      var kept = Audience.isDurable(target.raw()).exceptionally(isolated -> false);
+      var settled = subscribed.handle((peers, failure) -> false);
+      if (kept.applyToEither(settled, isKept -> isKept).join()) {
+        return Optional.empty();
+      }
+      settled.completeOnTimeout(false, KEEPER_POLL_MS, TimeUnit.MILLISECONDS).join();
+    }
     try {
-      var unused = ApiStages.join(target.ready(1, wait));
+      var unused = ApiStages.join(subscribed);
       return Optional.empty();
     } catch (KaikuException.NotReady notReady) {
       if (uplink.isSet()) {
         throw notReady;
       }
       options.throwIfSeedsAreDown(peer);
-      return Optional.of(
-          isDurable(peer)
-              ? new CommandException(
-                  ExitCode.FAILED,
-                  "no peer subscribes to the durable topic "
-                      + topic
-                      + "; add --durable to store the events",
-                  notReady)
-              : notReady);
-    }
-  }
-
-  /** Keepers do not announce the topics that were created at run time, so it asks for those. */
-  private boolean isDurable(Peer peer) {
-    var bus = EventBus.of(peer);
-    try {
-      return bus.isDurable(topic)
-          || (new KeeperGroups(peer).isAnyKnown()
-              && ApiStages.join(bus.catalogue().find(topic)).isPresent());
-    } catch (KaikuException e) {
-      return false;
+      return Optional.of(notReady);
     }
   }
 
@@ -272,6 +273,12 @@ public final class PublishCommand implements Callable<Integer> {
     if (result == null) {
       failed++;
       lastFailure = failure == null ? null : ErrorReporter.unwrap(failure);
+      noRecipients |=
+          lastFailure instanceof KaikuException.Unreachable
+              || lastFailure instanceof DurableException;
+    } else if (result.stored().isPresent()) {
+      accepted++;
+      stored++;
     } else if (result.received().isEmpty() && result.sent().isEmpty()) {
       failed++;
       noRecipients = true;
@@ -325,18 +332,21 @@ public final class PublishCommand implements Callable<Integer> {
             .put("topic", topic)
             .put("events", accepted + failed)
             .put("accepted", accepted)
+            .put("stored", stored)
             .put("failed", failed)
             .put("peers", recipients.size())
             .put("dataCentres", dataCentres),
         () ->
-            String.format(
-                Locale.ROOT,
-                "published %d %s to %d %s%s",
-                accepted,
-                accepted == 1 ? "event" : "events",
-                recipients.size(),
-                recipients.size() == 1 ? "peer" : "peers",
-                dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres)));
+            stored > 0
+                ? "stored " + stored + (stored == 1 ? " event" : " events")
+                : String.format(
+                    Locale.ROOT,
+                    "published %d %s to %d %s%s",
+                    accepted,
+                    accepted == 1 ? "event" : "events",
+                    recipients.size(),
+                    recipients.size() == 1 ? "peer" : "peers",
+                    dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres)));
   }
 
   private RuntimeException failure() {

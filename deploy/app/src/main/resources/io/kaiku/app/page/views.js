@@ -149,10 +149,14 @@ export async function ask(path, type, body, success) {
   }
 }
 
-const whoHasIt = ({ received, sent, dataCentres }) =>
-  received.length
+function whoHasIt({ stored, received, sent, dataCentres }) {
+  if (stored) {
+    return 'Stored by the keepers of the topic.';
+  }
+  return received.length
     ? `Acknowledged by ${plural(received.length, 'peer')} in ${dataCentres.join(', ')}.`
     : `Sent to ${plural(sent.length, 'peer')}, without an acknowledgement.`;
+}
 
 export function peerPage(overlay, id) {
   const peer = overlay.peers.get(id);

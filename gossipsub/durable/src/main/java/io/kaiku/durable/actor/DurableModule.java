@@ -243,6 +243,21 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     mirror.observe(observer);
   }
 
+  /** Returns the ordered topics that this peer keeps. */
+  public Set<String> orderedTopics() {
+    return mirror.names();
+  }
+
+  /** Returns whether a keeper that this peer would accept announces a topic, or recently has. */
+  public boolean isAnnounced(String topic) {
+    return finder.isAnnounced(topic);
+  }
+
+  /** Returns whether the access lists of a topic let this peer accept an announced keeper. */
+  public boolean acceptsKeeper(String topic, PeerId announced) {
+    return finder.isListed(topic, announced);
+  }
+
   /** Returns the topics that this peer keeps by its settings, without their dead letters. */
   public List<String> keptTopics() {
     return kept;

@@ -184,6 +184,14 @@ final class KeeperFinder {
     return settings.of(topic).lists(peer) || announcersOf(topic).containsKey(peer);
   }
 
+  /** Returns whether a keeper that this peer would accept announces a topic, or recently has. */
+  boolean isAnnounced(String topic) {
+    return Stream.concat(
+            announcements.possibleProvidersOf(DurableModule.keeperOf(topic)).keySet().stream(),
+            Stream.ofNullable(lastAnnouncerOf(topic)))
+        .anyMatch(keeper -> isListed(topic, keeper));
+  }
+
   @Nullable PeerId lastAnnouncerOf(String topic) {
     return announcements.lastKeeperOf(topic);
   }
@@ -203,7 +211,7 @@ final class KeeperFinder {
   }
 
   /** With keepers in the settings, a client learns of other keepers only from those. */
-  private boolean isListed(String topic, PeerId keeper) {
+  boolean isListed(String topic, PeerId keeper) {
     return !lists.of(topic).isRestricted()
         || !settings.of(topic).keepers().isEmpty()
         || keeper.equals(self)

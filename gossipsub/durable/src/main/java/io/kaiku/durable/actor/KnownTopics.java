@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
 /**
- * The topics in catalogues that this peer has heard of. Keepers do not announce them, so a peer
- * learns of them only by keeping, using or listing them. Thread-safe.
+ * The topics in catalogues that this peer has heard of. Keepers announce only a filter of them, so
+ * a peer learns of them by keeping, using, finding or listing them. Thread-safe.
  */
 public final class KnownTopics {
   private static final int MAX_NAMES = 65_536;
@@ -28,11 +28,18 @@ public final class KnownTopics {
   private final AtomicReference<Listing> latest =
       new AtomicReference<>(new Listing(CompletableFuture.completedFuture(false), Long.MIN_VALUE));
 
+  private volatile Runnable observer = () -> {};
+
   /** A request for the list, and the time at which the next one is due. */
   private record Listing(CompletableFuture<Boolean> done, long dueMs) {}
 
   KnownTopics(DurableModule module) {
     this.module = module;
+  }
+
+  /** Sets the observer of the names that are learned and forgotten. It must not block. */
+  public void observe(Runnable changes) {
+    observer = changes;
   }
 
   public boolean contains(String topic) {
@@ -73,18 +80,22 @@ public final class KnownTopics {
   void add(String topic) {
     if (names.size() < MAX_NAMES
         && !DeadLetterRecord.isDeadLetters(topic)
-        && module.finder.knowsCatalogue()) {
-      names.add(topic);
+        && module.finder.knowsCatalogue()
+        && names.add(topic)) {
+      observer.run();
     }
   }
 
-  void remove(String topic) {
+  /** Forgets a topic that does not exist any more. */
+  public void remove(String topic) {
     names.remove(topic);
+    observer.run();
   }
 
   void replace(List<TopicEntry> topics) {
     Set<String> current = topics.stream().map(TopicEntry::name).collect(Collectors.toSet());
     names.retainAll(current);
     names.addAll(current);
+    observer.run();
   }
 }

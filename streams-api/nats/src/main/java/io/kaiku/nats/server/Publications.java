@@ -139,7 +139,19 @@ final class Publications {
   }
 
   private void route(Client client, Command.Publish message, HeaderBlock headers, Route route) {
-    if (message.reply().isEmpty()) {
+    CompletableFuture<Boolean> decision = route.topic.isDurable();
+    if (decision.state() != CompletableFuture.State.SUCCESS) {
+      client.holdUntil(
+          decision,
+          () -> {
+            if (decision.isCompletedExceptionally()) {
+              client.refuse(
+                  message.subject(), Causes.describe(ApiStages.cause(decision.exceptionNow())));
+            } else {
+              publish(client, message);
+            }
+          });
+    } else if (message.reply().isEmpty()) {
       String denial = gateway.access.denial(client.service(), route.permission);
       if (denial != null) {
         client.refuse(message.subject(), denial);

@@ -10,6 +10,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.Audience;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -70,21 +71,25 @@ final class Topics {
     CompletionStage<?> published = CompletableFuture.completedFuture(true);
 
     private @Nullable DurableTopic<Bytes> durable;
-    private boolean isKept;
-    private long checkedMs = Long.MIN_VALUE;
+    private final EventTopic<Bytes> topic;
 
     private Handle(String name) {
-      live = gateway.bus.topic(name, Codec.bytes());
+      topic = gateway.bus.topic(name, Codec.bytes());
+      live = topic.live();
       unheard = gateway.unheard.new Hold(live);
+    }
+
+    /** Returns whether the topic is durable. A gateway that has just connected must wait for it. */
+    CompletableFuture<Boolean> isDurable() {
+      return Audience.isDurable(topic.raw());
     }
 
     /** Returns whether the topic is durable, but no stream. */
     boolean isKept() {
-      if (checkedMs != listedMs) {
-        checkedMs = listedMs;
-        isKept = gateway.bus.isDurable(live.name());
-      }
-      return isKept && !ordered.containsKey(live.name());
+      CompletableFuture<Boolean> known = isDurable();
+      return known.state() == CompletableFuture.State.SUCCESS
+          && known.resultNow()
+          && !ordered.containsKey(live.name());
     }
 
     DurableTopic<Bytes> durable() {
@@ -159,8 +164,8 @@ final class Topics {
                     "list.failed",
                     1,
                     () ->
-                        "cannot list the ordered topics, so a plain publish to one that this"
-                            + " gateway has not seen is only live: "
+                        "cannot list the ordered topics, so this gateway may not know the"
+                            + " latest streams: "
                             + Causes.describe(failure));
               }
             })
@@ -264,9 +269,7 @@ final class Topics {
       return;
     } else if (stream != null) {
       ordered.put(name, stream);
-    } else if (ordered.remove(name) != null) {
-      gateway.execute(() -> get(name).checkedMs = Long.MIN_VALUE);
-    } else {
+    } else if (ordered.remove(name) == null) {
       return;
     }
     revision.incrementAndGet();

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class AnnouncedKeepers {
   static final long MEMORY_MS = 7 * 86_400_000L;
   private static final int MAX_PER_TOPIC = 8;
-  private static final String KEEPER_PREFIX = "/kaiku/keeper/";
+  static final String KEEPER_PREFIX = "/kaiku/keeper/";
 
   /**
    * Ends the key of all entries of a topic, as lines of text. The key without it has only the last

@@ -19,11 +19,9 @@ final class DirectoryAnnouncements implements DurableModule.Announcements {
   private final DirectoryModule directory;
   private final AnnouncedKeepers keepers = new AnnouncedKeepers(MAX_TOPICS);
 
-  DirectoryAnnouncements(DirectoryModule directory, boolean remembersKeepers) {
+  DirectoryAnnouncements(DirectoryModule directory) {
     this.directory = directory;
-    if (remembersKeepers) {
-      keepers.observe(directory.index());
-    }
+    keepers.observe(directory.index());
   }
 
   @Override

@@ -69,7 +69,7 @@ public final class DirectoryDestinations implements Destinations {
    */
   private record Lookup(String topic, boolean hasSubscribers) {}
 
-  private record Running(PeerHandle peer, PubSub pubSub) {}
+  private record Running(PeerHandle peer, PubSub pubSub, DurabilityResolver durability) {}
 
   DirectoryDestinations(DirectoryModule directory, DurableModule durable, UplinkSettings uplink) {
     this.directory = directory;
@@ -83,14 +83,14 @@ public final class DirectoryDestinations implements Destinations {
   }
 
   /** Begins to announce the topics in which this peer discards plain messages. */
-  void start(PeerHandle peer, PubSub pubSub) {
+  void start(PeerHandle peer, PubSub pubSub, DurabilityResolver durability) {
     PlainInterest.observe(
         pubSub,
         (topic, interest) -> {
           directory.hint(peer, hintOf(ALL_IGNORE, topic), interest == PlainInterest.IGNORED);
           directory.hint(peer, hintOf(SOME_IGNORE, topic), interest == PlainInterest.MIXED);
         });
-    running.complete(new Running(peer, pubSub));
+    running.complete(new Running(peer, pubSub, durability));
   }
 
   @Override
@@ -134,7 +134,8 @@ public final class DirectoryDestinations implements Destinations {
     if (!offers.isEmpty()
         || durable.keeps(topic)
         || durable.isExternal(topic)
-        || catalogued.contains(topic)) {
+        || catalogued.contains(topic)
+        || local.durability.matchFilters(topic).getNow(true)) {
       String obstacle =
           DeadLetterRecord.isDeadLetters(topic) || Mailbox.isPostbox(topic)
               ? "a device cannot write dead letters or send to a postbox"
@@ -194,7 +195,7 @@ public final class DirectoryDestinations implements Destinations {
     return running
         .thenCompose(
             local -> awaitSeeds(local, MAX_SEED_WAIT_MS).thenCompose(done -> lookUp(local, topic)))
-        .thenCompose(done -> catalogued.refresh());
+        .thenCompose(done -> running.join().durability.findInCatalogues(topic));
   }
 
   /** An uplink server that has just started knows nothing until it has reached its seeds. */

@@ -15,41 +15,61 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.actor.OfferIndex;
+import io.kaiku.services.core.TopicFilter;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.topic.TopicManager;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** What the API of durable topics needs from its peer. Thread-safe. */
 public final class DurableRuntime {
-  private static final Logger LOG = LoggerFactory.getLogger(DurableRuntime.class);
-  private static final int MAX_WARNINGS = 128;
-
   private final DurableModule module;
   private final PubSub pubSub;
   private final OfferIndex offers;
   private final PeerHandle peer;
   private final StreamsConfig config;
   private final Map<String, LiveForwarder> forwarders = new ConcurrentHashMap<>();
-  private final Set<String> warned = ConcurrentHashMap.newKeySet();
+  private final DirectoryModule directory;
+  private final DurabilityResolver durability;
+  private final boolean hasCatalogue;
+  private final AtomicBoolean isAnnouncementDue = new AtomicBoolean();
   private volatile boolean isShuttingDown;
 
   /** Announces the topics that a running peer keeps. */
-  DurableRuntime(PeerHandle peer, PeerProtocols protocols, PubSub pubSub, StreamsConfig config) {
+  DurableRuntime(
+      PeerHandle peer,
+      PeerProtocols protocols,
+      PubSub pubSub,
+      StreamsConfig config,
+      SeedDialer seeds) {
     this.module = protocols.durable();
     this.pubSub = pubSub;
     this.offers = protocols.directory().index();
     this.peer = peer;
     this.config = config;
+    this.directory = protocols.directory();
+    this.durability = new DurabilityResolver(peer, protocols, pubSub, seeds);
+    this.hasCatalogue = module.claims().contains(DurableModule.catalogueOf(""));
+    durability.start();
+    announceCatalogue();
     for (Claim claim : module.claims()) {
       var unused = protocols.directory().offer(peer, claim, 0);
     }
+  }
+
+  private synchronized void announceCatalogue() {
+    isAnnouncementDue.set(false);
+    if (hasCatalogue) {
+      directory.announceCatalogue(peer, TopicFilter.ofCatalogue(module.orderedTopics()));
+    }
+  }
+
+  public DurabilityResolver durability() {
+    return durability;
   }
 
   void onShutdown() {
@@ -68,17 +88,21 @@ public final class DurableRuntime {
         new DurableSettings(kaiku.getConfig("durable"), node.dataFolder()),
         self,
         directory.dataCentre(),
-        new DirectoryAnnouncements(directory, kaiku.getBoolean("durable.catalogue.enabled")));
+        new DirectoryAnnouncements(directory));
   }
 
   /**
-   * Starts to watch the live subscribers of the kept topics. A topic that is created at run time is
-   * watched only if it is to be forwarded.
+   * Starts to announce the changes of the catalogue, and to watch the live subscribers of the kept
+   * topics. A topic that is created at run time is watched only if it is to be forwarded.
    */
-  void forwardLiveEvents(TopicManager topics) {
+  void followTopics(TopicManager topics) {
     module.keptTopics().forEach(topic -> updateForwarder(topic, topics));
     module.observeTopics(
         topic -> {
+          durability.invalidate();
+          if (isAnnouncementDue.compareAndSet(false, true)) {
+            ApiFutures.runCallback(this::announceCatalogue);
+          }
           if (module.forwardsLive(topic)) {
             ApiFutures.runCallback(() -> updateForwarder(topic, topics));
           }
@@ -144,31 +168,5 @@ public final class DurableRuntime {
         || module.knownTopics().contains(topic)
         || (DeadLetterRecord.originOf(topic).equals(topic)
             && !offers.possibleProvidersOf(DurableModule.keeperOf(topic)).isEmpty());
-  }
-
-  /**
-   * Returns a quick check for each ordinary publish, which warns once if the topic is known to have
-   * keepers. It does nothing on a device, whose uplink server stores such events.
-   */
-  public Runnable warningIfKept(String topic) {
-    if (pubSub.outlet().isPresent()) {
-      return () -> {};
-    }
-    Claim keeper = DurableModule.keeperOf(topic);
-    boolean isKeptHere = module.keptTopics().contains(topic);
-    return () -> {
-      if ((isKeptHere
-              || module.knownTopics().contains(topic)
-              || !offers.providersOf(keeper).isEmpty())
-          && warned.size() < MAX_WARNINGS
-          && warned.add(topic)) {
-        LOG.atWarn()
-            .addKeyValue("topic", topic)
-            .log(
-                "topic {} has keepers, but this event is not stored, and only live subscribers"
-                    + " receive it; publish to the durable topic to store events",
-                topic);
-      }
-    };
   }
 }

@@ -195,12 +195,15 @@ public final class PeerRuntime {
     this.dataCentres =
         new DataCentreResolver(handle, protocols.peerExchange(), config.dataCentreTimeoutMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
+    pubSub.setIsolation(seeds);
     pubSub.setDataCentres(dataCentres::remoteDataCentres);
-    protocols.destinations().start(handle, pubSub);
     protocols.subscriberFinder().ifPresent(finder -> finder.start(handle, pubSub));
     String peerTag = Metrics.peerTag(handle.id());
-    this.durable = new DurableRuntime(handle, protocols, pubSub, config);
-    this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"), durable::onRules);
+    this.durable = new DurableRuntime(handle, protocols, pubSub, config, seeds);
+    protocols.destinations().start(handle, pubSub, durable.durability());
+    this.topics =
+        new TopicManager(
+            pubSub, peerTag, config, counters("bus"), durable::onRules, durable.durability());
     if (protocols.uplink().serviceEnabled()) {
       // A profile takes effect when its topic is first looked up, which a device's message does not
       // do.
@@ -239,7 +242,7 @@ public final class PeerRuntime {
             pubSub.settings().direct().stream().map(List::of).toList(),
             (hasPeers, identified) -> {});
 
-    durable.forwardLiveEvents(topics);
+    durable.followTopics(topics);
     metricRemovers.add(topics::removeMetrics);
     metricRemovers.add(new DataCentreMetrics(handle, dataCentres)::close);
     addGauge(
@@ -427,6 +430,7 @@ public final class PeerRuntime {
           drainHandlers(callerBlocks, drainTimeoutMs)
               .thenCompose(
                   drained -> {
+                    topics.close();
                     calls.stop();
                     return resumption().drain(flushTimeoutMs);
                   })
@@ -479,7 +483,8 @@ public final class PeerRuntime {
     // store more.
     return CompletableFuture.allOf(
             services().drain(), durable.module().stopMembers(callerBlocks ? caller : null))
-        .thenCompose(ended -> durable.module().whenIdle())
+        .thenCompose(ended -> topics.whenDecided())
+        .thenCompose(decided -> durable.module().whenIdle())
         .completeOnTimeout(null, timeoutMs / 2, TimeUnit.MILLISECONDS)
         .thenCompose(served -> topics.drain(caller, callerBlocks, remainingMs.getAsLong()))
         .thenCompose(

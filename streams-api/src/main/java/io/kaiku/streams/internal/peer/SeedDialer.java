@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.peer;
 
+import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.error.Causes;
@@ -19,6 +20,7 @@ import io.kaiku.swarm.peers.DialableAddresses;
 import io.kaiku.swarm.peers.KnownAddress;
 import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Provenance;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -39,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * <p>Such an address may lead to several peers, through DNS or a load balancer, and those may have
  * formed separate clusters. It is therefore probed again while the seed is connected.
  */
-public final class SeedDialer {
+public final class SeedDialer implements PubSub.Isolation {
 
   private static final Logger LOG = LoggerFactory.getLogger(SeedDialer.class);
 
@@ -57,6 +59,7 @@ public final class SeedDialer {
   private final Listener listener;
   private final List<Seed> seeds = new CopyOnWriteArrayList<>();
   private final CompletableFuture<PeerId> first = new CompletableFuture<>();
+  private volatile @Nullable Throwable lastFailure;
   private boolean stopped;
 
   /** Receives the seeds whenever they may have changed. It must not block. */
@@ -97,6 +100,23 @@ public final class SeedDialer {
    */
   public CompletionStage<PeerId> first() {
     return first.copy();
+  }
+
+  /**
+   * Returns whether another peer is a seed, and no peer has accepted this one. A peer that refuses
+   * this one closes the connection after the handshake, but before it announces any protocol.
+   */
+  @Override
+  public boolean isIsolated() {
+    return !seeds.isEmpty()
+        && peer.swarm().peers().stream().noneMatch(PeerState::identified)
+        && seeds.stream().anyMatch(seed -> !seed.hasReachedSelf && !seed.isSelf());
+  }
+
+  @Override
+  public Throwable cause() {
+    Throwable failure = lastFailure;
+    return failure != null ? failure : new IOException("none of them has responded yet");
   }
 
   /** Replaces the seeds: dials the new ones, and stops maintaining the removed ones. */
@@ -158,6 +178,7 @@ public final class SeedDialer {
     private volatile int shortLivedConnections;
 
     private volatile long watchedConnectionId;
+    private volatile boolean hasReachedSelf;
     private volatile boolean removed;
     private @Nullable Multiaddr reachedAt;
     private int probeInterval = 1;
@@ -264,6 +285,9 @@ public final class SeedDialer {
                 .closed()
                 .thenAccept(
                     closed -> {
+                      lastFailure =
+                          new IOException(
+                              "the connection to " + address + " was " + closed.sentence());
                       int attempts = shortLivedConnections;
                       shortLivedConnections = attempts + 1;
                       if (attempts == 0) {
@@ -279,7 +303,11 @@ public final class SeedDialer {
         int attempts = failures;
         failures = attempts + 1;
         Throwable failure = cause == null ? new IllegalStateException("no connection") : cause;
-        if (attempts == 0 && !removed && !isSelf(failure)) {
+        hasReachedSelf = isSelf(failure);
+        if (!hasReachedSelf) {
+          lastFailure = ApiFutures.cause(failure);
+        }
+        if (attempts == 0 && !removed && !hasReachedSelf) {
           LOG.warn("cannot connect to seed {}, retrying: {}", address, Causes.describe(failure));
         }
         onSeedFailed(failure);
@@ -292,6 +320,7 @@ public final class SeedDialer {
       protect(id, addressWithoutId);
       notifyListener();
       failures = 0;
+      hasReachedSelf = false;
       first.complete(id);
       peer.peerstore()
           .update(

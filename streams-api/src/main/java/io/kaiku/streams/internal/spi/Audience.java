@@ -7,6 +7,9 @@ import io.kaiku.services.core.TopicFilter;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.peer.SubscriberFinderModule;
+import io.kaiku.streams.topic.PublishGate;
+import io.kaiku.streams.topic.Topic;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Tells a publisher whether anyone would see the live events of a topic. While nobody would, it can
@@ -23,6 +26,14 @@ public final class Audience {
     this.pubSub = peer.durable().pubSub();
     this.topic = topic;
     this.key = SubscriberFinderModule.keyOf(topic, pubSub);
+  }
+
+  /**
+   * Returns whether the events of a topic must be stored. The future is usually complete already,
+   * and its callbacks must not block. It fails if the peer cannot reach its network.
+   */
+  public static CompletableFuture<Boolean> isDurable(Topic topic) {
+    return PublishGate.isDurable(topic);
   }
 
   /** Returns the number of this peer's subscriptions. */
