@@ -337,7 +337,6 @@ class DurableCommandsTest {
   void explainsAForgottenOption() {
     assertThat(KaikuProcess.run("pub", "orders", "x", "--durable").stderr())
         .contains("specify a keeper");
-    assertThat(client("pub", "orders", "x", "--wait", "10").stderr()).contains("add --durable");
     stopKeeper();
 
     keeper =

@@ -45,7 +45,7 @@ class OrderedCommandsTest {
     user.run(OK, "topics show orders --json" + admin).contains("\"maxBytes\":1073741824");
     user.run(FAILED, "topics show order" + admin).contains("does not exist");
 
-    user.run(FAILED, "pub orders a --wait 2" + seed).contains("add --durable");
+    user.run(FAILED, "pub orders a --live --wait 2" + seed).contains("orders");
     user.run(OK, "pub orders a b --durable --event-id job" + seed).contains("up to offset 2");
     user.run(OK, "pub orders a b c --durable --event-id job" + seed)
         .contains("stored 1 event", "already had 2");
@@ -60,6 +60,10 @@ class OrderedCommandsTest {
         .contains("a lone keeper");
     assertThat(user.post("us", "api/durable/orders/events")).contains("\"offset\":6");
     assertThat(user.post("us", "api/durable/order/events")).contains("notStored");
+    assertThat(user.post("us", "api/topics/orders/events?live")).contains("\"stored\":false");
+    assertThat(user.post("us", "api/topics/orders/events")).contains("\"offset\":7");
+    user.run(OK, "pub orders plain" + seed).contains("stored 1 event");
+    user.run(OK, "replay orders --from offset:8" + seed).isEqualTo("plain");
 
     user.run(FAILED, "topics delete orders" + admin).contains("1 subscription", "--yes");
     user.run(OK, "topics delete orders --yes" + admin).contains("was deleted");
