@@ -32,8 +32,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.pekko.Done;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Messages for single peers, which keepers store until the recipient is online. It is obtained from
@@ -55,7 +53,6 @@ import org.slf4j.LoggerFactory;
  * @param <T> the message type
  */
 public final class Postbox<T> {
-  private static final Logger LOG = LoggerFactory.getLogger(Postbox.class);
   private static final int MAX_CACHED_KEYS = 1_024;
 
   private final EventTopic<T> plain;
@@ -108,6 +105,8 @@ public final class Postbox<T> {
    * handler has the {@linkplain DurableConsumerBuilder defaults of a consumer}: a message that
    * fails or cannot be decoded is tried again until it succeeds. One that cannot be decrypted goes
    * to the {@link #deadLetters}.
+   *
+   * @throws KaikuException.Misconfigured if this peer has no lasting key
    */
   public DurableConsumer receive(MessageHandler<T> handler) {
     return receive(ConsumerDefaults.ATTEMPTS, handler);
@@ -120,10 +119,12 @@ public final class Postbox<T> {
   public DurableConsumer receive(int maxAttempts, MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
     if (PeerAccess.runtimeOf(log.peer).hasTemporaryIdentity()) {
-      LOG.warn(
-          "messages that reach {} after this peer has stopped can never be read, because it has a"
-              + " new PeerId at each start; give it a data directory or a key file",
-          log.name());
+      throw new KaikuException.Misconfigured(
+          "keyFile",
+          "this peer has a new PeerId at each start, so it could never read the messages for "
+              + log.name()
+              + " while it is stopped",
+          "give it a data directory or a key file");
     }
     return log.consumer(log.peer.id().toString())
         .retry(maxAttempts, Duration.ofMillis(ConsumerDefaults.BACKOFF_MS))

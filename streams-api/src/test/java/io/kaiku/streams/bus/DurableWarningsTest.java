@@ -54,15 +54,6 @@ class DurableWarningsTest {
   }
 
   @Test
-  void aRecipientThatLosesItsKeyWhenItStops() {
-    try (var log = new CapturedLog()) {
-      BUS.postbox("drafts", Codec.utf8()).receive(message -> {}).close();
-
-      log.awaitLine("drafts.postbox", "a new PeerId at each start");
-    }
-  }
-
-  @Test
   void aRelayThatRestartsWhileTheKeepersAreDown(@TempDir Path data, @TempDir Path store) {
     String settings =
         "uplink.serve.enabled = on, node.data-folder = " + ConfigUtil.quoteString(data.toString());

@@ -246,8 +246,8 @@ class OrderedTopicTest {
   @Test
   void aPostboxDeduplicatesForEachSenderWithoutDisclosingTheId() {
     DurableTopic<String> sealed = declare("notes.postbox");
-    Postbox<String> own = shop.postbox("notes", Codec.utf8());
-    Postbox<String> other = keeper.postbox("notes", Codec.utf8());
+    Postbox<String> own = keeper.postbox("notes", Codec.utf8());
+    Postbox<String> other = shop.postbox("notes", Codec.utf8());
     List<Message<String>> received = new CopyOnWriteArrayList<>();
     Wait.value(own.receive(received::add).ready());
     Meta meta = Meta.none().eventId("secret");

@@ -77,6 +77,15 @@ class PostboxTest {
   }
 
   @Test
+  void aRecipientThatWouldLoseItsKeyCannotReceive() {
+    Postbox<String> notes = notes(buses.start("eu", "", keeper));
+
+    assertThatThrownBy(() -> notes.receive(message -> {}))
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContainingAll("a new PeerId at each start", "key file");
+  }
+
+  @Test
   void messagesWaitEncryptedUntilTheirRecipientReturns() throws IOException {
     String first = register("first");
     String second = register("second");
