@@ -20,7 +20,6 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.scheduling.TaskScheduler;
-import org.springframework.util.ClassUtils;
 
 /**
  * Starts the annotated handlers once all beans exist, and stops all handlers before any bean is
@@ -64,10 +63,10 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     // These come last, so that a mistake in another handler fails the start before stored events
     // are handled.
     register(found.deadLetterListeners, starter::startDeadLetters);
-    register(found.durableListeners, starter::startDurable);
     found.durableListeners.stream()
         .filter(listener -> listener.annotation().exactlyOnce())
-        .forEach(this::warnOfConflict);
+        .forEach(this::rejectConflict);
+    register(found.durableListeners, starter::startDurable);
   }
 
   /**
@@ -132,14 +131,13 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     }
   }
 
-  private void warnOfConflict(Annotated<KaikuDurableListener> listener) {
+  private void rejectConflict(Annotated<KaikuDurableListener> listener) {
     ListenerTransactions.conflictOf(listener.bean(), listener.method(), context.getBeanFactory())
         .ifPresent(
-            conflict ->
-                LOG.warn(
-                    "the exactlyOnce listener {} {}",
-                    ClassUtils.getQualifiedMethodName(listener.method()),
-                    conflict));
+            conflict -> {
+              String[] parts = conflict.split("; ", 2);
+              throw listener.invalid("is exactlyOnce, but " + parts[0], parts[1]);
+            });
   }
 
   /** Starts handlers, and adds the name of its method to the error if the bus rejects one. */

@@ -2,7 +2,6 @@ package io.kaiku.spring;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.text.ContentTypes;
-import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.JdbcOutbox;
@@ -17,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,11 +45,9 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
   private final ConcurrentLruCache<Class<?>, Codec<Object>> codecs;
   private final Map<String, Opened> outboxes = new ConcurrentHashMap<>();
   private final List<OutboxRelay> relays = new ArrayList<>();
-  private final LogThrottle lateLog = new LogThrottle();
-  private final AtomicBoolean warnedOfManager = new AtomicBoolean();
 
-  /** The application's database, and whether its connections have auto-commit on by default. */
-  private record Database(DataSource source, TransactionTracker transactions, boolean autoCommit) {}
+  /** The application's database. */
+  private record Database(DataSource source, TransactionTracker transactions) {}
 
   /** An outbox takes encoded events, because one topic can have events of several types. */
   private record Opened(Database database, JdbcOutbox<Bytes> outbox) {}
@@ -100,7 +96,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
                 + " so enlarge the pool if this application runs transactions",
             e.getMessage());
       }
-      return new Database(source, TransactionTracker.observe(source, beans), first.getAutoCommit());
+      return new Database(source, TransactionTracker.observe(source, beans));
     }
   }
 
@@ -113,21 +109,11 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
           "the topic " + topic + " has no open outbox",
           "list it in this property, and add no event before all beans are created");
     }
-    boolean late = checkTransaction(opened.database, topic);
+    requireTransaction(opened.database, topic);
     Codec<Object> codec = codecs.get(event.getClass());
     Bytes payload = codec.encode(event);
     Meta typed = withTypeOf(codec, meta);
-    ConnectionCallback<String> add =
-        connection -> {
-          if (late && connection.getAutoCommit()) {
-            throw ended(topic);
-          }
-          String id = opened.outbox.add(connection, payload, typed);
-          if (late) {
-            connection.commit();
-          }
-          return id;
-        };
+    ConnectionCallback<String> add = connection -> opened.outbox.add(connection, payload, typed);
     return Objects.requireNonNull(new JdbcTemplate(opened.database.source).execute(add));
   }
 
@@ -142,45 +128,31 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     return typed;
   }
 
-  /**
-   * Fails unless the event would be committed, and returns whether it needs a commit of its own.
-   * After a transaction has ended, that commit is harmless only if restoring auto-commit is about
-   * to commit the connection anyway.
-   */
-  private boolean checkTransaction(Database database, String topic) {
-    TransactionTracker.State state = database.transactions.current();
-    switch (state) {
+  /** Fails unless the event would be committed with the application's changes. */
+  private static void requireTransaction(Database database, String topic) {
+    switch (database.transactions.current()) {
       case ACTIVE -> {}
       case NONE ->
-          throw new KaikuException.Misconfigured(
-              "KaikuOutbox",
-              "an event of topic " + topic + " is added outside a transaction of the DataSource",
+          throw refusal(
+              topic,
+              "outside a transaction of the DataSource",
               "call the outbox from a @Transactional method that uses the primary DataSource");
-      case ENDED -> {
-        if (!database.autoCommit) {
-          throw ended(topic);
-        }
-        if (lateLog.record(1, System.nanoTime() / 1_000_000) > 0) {
-          LOG.warn("a crash can lose events that are added after the commit", ended(topic));
-        }
-      }
-      case UNKNOWN -> {
-        if (warnedOfManager.compareAndSet(false, true)) {
-          LOG.warn(
-              "the outbox cannot check that events of topic {} are committed; use a JDBC or JPA"
-                  + " transaction manager that is a bean",
-              topic);
-        }
-      }
+      case ENDED ->
+          throw refusal(
+              topic,
+              "after its transaction has ended",
+              "add it before the commit, or in a REQUIRES_NEW transaction");
+      case UNKNOWN ->
+          throw refusal(
+              topic,
+              "in a transaction whose commit the outbox cannot observe",
+              "use a JDBC or JPA transaction manager that is a bean");
     }
-    return state == TransactionTracker.State.ENDED;
   }
 
-  private static KaikuException ended(String topic) {
+  private static KaikuException refusal(String topic, String when, String remedy) {
     return new KaikuException.Misconfigured(
-        "KaikuOutbox",
-        "an event of topic " + topic + " is added after its transaction has ended",
-        "add it before the commit, or in a REQUIRES_NEW transaction");
+        "KaikuOutbox", "an event of topic " + topic + " is added " + when, remedy);
   }
 
   @Override

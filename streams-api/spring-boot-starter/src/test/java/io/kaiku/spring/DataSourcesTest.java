@@ -126,7 +126,7 @@ class DataSourcesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"false, false, none", "true, false, lazy", "false, false, aware"})
+  @CsvSource({"false, true, none", "true, false, lazy", "false, false, aware"})
   void anEventIsPublishedOrRefused(boolean jpa, boolean autoCommit, String proxy) {
     DataSource pool = pool(4, autoCommit);
     DataSource source =
@@ -157,14 +157,9 @@ class DataSourcesTest {
                     status.setRollbackOnly();
                   });
           afterCommit(manager, () -> inTransaction(manager, () -> add("new")));
-          List<String> expected = new ArrayList<>(List.of("inner", "new", "booked"));
-          if (autoCommit && !jpa) {
-            afterCommit(manager, () -> add("late"));
-            expected.add(2, "late");
-          } else {
-            assertThatThrownBy(() -> afterCommit(manager, () -> add("late")))
-                .hasMessageContaining("has ended");
-          }
+          List<String> expected = List.of("inner", "new", "booked");
+          assertThatThrownBy(() -> afterCommit(manager, () -> add("late")))
+              .hasMessageContaining("has ended");
           inTransaction(manager, () -> outbox.add("sales", "tea"));
 
           assertThat(take(published, expected.size())).isEqualTo(expected);
@@ -178,7 +173,7 @@ class DataSourcesTest {
     "false, false, lazy",
     "true, false, none",
     "true, false, aware",
-    "false, true, none",
+    "false, false, none",
     "false, true, lazy",
     "false, true, aware",
     "true, true, none",

@@ -31,8 +31,8 @@ import javax.sql.DataSource;
  * deduplication window, and a consumer with {@link JdbcPositions} applies only one in any case.
  *
  * <p>The events of a key are published in the order in which their transactions have committed. A
- * trigger ensures that, and {@link #open} logs a warning if it may not create the trigger. In an
- * ordered topic, they are also handled in that order after another outbox publisher has taken over.
+ * trigger ensures that, and {@link #open} and {@link #add} fail without it. In an ordered topic,
+ * they are also handled in that order after another outbox publisher has taken over.
  *
  * @param <T> the event type
  */
@@ -48,7 +48,8 @@ public final class JdbcOutbox<T> {
   /**
    * Returns the outbox of a topic, and creates its table and trigger unless they exist. It blocks.
    *
-   * @throws SQLException if the database fails, or the table has another layout
+   * @throws SQLException if the database fails, or the table has another layout or could lose or
+   *     reorder events. The message names the migration.
    */
   public static <T> JdbcOutbox<T> open(DataSource dataSource, DurableTopic<T> topic)
       throws SQLException {
@@ -103,8 +104,10 @@ public final class JdbcOutbox<T> {
    * when it stops or fails.
    *
    * @throws io.kaiku.streams.DurableException.NotStored if this peer may not publish to the topic
+   * @throws KaikuException.Misconfigured if a proxy pools the data source by transaction
    */
   public OutboxRelay startRelay() {
+    table.requireOwnSession();
     DurableTopic<Bytes> encoded =
         new EventTopic<>(topic.live().raw(), Codec.bytes(), topic.peer, topic.counters).durable();
     var unused = encoded.entryOf(Bytes.EMPTY, Meta.none(), Map.of());

@@ -23,9 +23,12 @@ record Layout(String table, int version, int minServerVersion) {
 
   private static final LogThrottle DURABILITY_LOG = new LogThrottle();
 
-  private static final String IS_DURABLE =
-      "SELECT relpersistence = 'p' AND current_setting('fsync')::boolean FROM pg_class WHERE oid ="
-          + " to_regclass(?)";
+  /** Finds the tables of a layout whose rows a crash would delete. */
+  private static final String UNLOGGED =
+      """
+      SELECT relname FROM pg_class
+      WHERE oid IN (to_regclass(?), to_regclass(? || '_pruned')) AND relpersistence <> 'p'\
+      """;
 
   /** Creates the tables unless they exist, and checks their version. The caller commits. */
   void prepare(Connection connection) throws SQLException {
@@ -62,13 +65,20 @@ record Layout(String table, int version, int minServerVersion) {
               + expected
               + "; use the release that has created it");
     }
-    if (!Sql.test(connection, IS_DURABLE, table)
+    List<String> unlogged = Sql.query(connection, UNLOGGED, row -> row.getString(1), table, table);
+    if (!unlogged.isEmpty()) {
+      throw new SQLException(
+          "a crash of the database would lose or repeat events, because "
+              + unlogged.getFirst()
+              + " is unlogged; run ALTER TABLE "
+              + unlogged.getFirst()
+              + " SET LOGGED as a migration");
+    }
+    // The events are then as durable as the application's own changes, which test databases waive.
+    if (!Sql.test(connection, "SELECT current_setting('fsync')::boolean")
         && DURABILITY_LOG.record(1, System.nanoTime() / 1_000_000) > 0) {
       LoggerFactory.getLogger(Layout.class)
-          .warn(
-              "a crash of the database can lose or repeat events, because {} is unlogged or fsync"
-                  + " is off",
-              table);
+          .warn("the database runs with fsync = off, so a crash of its host can corrupt {}", table);
     }
   }
 

@@ -25,15 +25,34 @@ final class Notifications {
   /** Returns null if the driver is not pgJDBC, or the pool hides it. */
   static @Nullable Notifications of(Connection connection) {
     try {
-      ClassLoader loader = connection.getMetaData().getClass().getClassLoader();
-      Class<?> type = Class.forName("org.postgresql.PGConnection", false, loader);
+      Class<?> type = driverTypeOf(connection);
       return new Notifications(
           connection.unwrap(type),
           type.getMethod("getNotifications", int.class),
-          Class.forName("org.postgresql.PGNotification", false, loader).getMethod("getName"));
+          Class.forName("org.postgresql.PGNotification", false, type.getClassLoader())
+              .getMethod("getName"));
     } catch (ReflectiveOperationException | SQLException e) {
       return null;
     }
+  }
+
+  /**
+   * Returns the server process that was announced when a connection was opened, or 0 if the driver
+   * does not tell. A pooling proxy announces a number of its own.
+   */
+  static long announcedProcessOf(Connection connection) {
+    try {
+      Class<?> type = driverTypeOf(connection);
+      return (Integer) type.getMethod("getBackendPID").invoke(connection.unwrap(type));
+    } catch (ReflectiveOperationException | SQLException e) {
+      return 0;
+    }
+  }
+
+  private static Class<?> driverTypeOf(Connection connection)
+      throws ClassNotFoundException, SQLException {
+    ClassLoader loader = connection.getMetaData().getClass().getClassLoader();
+    return Class.forName("org.postgresql.PGConnection", false, loader);
   }
 
   /**

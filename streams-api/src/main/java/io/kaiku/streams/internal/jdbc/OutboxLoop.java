@@ -178,7 +178,7 @@ public final class OutboxLoop {
   }
 
   private void poll(OutboxSession session) throws SQLException {
-    session.ping(nowMs());
+    session.ping();
     List<String> active =
         select(OutboxTopic::isActive).stream().map(outbox -> outbox.table.topic).toList();
     Set<String> filled = OutboxTable.topicsWithRows(session.connection, active);

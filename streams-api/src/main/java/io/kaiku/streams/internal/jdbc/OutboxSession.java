@@ -1,6 +1,5 @@
 package io.kaiku.streams.internal.jdbc;
 
-import io.kaiku.node.metrics.LogThrottle;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -10,8 +9,6 @@ import java.util.List;
 import java.util.Set;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The database connection that the outbox publishers of a peer share. An advisory lock for each
@@ -19,13 +16,13 @@ import org.slf4j.LoggerFactory;
  * lock unnoticed only publishes copies. Not thread-safe.
  */
 final class OutboxSession implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(OutboxSession.class);
+  static final String REMEDY =
+      "make the proxy, such as PgBouncer, pool by session, or connect to the database directly";
 
   final Connection connection;
 
   private final boolean autoCommit;
   private final int networkTimeoutMs;
-  private final LogThrottle proxyLog = new LogThrottle();
 
   /** The hashes of the locked topics. */
   private final Set<Long> held = new HashSet<>();
@@ -62,7 +59,7 @@ final class OutboxSession implements AutoCloseable {
         connection,
         "SET idle_session_timeout = " + timeoutMs + "; SET tcp_user_timeout = " + timeoutMs);
     tableOid = number("SELECT 'kaiku_outbox'::regclass::oid::bigint");
-    serverProcess = number("SELECT pg_backend_pid()");
+    serverProcess = processOf(connection);
     notifications = Notifications.of(connection);
     return Location.of(connection);
   }
@@ -113,13 +110,35 @@ final class OutboxSession implements AutoCloseable {
     hashes.forEach(held::remove);
   }
 
-  /** Keeps the session alive, and warns if a proxy has moved it away from its locks. */
-  void ping(long nowMs) throws SQLException {
-    if (number("SELECT pg_backend_pid()") != serverProcess && proxyLog.record(1, nowMs) > 0) {
-      LOG.warn(
-          "the connection of the outbox publishers has moved to another server process, so events"
-              + " can be delayed or reordered; make the proxy, such as PgBouncer, pool by session");
+  /** Keeps the session alive, and fails if a proxy has moved it away from its locks. */
+  void ping() throws SQLException {
+    if (processOf(connection) != serverProcess) {
+      throw new SQLException("the connection has moved to another server process; " + REMEDY);
     }
+  }
+
+  /**
+   * Returns whether a proxy lends the sessions of a data source for single transactions. Such a
+   * proxy gives an idle connection's session to a second connection, or another session to the
+   * first.
+   */
+  static boolean isShared(DataSource source) throws SQLException {
+    try (var first = new Transaction(source)) {
+      long process = processOf(first.connection);
+      first.connection.commit();
+      if (Notifications.announcedProcessOf(first.connection) == process) {
+        return false;
+      }
+      try (var second = new Transaction(source)) {
+        return processOf(second.connection) == process || processOf(first.connection) != process;
+      } catch (SQLException hasOneConnection) {
+        return false; // The session still notices when it is moved.
+      }
+    }
+  }
+
+  private static long processOf(Connection connection) throws SQLException {
+    return Sql.query(connection, "SELECT pg_backend_pid()", row -> row.getLong(1)).getFirst();
   }
 
   /** Undoes all changes to the connection, because a pool keeps it open. */

@@ -30,7 +30,10 @@ public final class OutboxTable {
   private static final int MAX_ROWS = 512;
   private static final int MAX_BYTES = 4 << 20;
 
-  /** Returns no row, and has no effect, unless the connection leads to the given location. */
+  /**
+   * Returns no row, and has no effect, unless the connection leads to the given location, and the
+   * row will be numbered at its commit.
+   */
   private static final String INSERT =
       """
       WITH added AS (
@@ -38,7 +41,9 @@ public final class OutboxTable {
         SELECT ?, ?, ?, ?, ? WHERE (?, ?) = (
       """
           + Location.COLUMNS
-          + ") RETURNING 1) SELECT pg_notify(?, ''), "
+          + ") AND "
+          + CommitOrder.APPLIES
+          + " RETURNING 1) SELECT pg_notify(?, ''), "
           + Sql.COMMIT_SYNCHRONOUSLY
           + " FROM added";
 
@@ -65,6 +70,7 @@ public final class OutboxTable {
   final String topic;
   final DataSource source;
 
+  private final boolean sharesSessions;
   private final AtomicBoolean relocating = new AtomicBoolean();
 
   /** The table that an outbox publisher on the data source reads. */
@@ -74,7 +80,8 @@ public final class OutboxTable {
   public record Row(
       long id, String key, String subject, Map<String, String> headers, Bytes payload) {}
 
-  private OutboxTable(DataSource source, Location location, String topic) {
+  private OutboxTable(DataSource source, Location location, String topic, boolean sharesSessions) {
+    this.sharesSessions = sharesSessions;
     this.source = source;
     this.location = location;
     this.topic = topic;
@@ -84,13 +91,27 @@ public final class OutboxTable {
 
   /** Creates the table and its trigger unless they exist, and checks them. */
   public static OutboxTable open(DataSource source, String topic) throws SQLException {
+    Location location;
     try (var transaction = new Transaction(source)) {
       Connection connection = transaction.connection;
       LAYOUT.prepare(connection);
-      Location location = Location.of(connection);
+      location = Location.of(connection);
       CommitOrder.prepare(connection, location);
       connection.commit();
-      return new OutboxTable(source, location, topic);
+    }
+    return new OutboxTable(source, location, topic, OutboxSession.isShared(source));
+  }
+
+  /** Fails if an outbox publisher could not keep its lock on the data source. */
+  public void requireOwnSession() {
+    if (sharesSessions) {
+      throw new KaikuException.Misconfigured(
+          "dataSource",
+          "the outbox publisher of topic "
+              + topic
+              + " cannot keep its lock, because a proxy shares the database's sessions between"
+              + " connections",
+          OutboxSession.REMEDY);
     }
   }
 
@@ -124,9 +145,12 @@ public final class OutboxTable {
       return;
     }
     Location actual = Location.of(connection);
-    if (actual.isSameTable(expected) && insert(connection, actual, attributes, payload)) {
-      location = actual;
-      return;
+    if (actual.isSameTable(expected)) {
+      CommitOrder.require(connection, actual);
+      if (insert(connection, actual, attributes, payload)) {
+        location = actual;
+        return;
+      }
     }
     if (actual.table().equals(expected.table()) && relocating.compareAndSet(false, true)) {
       Thread.ofVirtual()

@@ -7,10 +7,11 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.testing.TestDatabase;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -28,13 +29,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks the order of an outbox's rows, and its preconditions, against a real server. */
 @Tag("system")
-@ResourceLock(CapturedLog.LOCK)
 class OutboxTableTest {
   @AutoClose("stop")
   private static PostgresServer server;
@@ -128,7 +128,7 @@ class OutboxTableTest {
   }
 
   @Test
-  void aUserThatCannotCreateTheTriggerIsWarnedAndGetsItFromAMigration() throws Exception {
+  void aUserThatCannotCreateTheTriggerIsRefusedUntilAMigrationHasRun() throws Exception {
     String schema = database.direct().getCurrentSchema();
     database.execute(
         "DROP FUNCTION kaiku_outbox_order CASCADE; CREATE ROLE application LOGIN; GRANT SELECT,"
@@ -137,28 +137,28 @@ class OutboxTableTest {
             + " TO application");
     var restricted = server.dataSource(schema);
     restricted.setUser("application");
-    try (var log = new CapturedLog();
-        Connection early = begin(restricted);
+    try (Connection early = begin(restricted);
         Connection late = begin(restricted);
         Connection owner = database.direct().getConnection()) {
-      table = OutboxTable.open(restricted, "orders");
-      log.awaitLine("permission denied", "kaiku_outbox_order.sql");
-      add(early, 1);
+      assertThatThrownBy(() -> OutboxTable.open(restricted, "orders"))
+          .hasMessageContainingAll("permission denied", "kaiku_outbox_order.sql");
+      assertThatThrownBy(() -> add(early, 1)).hasMessageContaining("kaiku_outbox_order.sql");
       early.commit();
 
       Layout.run(owner, "kaiku_outbox_order");
       Layout.run(owner, "kaiku_outbox_order");
+      table = OutboxTable.open(restricted, "orders");
       add(late, 3);
       add(early, 2);
       early.commit();
       late.commit();
     }
 
-    assertThat(events()).containsExactly(1, 2, 3);
+    assertThat(events()).containsExactly(2, 3);
   }
 
   @Test
-  void aPartitionedTableGetsAWarningInsteadOfTheTrigger() throws Exception {
+  void aPartitionedTableIsRefused() {
     database.execute(
         """
         CREATE TABLE parent (LIKE kaiku_outbox INCLUDING DEFAULTS INCLUDING IDENTITY)
@@ -168,54 +168,82 @@ class OutboxTableTest {
         ALTER TABLE parent RENAME TO kaiku_outbox;
         ALTER TABLE kaiku_outbox ADD CONSTRAINT kaiku_outbox_v1 PRIMARY KEY (topic, id)
         """);
-    try (var log = new CapturedLog();
-        Connection writer = begin(database.direct());
-        Connection owner = database.direct().getConnection()) {
-      table = OutboxTable.open(database.direct(), "orders");
-      log.awaitLine("without partitions");
-      assertThatThrownBy(() -> Layout.run(owner, "kaiku_outbox_order"))
-          .hasMessageContaining("without partitions");
-      add(writer, 1);
-      writer.commit();
-    }
 
-    assertThat(events()).containsExactly(1);
+    assertThatThrownBy(this::openTable).hasMessageContaining("a table without partitions");
   }
 
   @Test
-  void aRoleThatMayNotRenumberRowsIsWarnedAndStillAddsEvents() throws Exception {
+  void aRoleThatMayNotRenumberRowsAddsNoEvent() throws Exception {
     String schema = database.direct().getCurrentSchema();
     database.execute("CREATE ROLE writer LOGIN; GRANT USAGE ON SCHEMA " + schema + " TO writer");
     var restricted = server.dataSource(schema);
     restricted.setUser("writer");
-    try (var log = new CapturedLog();
-        Connection connection = begin(restricted)) {
-      int event = 0;
+    try (Connection connection = begin(restricted)) {
       for (String privileges :
           List.of("INSERT", "INSERT, UPDATE", "INSERT, SELECT, UPDATE (refusal)")) {
         database.execute(
             "REVOKE ALL ON kaiku_outbox FROM writer; GRANT "
                 + privileges
                 + " ON kaiku_outbox TO writer");
-        table = OutboxTable.open(restricted, "orders");
-        add(connection, ++event);
+        assertThatThrownBy(() -> OutboxTable.open(restricted, "orders"))
+            .hasMessageContaining("GRANT SELECT, UPDATE");
+        assertThatThrownBy(() -> add(connection, 1)).hasMessageContaining("GRANT SELECT, UPDATE");
         connection.commit();
       }
-      log.awaitLine("out of order", "grant it SELECT and UPDATE");
     }
 
-    assertThat(events()).containsExactly(1, 2, 3);
+    assertThat(events()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "SET UNLOGGED, kaiku_outbox SET LOGGED",
+    "ALTER id SET CACHE 9, SET CACHE 1",
+    "DISABLE TRIGGER kaiku_outbox_order, ENABLE TRIGGER"
+  })
+  void aTableThatCanLoseOrReorderEventsIsRefused(String change, String migration) {
+    database.execute("ALTER TABLE kaiku_outbox " + change);
+
+    assertThatThrownBy(this::openTable).hasMessageContaining(migration);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"kaiku_positions", "kaiku_positions_pruned"})
+  void unloggedPositionsAreRefused(String name) throws SQLException {
+    try (Connection connection = begin(database.direct())) {
+      Layout.run(connection, "kaiku_positions");
+      execute(connection, "ALTER TABLE " + name + " SET UNLOGGED");
+      connection.commit();
+
+      assertThatThrownBy(() -> PositionTable.LAYOUT.prepare(connection))
+          .hasMessageContaining(name + " SET LOGGED");
+    }
   }
 
   @Test
-  void aTableThatCanLoseOrReorderEventsIsReported() {
-    database.execute(
-        "ALTER TABLE kaiku_outbox SET UNLOGGED; ALTER TABLE kaiku_outbox ALTER id SET CACHE 9");
+  void anOutboxPublisherIsRefusedIfAProxySharesItsSession() throws SQLException {
+    table.requireOwnSession();
+    try (Connection session = database.direct().getConnection()) {
+      // Like PgBouncer, this lends one session to all connections, and hides its process.
+      InvocationHandler lend =
+          (proxy, method, arguments) ->
+              switch (method.getName()) {
+                case "close" -> null;
+                case "unwrap" -> throw new SQLException("it is not a wrapper");
+                default -> method.invoke(session, arguments);
+              };
+      DataSource pooled =
+          proxyOf(DataSource.class, (proxy, method, arguments) -> proxyOf(Connection.class, lend));
 
-    try (var log = new CapturedLog()) {
-      assertThatThrownBy(this::openTable).hasMessageContaining("SET CACHE 1");
-      log.awaitLine("kaiku_outbox is unlogged");
+      assertThatThrownBy(OutboxTable.open(pooled, "orders")::requireOwnSession)
+          .hasMessageContaining("pool by session");
     }
+  }
+
+  private static <T> T proxyOf(Class<T> type, InvocationHandler handler) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            OutboxTableTest.class.getClassLoader(), new Class<?>[] {type}, handler));
   }
 
   @Test
@@ -246,6 +274,7 @@ class OutboxTableTest {
     try (Connection connection = begin(moved)) {
       execute(connection, "CREATE SCHEMA " + schema);
       Layout.run(connection, "kaiku_outbox");
+      Layout.run(connection, "kaiku_outbox_order");
       assertThatThrownBy(() -> add(connection, 1))
           .hasMessageContaining("its outbox publisher reads");
       connection.commit();
