@@ -200,9 +200,12 @@ class DataSourcesTest {
                   () -> afterCommit(manager, () -> inTransaction(other, () -> add("late"))))
               .hasMessageContaining("has ended");
           inTransaction(manager, () -> inTransaction(other, () -> add("enclosed")));
-          inTransaction(new JdbcTransactionManager(source), () -> add("no bean"));
+          assertThatThrownBy(
+                  () -> inTransaction(new JdbcTransactionManager(source), () -> add("no bean")))
+              .hasMessageContaining("cannot observe");
+          inTransaction(manager, () -> add("last"));
 
-          assertThat(take(published, 2)).containsExactly("enclosed", "no bean");
+          assertThat(take(published, 2)).containsExactly("enclosed", "last");
         });
   }
 

@@ -255,14 +255,14 @@ class OrderedTopicTest {
 
     assertThat(
             Stream.of(other, other, own)
-                .map(sender -> Wait.value(sender.send(shop.id(), largest, meta)).duplicate()))
+                .map(sender -> Wait.value(sender.send(keeper.id(), largest, meta)).duplicate()))
         .containsExactly(false, true, false);
 
     Wait.until("both have arrived", () -> received.size() >= 2);
     assertThat(received)
         .extracting(Message::from, Message::offset, Message::eventId)
-        .containsExactly(tuple(keeper.id(), 1L, "secret"), tuple(shop.id(), 3L, "secret"));
-    assertThat(Orders.messagesOf(shop.topic(sealed.name(), Codec.bytes()).durable()))
+        .containsExactly(tuple(shop.id(), 1L, "secret"), tuple(keeper.id(), 3L, "secret"));
+    assertThat(Orders.messagesOf(keeper.topic(sealed.name(), Codec.bytes()).durable()))
         .map(Message::eventId)
         .hasSize(2)
         .allMatch(id -> id.matches("\\p{XDigit}{32}"));
