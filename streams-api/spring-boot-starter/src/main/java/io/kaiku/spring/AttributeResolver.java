@@ -13,8 +13,6 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.config.BeanExpressionContext;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
@@ -26,7 +24,6 @@ import org.springframework.core.NestedExceptionUtils;
 
 /** Resolves the placeholders and expressions in the text attributes of Kaiku's annotations. */
 final class AttributeResolver {
-  private static final Logger LOG = LoggerFactory.getLogger(AttributeResolver.class);
   private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{([^:{}]+)(:[^{}]*)?}");
 
   private final ConfigurableApplicationContext context;
@@ -73,11 +70,15 @@ final class AttributeResolver {
     Object value = evaluate(attribute, text);
     if (text.equals(value)) {
       if (text.contains(",")) {
-        LOG.warn(
-            "the {} \"{}\" of a handler is one name that contains a comma; for a list, use a"
-                + " placeholder or an expression such as #{{'a', 'b'}}",
+        throw new KaikuException.Misconfigured(
             attribute,
-            text);
+            "the "
+                + attribute
+                + " \""
+                + text
+                + "\" of a handler would be one name that contains a comma",
+            "for a list, use a placeholder or an expression such as #{{'a', 'b'}}; for one name,"
+                + " use #{{'a,b'}}");
       }
       return List.of(text);
     }

@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.internal.spi.PeerAccess;
@@ -98,9 +99,13 @@ final class BusFactory {
     if (value.isBlank()) {
       warnings.add(name + " is empty, so " + longForm + " or its default applies");
     } else if (value.contains("${")) {
-      warnings.add(name + " has an unresolved placeholder, which is taken literally");
+      throw new KaikuException.Misconfigured(
+          name,
+          "the value " + value + " has an unresolved placeholder",
+          "define the property that it names");
     } else if (settings.sets(setting)) {
-      warnings.add(name + " overrides " + longForm + "; remove one of them");
+      throw new KaikuException.Misconfigured(
+          name, name + " would override " + longForm, "remove one of them");
     }
   }
 }

@@ -19,8 +19,6 @@ import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.aop.support.AopUtils;
@@ -38,7 +36,6 @@ import org.springframework.util.ReflectionUtils;
  * Finds the annotated methods and services among the singleton beans, and checks their signatures.
  */
 final class HandlerScanner {
-  private static final Logger LOG = LoggerFactory.getLogger(HandlerScanner.class);
 
   /** Types that wrap a payload. The JSON codec would decode an event as one with empty fields. */
   private static final List<Class<?>> ENVELOPES =
@@ -61,7 +58,6 @@ final class HandlerScanner {
   final Map<Class<?>, Object> services = new LinkedHashMap<>();
 
   /** Describes the annotations that have no effect. */
-  final List<String> warnings = new ArrayList<>();
 
   /** An annotated method, which is called through its bean's proxy so that transactions apply. */
   record Annotated<A extends Annotation>(A annotation, Object bean, Method method) {
@@ -168,8 +164,7 @@ final class HandlerScanner {
         findServices(type, () -> beans.getBean(name));
       }
     }
-    reportOtherScopes(beans);
-    warnings.forEach(LOG::warn);
+    rejectOtherScopes(beans);
     // All signatures are checked before the first handler starts.
     listeners.forEach(ListenerSignature::ofLive);
     durableListeners.forEach(ListenerSignature::ofDurable);
@@ -185,8 +180,8 @@ final class HandlerScanner {
     }
   }
 
-  /** Reports the handlers that are never called. A scoped proxy is itself a singleton. */
-  private void reportOtherScopes(ConfigurableListableBeanFactory beans) {
+  /** Rejects the handlers that would never be called. A scoped proxy is itself a singleton. */
+  private void rejectOtherScopes(ConfigurableListableBeanFactory beans) {
     for (String name : beans.getBeanDefinitionNames()) {
       var definition = beans.getMergedBeanDefinition(name);
       if (definition.isSingleton()
@@ -198,12 +193,14 @@ final class HandlerScanner {
       if (type != null
           && hasHandlers(type)
           && beans.getBeanNamesForType(type, false, false).length == 0) {
-        warnings.add(
+        throw new KaikuException.Misconfigured(
+            "scope",
             "the bean "
                 + name
                 + " has the scope "
                 + definition.getScope()
-                + ", so its Kaiku handlers are never called; move them to a singleton bean");
+                + ", so its Kaiku handlers would never be called",
+            "move them to a singleton bean");
       }
     }
   }
@@ -244,8 +241,8 @@ final class HandlerScanner {
   private void findServices(Class<?> type, Supplier<Object> bean) {
     KaikuService annotation = AnnotatedElementUtils.findMergedAnnotation(type, KaikuService.class);
     if (annotation != null && annotation.serves().length == 0) {
-      warnings.add(
-          "the @KaikuService " + type.getName() + " serves no interface; list them in serves");
+      throw new KaikuException.Misconfigured(
+          "@KaikuService", type.getName() + " serves no interface", "list them in serves");
     }
     for (Class<?> served : annotation == null ? new Class<?>[0] : annotation.serves()) {
       if (!served.isAssignableFrom(type)) {

@@ -250,19 +250,14 @@ class HandlerPayloadTest {
   static class Idle {}
 
   @Test
-  void anAnnotationWithoutEffectCausesAWarning() {
+  void anAnnotationWithoutEffectFailsTheStart() {
     var beans = new DefaultListableBeanFactory();
     beans.registerBeanDefinition(
         "bean", new RootBeanDefinition(Handlers.class, "prototype", Handlers::new));
-    assertThat(new HandlerScanner(beans).warnings)
-        .singleElement()
-        .asString()
-        .contains("has the scope prototype");
+    assertThatThrownBy(() -> new HandlerScanner(beans))
+        .hasMessageContaining("has the scope prototype");
 
     beans.registerBeanDefinition("bean", new RootBeanDefinition(Idle.class));
-    assertThat(new HandlerScanner(beans).warnings)
-        .singleElement()
-        .asString()
-        .contains("serves no interface");
+    assertThatThrownBy(() -> new HandlerScanner(beans)).hasMessageContaining("serves no interface");
   }
 }

@@ -220,9 +220,7 @@ class SettingsBinderTest {
                 "KAIKU_BUS_DATA_CENTRE=eu",
                 "KAIKU_BUS_DURABLE_KEEP_0=a"));
     var properties = new KaikuProperties();
-    properties.setNetwork("b");
     properties.setMembersFile("");
-    properties.getDurable().setKeep(List.of("${topic}"));
 
     assertThat(new BusFactory(properties, environment).warnings())
         .satisfiesExactlyInAnyOrder(
@@ -231,9 +229,14 @@ class SettingsBinderTest {
                 assertThat(warning)
                     .contains("[KAIKU_BUS_MEMBER_FILE, KAIKU_NODE_NETWORK, kaiku.buss.network]"),
             warning -> assertThat(warning).contains("settings.access.a.callers has no effect"),
-            warning -> assertThat(warning).contains("kaiku.bus.network overrides"),
-            warning -> assertThat(warning).contains("durable.keep has an unresolved placeholder"),
             warning -> assertThat(warning).contains("members-file is empty"));
+
+    properties.getDurable().setKeep(List.of("${topic}"));
+    assertThatThrownBy(() -> new BusFactory(properties, environment))
+        .hasMessageContainingAll("unresolved placeholder", "kaiku.bus.durable.keep");
+    properties.setNetwork("b");
+    assertThatThrownBy(() -> new BusFactory(properties, environment))
+        .hasMessageContaining("kaiku.bus.network would override");
   }
 
   @Test
