@@ -102,7 +102,7 @@ public final class PublishGate {
     PublishException refusal = window.acquire(topic.name(), event.size, maxBlockMs);
     if (refusal != null) {
       event.fail(
-          refusal instanceof PublishException.Stopping || topic.manager().pubSub().isIsolated()
+          refusal instanceof PublishException.Stopping
               ? durability.whyUndecided(topic.name())
               : Topic.publishFailure(topic.name(), refusal),
           topic::complain);
