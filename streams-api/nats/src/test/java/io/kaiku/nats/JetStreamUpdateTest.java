@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicCatalogue;
 import io.kaiku.streams.bus.TopicDefinition;
@@ -13,6 +14,7 @@ import io.kaiku.streams.internal.spi.PeerAccess;
 import io.nats.client.impl.Headers;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -27,6 +29,22 @@ class JetStreamUpdateTest extends StreamFixture {
   void createStream() throws Exception {
     catalogue = network.bus("a").catalogue();
     call("STREAM.CREATE.t", json("{'discard': 'new'}"));
+  }
+
+  @Test
+  void aPlainPublishIsStoredInATopicThatTheGatewayHasNotListed() throws Exception {
+    client.publish("fresh.early", new byte[1]);
+    client.flush(TIMEOUT);
+    Wait.value(catalogue.declare(TopicDefinition.of("fresh")));
+
+    client.publish("fresh.eu", new byte[1]);
+    client.flush(TIMEOUT);
+
+    var stored = topic("a", "fresh").durable();
+    Wait.value(stored.publish("", Meta.none().subject("last")));
+    List<String> subjects = new ArrayList<>();
+    Wait.value(stored.replay(Start.beginning()).forEach(event -> subjects.add(event.subject())));
+    assertThat(subjects).containsExactly("eu", "last");
   }
 
   @Test

@@ -24,9 +24,6 @@ public interface Durability {
    */
   CompletableFuture<Boolean> isDurable(String topic, long deadlineNanos);
 
-  /**
-   * Returns the failure of an event that cannot wait longer, because the peer is isolated or
-   * stopping.
-   */
+  /** Returns the failure of an event whose topic is still undecided when the peer stops. */
   KaikuException whyUndecided(String topic);
 }

@@ -267,7 +267,7 @@ class DurableAccessTest {
                                   && line.contains("orders.forward-live")));
 
       assertThat(kept.peers().joined()).isFalse();
-      assertThat(Wait.value(restricted.publish(1)).received()).isEmpty();
+      assertThat(Wait.value(restricted.live().publish(1)).received()).isEmpty();
     }
   }
 

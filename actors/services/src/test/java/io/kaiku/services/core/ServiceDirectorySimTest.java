@@ -97,6 +97,7 @@ class ServiceDirectorySimTest {
     offer(0, Map.of());
     assertThat(IntStream.range(1, 12)).allMatch(index -> providersKnownTo(index) == 0);
     assertThat(events)
+        .filteredOn(event -> !(event instanceof ServiceDirectory.Connected))
         .containsExactly(new ServiceDirectory.Announced(1), new ServiceDirectory.Announced(2));
     long sent = net.stats().sent();
     net.runForMs(2 * Leases.SHORT_MS);
@@ -289,7 +290,8 @@ class ServiceDirectorySimTest {
                     out));
     out.drain(
         effect -> {
-          if (effect instanceof Out.Emit(Event event)) {
+          if (effect instanceof Out.Emit(Event event)
+              && !(event instanceof ServiceDirectory.Connected)) {
             events.add(event);
           }
         });

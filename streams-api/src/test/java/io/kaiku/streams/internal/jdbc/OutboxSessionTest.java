@@ -56,7 +56,7 @@ class OutboxSessionTest {
 
     session(table, TIMEOUT_MS).close();
 
-    assertThatThrownBy(() -> frozen.ping(0)).isInstanceOf(SQLException.class);
+    assertThatThrownBy(() -> frozen.ping()).isInstanceOf(SQLException.class);
   }
 
   @Test
