@@ -46,8 +46,8 @@ final class QueueGroupWarnings {
                   + type(notice.declared())
                   + ", but the local one "
                   + type(local.type())
-                  + ", so an event is lost if it goes to the one that does not take it; use"
-                  + " separate groups, or filter by subjects");
+                  + ", so only a member for all types, or else the older one, gets events; unless"
+                  + " one is replacing the other, use separate groups, or filter by subjects");
       case UNDECLARED ->
           warn(
               "group.undeclared",

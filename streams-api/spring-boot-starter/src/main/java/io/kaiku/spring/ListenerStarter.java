@@ -23,7 +23,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -37,6 +39,7 @@ final class ListenerStarter {
   /** A chain of causes can have a cycle. */
   private static final int MAX_CAUSES = 32;
 
+  private final Map<String, String> roles = new HashMap<>();
   private final EventBus bus;
   private final PayloadCodecs codecs;
   private final ApplicationContext context;
@@ -95,6 +98,7 @@ final class ListenerStarter {
     var signature = ListenerSignature.ofDurable(listener);
     DurableTopic<Object> topic = topicOf(signature, name).durable();
     String subscription = attributes.one("subscription", options.subscription());
+    requireOneType(listener, signature, "the subscription " + subscription + " of topic " + name);
     DurableConsumerBuilder<Object> consumer =
         topic
             .consumer(subscription)
@@ -209,5 +213,16 @@ final class ListenerStarter {
 
   private Duration durationOf(String attribute, String text) {
     return attributes.one(attribute, text, value -> TimeParser.duration(value, ChronoUnit.MILLIS));
+  }
+
+  /** Unlike those of different replicas, such listeners cannot be replacing each other. */
+  private void requireOneType(Annotated<?> listener, ListenerSignature signature, String shared) {
+    String role = new ListenerAdapter<>(listener, signature).role();
+    String first = roles.putIfAbsent(shared, role);
+    if (first != null && !first.equals(role)) {
+      throw listener.invalid(
+          "shares " + shared + " with a listener that takes another subtype",
+          "use another subscription, or take the sealed type in one listener");
+    }
   }
 }

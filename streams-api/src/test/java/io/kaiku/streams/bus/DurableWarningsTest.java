@@ -12,8 +12,11 @@ import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -36,20 +39,50 @@ class DurableWarningsTest {
     }
   }
 
-  private record InRole(String role) implements MessageHandler<Integer>, HandlerRole {
+  private record InRole(String role, List<Integer> taken)
+      implements MessageHandler<Integer>, HandlerRole {
     @Override
-    public void on(Message<Integer> message) {}
+    public void on(Message<Integer> message) {
+      taken.add(message.value());
+    }
   }
 
   @Test
-  void consumersThatShareASubscriptionInDifferentRoles(@TempDir Path directory) {
+  void aConsumerOfOneSubtypeLeavesAllEventsToAConsumerOfAll(@TempDir Path directory) {
     try (var log = new CapturedLog();
         EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
         EventBus service = BUSES.start("eu", "", keeper)) {
-      Orders.of(service).consumer("billing").start(new InRole("Paid"));
-      Orders.of(service).consumer("billing").start(message -> {});
+      List<Integer> all = new CopyOnWriteArrayList<>();
+      List<Integer> paid = new CopyOnWriteArrayList<>();
+      Wait.value(Orders.of(service).consumer("billing").start(new InRole("Paid", paid)).ready());
+      Wait.value(Orders.of(service).consumer("billing").start(new InRole("", all)).ready());
+      log.awaitLine("subscription billing", "consumer for Paid and one for all events");
 
-      log.awaitLine("subscription billing", "for Paid", "for all events");
+      Orders.publish(service, 1, 100);
+
+      Wait.until("all are handled", () -> all.size() + paid.size() >= 100);
+      assertThat(paid).isEmpty();
+    }
+  }
+
+  @Test
+  @Tag("system")
+  void eventsWaitWhileConsumersTakeDifferentSubtypes(@TempDir Path directory) {
+    try (var log = new CapturedLog();
+        EventBus keeper = BUSES.start("eu", Orders.keptIn(directory))) {
+      List<Integer> paid = new CopyOnWriteArrayList<>();
+      List<Integer> shipped = new CopyOnWriteArrayList<>();
+      var old = Orders.of(keeper).consumer("billing").start(new InRole("Paid", paid));
+      Wait.value(old.ready());
+      var next = Orders.of(keeper).consumer("billing").start(new InRole("Shipped", shipped));
+      log.awaitLine("consumer for Paid and one for Shipped");
+      Orders.publish(keeper, 1, 100);
+      Wait.value(next.ready());
+
+      old.close();
+
+      Wait.until("all are handled", () -> shipped.size() + paid.size() >= 100);
+      assertThat(paid).isEmpty();
     }
   }
 

@@ -17,6 +17,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members of one queue group that were started with different options. */
 @ResourceLock(CapturedLog.LOCK)
@@ -28,9 +30,12 @@ class QueueGroupDisagreementTest {
 
   private final Queue<Integer> handled = new ConcurrentLinkedQueue<>();
 
-  private record Typed(String role) implements MessageHandler<Integer>, HandlerRole {
+  private record Typed(String role, Queue<Integer> taken)
+      implements MessageHandler<Integer>, HandlerRole {
     @Override
-    public void on(Message<Integer> message) {}
+    public void on(Message<Integer> message) {
+      taken.add(message.value());
+    }
   }
 
   private void join(ConsumerBuilder<Integer> consumer) {
@@ -62,14 +67,24 @@ class QueueGroupDisagreementTest {
     }
   }
 
-  @Test
-  void differentEventTypesAreReported() {
-    try (var log = new CapturedLog()) {
-      OLD.topic("changes", NUMBERS).consumer().group("billing").start(new Typed("Paid"));
-      NEW.topic("changes", NUMBERS).consumer().group("billing").start(new Typed(""));
+  @ParameterizedTest
+  @ValueSource(strings = {"", "Paid"})
+  void aMemberThatWouldSkipTheTypesOfAnotherWaitsForItsEnd(String type) {
+    EventTopic<Integer> changes = OLD.topic("changes" + type, NUMBERS);
+    Queue<Integer> later = new ConcurrentLinkedQueue<>();
+    var first = changes.consumer().group("billing").start(new Typed(type, handled));
+    assertEachIsHandledOnce(changes, 1, "a");
+    var group = NEW.topic(changes.name(), NUMBERS).consumer().group("billing");
+    Wait.value(group.start(new Typed("Shipped", later)).ready());
 
-      log.awaitLine("group billing of topic changes", "the type Paid", "all types");
+    for (int round = 0; round < 20; round++) {
+      assertEachIsHandledOnce(changes, 100, "a");
     }
+    assertThat(later).isEmpty();
+
+    first.close();
+    Wait.value(changes.publish(7));
+    Wait.until("the later member has taken over", () -> later.contains(7));
   }
 
   @Test

@@ -35,6 +35,9 @@ final class LocalMember {
   /** Whether all calls of its handler hang. */
   boolean stuck;
 
+  /** Whether it takes no share, because it would skip the events of members with another type. */
+  boolean standsBy;
+
   LocalMember(long id, long nowMs) {
     this.id = id;
     this.startedMs = nowMs;
@@ -59,7 +62,7 @@ final class LocalMember {
   }
 
   boolean takesShare() {
-    return !leaving && !stuck;
+    return !leaving && !stuck && !standsBy;
   }
 
   /**

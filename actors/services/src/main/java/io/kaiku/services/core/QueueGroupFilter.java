@@ -8,8 +8,8 @@ import java.util.TreeSet;
  * The events that a member of a queue group handles, as it declares them to the other members.
  *
  * @param subjects the sorted subject patterns, separated by spaces; empty for all events
- * @param type the name of the only subtype that the handler takes; empty for all. Members compare
- *     it but cannot route by it, because they do not decode each other's events.
+ * @param type the name of the only subtype that the handler takes; empty for all. Members cannot
+ *     route by it, because they do not decode each other's events, so those of one type take all.
  */
 public record QueueGroupFilter(String subjects, String type) {
   /** The filter of a member that handles all events. */

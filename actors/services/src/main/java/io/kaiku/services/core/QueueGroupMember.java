@@ -191,6 +191,10 @@ public final class QueueGroupMember<E>
     if (lookedUp) {
       roster.onOffered(offering, self.clockMs);
     }
+    if (self.standsBy != roster.prefersOtherType(self)) {
+      self.standsBy = !self.standsBy;
+      self.announce();
+    }
     rebalancer.rebalance(nowMs);
     departure.endRetries(nowMs);
     if (in instanceof In.Asked(PeerId from, long exchange, var request)) {

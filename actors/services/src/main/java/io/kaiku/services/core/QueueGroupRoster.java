@@ -159,6 +159,31 @@ final class QueueGroupRoster {
         : QueueGroupFilter.WITHHELD;
   }
 
+  /**
+   * Returns whether the group's events belong to members that take another type than the local one:
+   * to those that take all types, or else to those with the type of the oldest member.
+   */
+  boolean prefersOtherType(LocalMember self) {
+    if (filter.type().isEmpty()) {
+      return false;
+    }
+    RemoteMember oldest = null;
+    for (RemoteMember other : all()) {
+      if (other.leaving || other.filter == null || other.filter.equals(QueueGroupFilter.WITHHELD)) {
+        continue;
+      }
+      if (other.filter.type().isEmpty()) {
+        return true;
+      }
+      if (oldest == null
+          ? other.isOlderThan(self.startedMs, self.id)
+          : other.isOlderThan(oldest.startedMs, oldest.id)) {
+        oldest = other;
+      }
+    }
+    return oldest != null && oldest.filter != null && !oldest.filter.type().equals(filter.type());
+  }
+
   boolean filtersDiffer() {
     return !differing.isEmpty();
   }

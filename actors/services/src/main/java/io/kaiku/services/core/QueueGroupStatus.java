@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  *     recipient lacks
  * @param delegated the events that the sender has skipped and the recipient is to handle
  * @param ahead the events that are finished beyond the positions of the claims
- * @param stuck whether the sender takes no share, because all calls of its handler hang
+ * @param stuck whether the sender takes no share, because all calls of its handler hang, or it
+ *     stands by for a member with another type
  */
 public record QueueGroupStatus(
     long member,

@@ -61,7 +61,7 @@ final class StatusWriter<E> {
         recipient == null || self.stuck ? 0 : recipient.stalledBuckets(backlog.wantedAt(recipient)),
         recipient == null ? List.of() : List.copyOf(recipient.delegated.keySet()),
         ahead,
-        self.stuck);
+        self.stuck || self.standsBy);
   }
 
   /**

@@ -235,7 +235,10 @@ public final class MemberHost {
                   + describeRole(own)
                   + " and one for "
                   + describeRole(other)
-                  + ", so each gets only a part of its events; give them different subscriptions");
+                  + (own.isEmpty() || other.isEmpty()
+                      ? ", so only the one for all events gets any"
+                      : ", so its events wait until one of them stops")
+                  + "; unless one is replacing the other, give them different subscriptions");
       case MemberEvent.Committed(long token) -> {} // The requester's actor handles it.
       case MemberEvent.Stopped() -> end(null);
       case MemberEvent.Failed(String cause, boolean isDenied) -> {

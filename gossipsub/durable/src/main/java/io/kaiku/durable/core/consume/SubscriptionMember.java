@@ -70,6 +70,9 @@ public final class SubscriptionMember
    */
   private static final long HEARTBEAT_PAUSE_MS = 1_000;
 
+  /** For how long a keeper's report of a member with another role counts. */
+  private static final long STAND_BY_MS = 3_000;
+
   /** The same while earlier heartbeats lack their responses too. The grants still stay recent. */
   private static final long CONGESTED_PAUSE_MS = 2_000;
 
@@ -131,6 +134,10 @@ public final class SubscriptionMember
   private boolean isTicking;
   private boolean isStuck;
   private boolean isPaused;
+
+  /** Until when it takes no events, because its handler would skip those of another member. */
+  private long standsByUntilMs = Long.MIN_VALUE;
+
   private long finalRequest = Long.MAX_VALUE;
   private long waitingSinceMs = Long.MAX_VALUE;
   private boolean stopsWhenCaughtUp;
@@ -614,6 +621,9 @@ public final class SubscriptionMember
     }
     if (grant.otherRole() != null) {
       out.emit(new MemberEvent.RolesDiffer(options.role, grant.otherRole()));
+      if (!options.role.isEmpty()) {
+        standsByUntilMs = nowMs + STAND_BY_MS;
+      }
     }
     Definition newer = grant.definition();
     if (newer != null && newer.generation().replaces(definition.generation())) {
@@ -684,7 +694,11 @@ public final class SubscriptionMember
    * getting one.
    */
   private boolean isAvailable(long nowMs) {
-    return !stopping && !isStuck && !isPaused && votes.hasMajority(nowMs);
+    return !stopping && !givesUpShare(nowMs) && votes.hasMajority(nowMs);
+  }
+
+  private boolean givesUpShare(long nowMs) {
+    return isStuck || isPaused || nowMs < standsByUntilMs;
   }
 
   private void updateShare(long nowMs) {
@@ -711,13 +725,13 @@ public final class SubscriptionMember
     }
     // A stuck member keeps the buckets of its calls, and stores the dead letters that end them.
     long needed =
-        isStuck || isPaused
+        givesUpShare(nowMs)
             ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
             : share;
     boolean isSerial = options.policy().isSerial();
     // A successor with the other buckets would overtake the unfinished event.
     long wanted =
-        stopping ? 0 : isSerial && needed != 0 && (isStuck || isPaused) ? leases.owned() : needed;
+        stopping ? 0 : isSerial && needed != 0 && givesUpShare(nowMs) ? leases.owned() : needed;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
     dispatcher.deactivate(leaving);

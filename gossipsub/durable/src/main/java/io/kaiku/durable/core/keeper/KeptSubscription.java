@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
 /** The state of one named subscription at a keeper, and the report on it. */
 final class KeptSubscription {
   final LeaseTable leases = new LeaseTable();
-  final RoleComparison roles = new RoleComparison();
   final NavigableMap<StreamId, BucketOffsets> offsets = new TreeMap<>();
   final FailureTable failures;
 

@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A new lease needs a higher fencing token than any before it. With several keepers, a renewal
  * does not: a majority has accepted its token, and only this keeper may have granted a higher one
  * to a member that lost the vote.
+ *
+ * <p>A member with a role, such as a listener of one subtype, would acknowledge the events that a
+ * member with another role needs. While such a member runs, it therefore gets no new lease.
  */
 final class LeaseTable {
 
@@ -56,6 +59,7 @@ final class LeaseTable {
     final PeerId peer;
     long request;
     boolean available;
+    @Nullable String role;
     long heardMs;
     SubscriptionDetails.Load load = SubscriptionDetails.Load.UNKNOWN;
     long granted;
@@ -160,14 +164,17 @@ final class LeaseTable {
     long member = heartbeat.client();
     Member state = members.computeIfAbsent(member, id -> new Member(from));
     state.request = heartbeat.request();
-    state.available = heartbeat.available() && isCurrent;
+    state.role = heartbeat.role();
     state.heardMs = nowMs;
+    boolean standsBy = standsBy(state, nowMs);
+    state.available = heartbeat.available() && isCurrent && !standsBy;
     heardMs = nowMs;
     state.load = heartbeat.load();
     if (isAlone && forgottenUntilMs == Long.MIN_VALUE && renewsUnknownLease(heartbeat)) {
       forgottenUntilMs = nowMs + Leases.DURATION_MS;
     }
-    boolean grantsNew = isCurrent && nowMs >= Math.max(forgottenUntilMs, inheritedUntilMs);
+    boolean grantsNew =
+        isCurrent && !standsBy && nowMs >= Math.max(forgottenUntilMs, inheritedUntilMs);
     long granted = 0;
     long outbid = 0;
     for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
@@ -203,7 +210,27 @@ final class LeaseTable {
         && member.steadySince <= request
         && request <= member.request
         && nowMs - member.heardMs < Leases.DURATION_MS
-        && member.fellows == digestOfOthers(client, nowMs);
+        && member.fellows == digestOfOthers(client, nowMs)
+        && !standsBy(member, nowMs);
+  }
+
+  private boolean standsBy(Member member, long nowMs) {
+    return member.role != null
+        && !member.role.isEmpty()
+        && otherRoleThan(member.role, nowMs) != null;
+  }
+
+  /** Returns the role of a running member that differs from a given one, or null. */
+  @Nullable String otherRoleThan(@Nullable String role, long nowMs) {
+    for (Member other : members.values()) {
+      if (role != null
+          && other.role != null
+          && !other.role.equals(role)
+          && nowMs - other.heardMs <= MEMBER_TIMEOUT_MS) {
+        return other.role;
+      }
+    }
+    return null;
   }
 
   /** Repeats the heartbeat of a member that {@link #isSteady}. */

@@ -529,7 +529,7 @@ final class SubscriptionTable {
         failures == null ? progress.onlyOffsets() : progress,
         leases,
         commitRefusal,
-        entry.roles.onHeartbeat(heartbeat, context.nowMs));
+        entry.leases.otherRoleThan(heartbeat.role(), context.nowMs));
   }
 
   /**
