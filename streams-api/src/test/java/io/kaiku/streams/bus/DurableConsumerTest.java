@@ -28,6 +28,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AutoClose;
@@ -196,6 +197,25 @@ class DurableConsumerTest {
     assertThat(Wait.value(letter))
         .returns(3, DeadLetter::attempts)
         .returns("java.lang.IllegalArgumentException: invalid", DeadLetter::reason);
+  }
+
+  @Test
+  void byDefaultAnUnreadableEventHoldsBackItsKeyUntilItIsSkipped() {
+    DurableTopic<String> texts = keeper.topic("orders", Codec.utf8()).durable();
+    Wait.value(texts.publish("not a number", Meta.key("a")));
+    Wait.value(texts.publish("1", Meta.key("a")));
+    Wait.value(texts.publish("2", Meta.key("b")));
+    Supplier<List<BlockedEvent>> blocked =
+        () -> Wait.value(texts.status()).subscriptions().getFirst().blocked();
+
+    Wait.value(bill(keeper).ready());
+
+    Wait.until("it is blocked or overtaken", () -> !blocked.get().isEmpty() || handled.contains(1));
+    awaitHandled(1);
+    assertThat(handled).containsExactly(2);
+    assertThat(Wait.value(texts.skip("billing", blocked.get().getFirst().id()))).isTrue();
+    awaitHandled(2);
+    assertThat(handled).containsExactly(2, 1);
   }
 
   @Test
