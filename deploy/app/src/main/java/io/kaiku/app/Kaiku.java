@@ -13,7 +13,7 @@ import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ListOptions;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.ProcessInput;
-import io.kaiku.app.cli.Version;
+import io.kaiku.app.cli.VersionProvider;
 import io.kaiku.app.command.CompletionCommand;
 import io.kaiku.app.command.DhtCommand;
 import io.kaiku.app.command.DiscoverCommand;
@@ -62,7 +62,7 @@ import picocli.CommandLine.ScopeType;
     description =
         "A brokerless event bus and libp2p node: publish, subscribe, open streams and inspect"
             + " peers.",
-    versionProvider = Version.class,
+    versionProvider = VersionProvider.class,
     mixinStandardHelpOptions = true,
     scope = ScopeType.INHERIT,
     sortOptions = false,

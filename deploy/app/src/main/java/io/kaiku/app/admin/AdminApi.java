@@ -8,7 +8,7 @@ import io.kaiku.app.admin.HttpRoute.Body;
 import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
-import io.kaiku.app.cli.Version;
+import io.kaiku.app.cli.VersionProvider;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.access.Right;
@@ -221,7 +221,7 @@ final class AdminApi {
         .put("id", peer.id().toString())
         .put("service", EventFormat.emptyToNull(peer.service(peer.id())))
         .put("dataCentre", peer.dataCentre(peer.id()))
-        .put("version", "kaiku/" + Version.kaikuVersion())
+        .put("version", "kaiku/" + VersionProvider.kaikuVersion())
         .put("startedMs", ManagementFactory.getRuntimeMXBean().getStartTime())
         .put("addresses", strings(peer.addresses()));
   }

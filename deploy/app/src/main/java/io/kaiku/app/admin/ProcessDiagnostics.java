@@ -4,7 +4,7 @@ import com.sun.management.HotSpotDiagnosticMXBean;
 import com.sun.management.HotSpotDiagnosticMXBean.ThreadDumpFormat;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
-import io.kaiku.app.cli.Version;
+import io.kaiku.app.cli.VersionProvider;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -26,7 +26,7 @@ final class ProcessDiagnostics {
   static JsonFields collect(List<String> settings) {
     var runtime = Runtime.getRuntime();
     return JsonFields.document()
-        .put("version", new Version().getVersion()[0])
+        .put("version", new VersionProvider().getVersion()[0])
         .put("jvm", System.getProperty("java.vm.name") + " " + Runtime.version())
         .put("os", System.getProperty("os.name") + " " + System.getProperty("os.version"))
         .put("processors", runtime.availableProcessors())

@@ -7,7 +7,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.app.cli.Version;
+import io.kaiku.app.cli.VersionProvider;
 import io.kaiku.kernel.error.Causes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -174,7 +174,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
     var text =
         new StringBuilder(
                 "Support bundle of the node at " + node.url("/") + ", collected at " + now + " by ")
-            .append(new Version().getVersion()[0])
+            .append(new VersionProvider().getVersion()[0])
             .append(".\nIt contains addresses and names of peers and topics; share it only with")
             .append(" people you trust.\nIt contains no keys, passwords or tokens.\n");
     parts.forEach(

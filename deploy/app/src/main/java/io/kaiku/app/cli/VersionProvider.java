@@ -7,7 +7,7 @@ import java.util.Properties;
 import picocli.CommandLine.IVersionProvider;
 
 /** Provides the output of {@code --version}: the versions of Kaiku and of the JVM. */
-public final class Version implements IVersionProvider {
+public final class VersionProvider implements IVersionProvider {
   @Override
   public String[] getVersion() {
     return new String[] {
@@ -24,7 +24,7 @@ public final class Version implements IVersionProvider {
   /** Returns the version of this build. */
   public static String kaikuVersion() {
     var properties = new Properties();
-    try (var in = Version.class.getResourceAsStream("version.properties")) {
+    try (var in = VersionProvider.class.getResourceAsStream("version.properties")) {
       properties.load(in);
     } catch (IOException e) {
       throw new UncheckedIOException("cannot read version.properties", e);
