@@ -127,8 +127,8 @@ public final class PeerBuilder {
   /**
    * Makes this peer a keeper of durable topics: it stores their events in its {@linkplain
    * #dataFolder data directory}. Unless {@code kaiku.durable} lists several keepers, it must be the
-   * only one. The topics have publisher order, unless {@code kaiku.durable.topic.order} says
-   * otherwise; prefer {@link #keepOrdered} for new topics.
+   * only one. A new topic has one order across all publishers, unless {@code
+   * kaiku.durable.topic.order} says otherwise.
    */
   public PeerBuilder keep(String... topics) {
     return set(KEEP, Arrays.asList(topics));

@@ -265,6 +265,9 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
             .collect(
                 Collectors.joining(
                     ", ", "kaiku.durable." + scope + ".keepers { ", " }\n" + overrides));
-    return layout.isOrdered() && node.isKeeper() ? ORDERED + CATALOGUE + settings : settings;
+    if (!layout.isOrdered()) {
+      return "kaiku.durable.topic.order = publisher\n" + settings;
+    }
+    return node.isKeeper() ? ORDERED + CATALOGUE + settings : settings;
   }
 }

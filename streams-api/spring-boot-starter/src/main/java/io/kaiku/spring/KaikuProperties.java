@@ -175,7 +175,9 @@ public class KaikuProperties {
 
   /** The properties under {@code kaiku.bus.durable}. */
   public static class Durable {
-    /** Durable topics whose events this service stores, by default ordered by publisher. */
+    /**
+     * Durable topics whose events this service stores, in the order of kaiku.durable.topic.order.
+     */
     private List<String> keep = new ArrayList<>();
 
     /** Durable topics whose events this service stores in one order. */

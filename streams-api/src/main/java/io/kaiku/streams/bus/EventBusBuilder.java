@@ -109,8 +109,8 @@ public final class EventBusBuilder {
   /**
    * Makes this service a keeper of {@linkplain DurableTopic durable topics}: it stores their events
    * in its {@linkplain #dataFolder data directory}. Unless {@code kaiku.durable} lists several
-   * keepers, it must be the only one. The topics have publisher order, unless {@code
-   * kaiku.durable.topic.order} says otherwise; prefer {@link #keepOrdered} for new topics.
+   * keepers, it must be the only one. A new topic has one order across all publishers, unless
+   * {@code kaiku.durable.topic.order} says otherwise.
    */
   public EventBusBuilder keep(String... topics) {
     peer.keep(topics);

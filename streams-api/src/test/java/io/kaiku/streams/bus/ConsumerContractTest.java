@@ -244,8 +244,8 @@ class ConsumerContractTest {
     static void startBuses(@TempDir Path directory, TestInfo test) {
       String order =
           test.getTestClass().filter(OnOrderedTopic.class::isAssignableFrom).isPresent()
-              ? Orders.ORDERED
-              : "";
+              ? ""
+              : Orders.BY_PUBLISHER;
       List<String> kept = IntStream.range(0, KEPT_TOPICS).mapToObj(i -> "stored" + i).toList();
       USED_TOPICS.set(0);
       keeper = BUSES.start("eu", Orders.keptIn(directory) + order + "durable.keep = " + kept);

@@ -50,7 +50,7 @@ class DurableAccessTest {
 
   /** Returns the settings for the order of the topic. */
   String order() {
-    return "";
+    return Orders.BY_PUBLISHER;
   }
 
   private static Set<PeerId> ids(EventBus... buses) {

@@ -321,12 +321,12 @@ class DurableConsumerTest {
     assertThat(Orders.replay(keeper)).hasSize(2);
     Wait.value(keeper.stop());
     try (var files = Files.walk(directory)) {
-      Path segment =
-          files.filter(file -> file.toString().endsWith(".segment")).findFirst().orElseThrow();
-      Files.writeString(
-          segment,
-          Files.readString(segment, ISO_8859_1).replace("111111111", "111111112"),
-          ISO_8859_1);
+      for (Path segment : files.filter(file -> file.toString().endsWith(".segment")).toList()) {
+        Files.writeString(
+            segment,
+            Files.readString(segment, ISO_8859_1).replace("111111111", "111111112"),
+            ISO_8859_1);
+      }
     }
     startKeeper();
     List<Long> gaps = new CopyOnWriteArrayList<>();

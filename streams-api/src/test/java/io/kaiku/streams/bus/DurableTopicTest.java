@@ -44,6 +44,16 @@ class DurableTopicTest {
   }
 
   @Test
+  void aTopicOfTheSettingsDropsARepeatedEvent() {
+    DurableTopic<Integer> orders = Orders.of(keeper(""));
+    Meta meta = Meta.none().eventId("payment");
+
+    assertThat(Wait.value(orders.publish(1, meta)).duplicate()).isFalse();
+    assertThat(Wait.value(orders.publish(1, meta)).duplicate()).isTrue();
+    assertThat(Orders.messagesOf(orders)).hasSize(1);
+  }
+
+  @Test
   void oneServiceKeepsItsOwnTopicAcrossARestartWithOtherSettings() {
     EventBus before = keeper("");
     Orders.publish(before, 1, 3_000);
@@ -54,7 +64,7 @@ class DurableTopicTest {
 
     assertThat(Orders.replay(after)).isEqualTo(Orders.numbers(1, 3_010));
     LogStatus status = Wait.value(Orders.of(after).status());
-    assertThat(status.version()).isEqualTo(2);
+    assertThat(status.ordered()).isTrue();
     assertThat(status.maxAge()).isEqualTo(Duration.ofDays(30));
     assertThat(status.keepers())
         .singleElement()
@@ -62,7 +72,7 @@ class DurableTopicTest {
             keeper -> {
               assertThat(keeper.id()).isEqualTo(before.id());
               assertThat(keeper.events()).isEqualTo(3_010);
-              assertThat(keeper.streams()).isEqualTo(2);
+              assertThat(keeper.streams()).isOne();
               assertThat(keeper.oldest()).isPresent();
               assertThat(keeper.problem()).isEmpty();
             });

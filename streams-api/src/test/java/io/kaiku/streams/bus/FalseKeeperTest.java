@@ -53,7 +53,7 @@ class FalseKeeperTest extends PolicyFixture {
 
   @Test
   void theTopicIsNotListedFromItsCatalogue() throws Exception {
-    startReports(Orders.ORDERED + "durable.catalogue.enabled = on", admin);
+    startReports("durable.catalogue.enabled = on", admin);
     Wait.value(declare(admin, "logs"));
 
     assertThat(Wait.value(catalogueOf(admin).list()))

@@ -57,7 +57,7 @@ abstract class JdbcFixture {
   }
 
   String keptIn(String name) {
-    return Orders.keptIn(directory.resolve(name)) + (isOrdered() ? Orders.ORDERED : "");
+    return Orders.keptIn(directory.resolve(name)) + (isOrdered() ? "" : Orders.BY_PUBLISHER);
   }
 
   boolean isOrdered() {

@@ -7,6 +7,6 @@ import org.junit.jupiter.api.Tag;
 class OrderedDurableAccessTest extends DurableAccessTest {
   @Override
   String order() {
-    return Orders.ORDERED;
+    return "";
   }
 }

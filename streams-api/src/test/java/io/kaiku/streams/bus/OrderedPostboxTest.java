@@ -7,6 +7,6 @@ import org.junit.jupiter.api.Tag;
 class OrderedPostboxTest extends PostboxTest {
   @Override
   String order() {
-    return Orders.ORDERED;
+    return "";
   }
 }

@@ -34,7 +34,12 @@ class OrderedTopicTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) {
-    keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.catalogue.enabled = on");
+    keeper =
+        BUSES.start(
+            "eu",
+            Orders.keptIn(directory)
+                + "durable.topics.orders.order = publisher\n"
+                + "durable.catalogue.enabled = on");
     shop = BUSES.start("eu", "", keeper);
   }
 

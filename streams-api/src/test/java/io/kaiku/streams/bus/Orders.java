@@ -14,8 +14,8 @@ import java.util.stream.IntStream;
 
 /** The durable topic of the tests, whose events are numbers. */
 final class Orders {
-  /** The settings that make the topics of a new keeper ordered. */
-  static final String ORDERED = "durable.topic.order = topic\n";
+  /** The settings that give the topics of a new keeper publisher order. */
+  static final String BY_PUBLISHER = "durable.topic.order = publisher\n";
 
   private Orders() {}
 

@@ -46,7 +46,7 @@ class PostboxTest {
 
   /** Returns the settings for the order of the topic. */
   String order() {
-    return "";
+    return Orders.BY_PUBLISHER;
   }
 
   @AfterEach

@@ -155,7 +155,7 @@ class ServiceRightsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", Orders.ORDERED})
+  @ValueSource(strings = {Orders.BY_PUBLISHER, ""})
   void keepersGiveEachServiceItsOwnRightsAndSubscription(String order) throws Exception {
     EventBus keeper = network.start("keeper", Orders.keptIn(data) + order, admin);
     EventBus orders = network.start("orders", "", keeper);

@@ -1,5 +1,7 @@
 package io.kaiku.streams.bus;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
@@ -29,7 +31,7 @@ class UnusedSettingsTest {
   void aPeerWarnsOfEachSettingThatMissesItsTarget(@TempDir Path directory) {
     try (var log = new CapturedLog();
         var buses = new TestBuses()) {
-      EventBus bus = buses.start("eu", Orders.keptIn(directory) + SETTINGS);
+      EventBus bus = buses.start("eu", Orders.keptIn(directory) + Orders.BY_PUBLISHER + SETTINGS);
       var unused =
           List.of(
               bus.topic("payments", Codec.utf8()),
@@ -48,13 +50,12 @@ class UnusedSettingsTest {
   }
 
   @Test
-  void aPeerWithoutACatalogueWarnsThatItCannotAwaitAGroup(@TempDir Path directory)
-      throws Exception {
-    try (var log = new CapturedLog();
-        var buses = new TestBuses()) {
-      new TestServices(buses, directory).start("keeper", "durable.catalogue.await-group = on");
+  void aPeerWithoutACatalogueCannotAwaitAGroup(@TempDir Path directory) throws Exception {
+    try (var buses = new TestBuses()) {
+      var services = new TestServices(buses, directory);
 
-      log.awaitLine("await-group has no effect", "catalogue.enabled is off");
+      assertThatThrownBy(() -> services.start("keeper", "durable.catalogue.await-group = on"))
+          .hasMessageContaining("also set kaiku.durable.catalogue.enabled = on");
     }
   }
 }

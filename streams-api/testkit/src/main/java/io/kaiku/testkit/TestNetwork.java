@@ -3,7 +3,6 @@ package io.kaiku.testkit;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.core.rpc.GroupPlan;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
@@ -176,25 +175,14 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   /**
-   * Starts the keepers of some durable topics that have publisher order. They are buses like any
-   * other, and their stores are deleted with the network. If there are several, an event is
-   * acknowledged once two have it.
-   *
-   * @param count 1 to 9
-   * @return their names: {@code keeper-1}, {@code keeper-2} and so on
-   * @throws IllegalStateException if an earlier call has started keepers of one of the topics
+   * Starts the keepers of some durable topics, like {@link #keepOrdered(int, String...)}, but a
+   * lone keeper takes no topic that is created at run time.
    */
   public synchronized List<String> keep(int count, String... topics) {
-    if (count < 1 || count > Manifest.MAX_KEEPERS || topics.length == 0) {
-      throw new IllegalArgumentException(
-          "expected 1 to "
-              + Manifest.MAX_KEEPERS
-              + " keepers of at least one topic, but got "
-              + count
-              + " of "
-              + List.of(topics));
+    if (topics.length == 0) {
+      throw new IllegalArgumentException("expected at least one topic to keep");
     }
-    return startAll(addKeepers(count, "publisher", topics));
+    return startKeepers(count, count > 1, topics);
   }
 
   /**
@@ -220,13 +208,19 @@ public final class TestNetwork implements AutoCloseable {
    *     the group cannot be founded
    */
   public synchronized List<String> keepOrdered(int count, String... topics) {
+    return startKeepers(count, true, topics);
+  }
+
+  private List<String> startKeepers(int count, boolean hasCatalogue, String... topics) {
     if (count < 1 || count > GroupPlan.MAX_KEEPERS) {
       throw new IllegalArgumentException(
           "expected 1 to " + GroupPlan.MAX_KEEPERS + " keepers, but got " + count);
     }
-    List<Member> keepers = addKeepers(count, "topic", topics);
+    List<Member> keepers = addKeepers(count, topics);
     String fellows = "kaiku.durable.topic.keepers = " + idsOf(keepers);
-    keepers.forEach(keeper -> keeper.options = builder -> builder.keepOrdered().config(fellows));
+    if (hasCatalogue) {
+      keepers.forEach(keeper -> keeper.options = builder -> builder.keepOrdered().config(fellows));
+    }
     List<String> names = startAll(keepers);
     if (count > 1) {
       foundGroup(keepers, topics);
@@ -250,7 +244,7 @@ public final class TestNetwork implements AutoCloseable {
     }
   }
 
-  private List<Member> addKeepers(int count, String order, String... topics) {
+  private List<Member> addKeepers(int count, String... topics) {
     for (String topic : topics) {
       DurableSettings.checkName(topic);
       if (manifests.containsKey(topic)) {
@@ -263,9 +257,7 @@ public final class TestNetwork implements AutoCloseable {
           topic,
           "kaiku.durable.topics."
               + ConfigUtil.quoteString(topic)
-              + " { order = "
-              + order
-              + ", keepers = "
+              + " { keepers = "
               + idsOf(keepers)
               + " }");
     }

@@ -167,8 +167,7 @@ final class IneffectiveOptions {
 
   /** A keeper's defaults yield to the file of {@code --config}, but not to that of the settings. */
   private void checkDefaultsOfKeeper() {
-    boolean isKeeper = has("--keeper") || has("--await-group");
-    if (!(isKeeper || has("--keep")) || has("--config")) {
+    if (!(has("--keeper") || has("--await-group") || has("--keep")) || has("--config")) {
       return;
     }
     String reason = "on a keeper; name the file with --config instead";
@@ -177,9 +176,6 @@ final class IneffectiveOptions {
     }
     if (!has("--listen") && !has("--proxy")) {
       reportSetting("--settings", "kaiku.node.listen", reason);
-    }
-    if (isKeeper) {
-      reportSetting("--settings", "kaiku.durable.topic.order", reason);
     }
   }
 

@@ -19,14 +19,11 @@ public final class KeeperOptions {
 
   private static final int DEFAULT_PORT = 4001;
   private static final String LISTEN = "kaiku.node.listen";
-  private static final String ORDER = "kaiku.durable.topic.order";
 
   @Option(
       names = "--keeper",
       description =
-          "Store the ordered topics that `kaiku topics create` makes, with the defaults of --keep."
-              + " New topics in --keep are then ordered too, unless the settings name another"
-              + " order.")
+          "Store the ordered topics that `kaiku topics create` makes, with the defaults of --keep.")
   private boolean isKeeper;
 
   @Option(
@@ -42,8 +39,7 @@ public final class KeeperOptions {
       arity = "1..*",
       split = ",",
       description =
-          "Store the events of these durable topics, which without --keeper are ordered only by"
-              + " publisher. The data directory then defaults to ./"
+          "Store the events of these durable topics. The data directory then defaults to ./"
               + DEFAULT_DIRECTORY
               + ", and the port to "
               + DEFAULT_PORT
@@ -71,9 +67,6 @@ public final class KeeperOptions {
     }
     if (isKeeper) {
       builder.keepOrdered();
-      if ("reference.conf".equals(settings.getValue(ORDER).origin().resource())) {
-        builder.config(ORDER + " = topic");
-      }
     }
     return topics.isEmpty() ? builder : builder.keep(topics.toArray(String[]::new));
   }

@@ -92,6 +92,7 @@ final class KeeperLayout {
       settings.put("durable.catalogue.enabled", true);
     } else {
       settings.put("durable.keep", topics.names());
+      settings.put("durable.topic.order", "publisher");
     }
     if (topics.hasIds()) {
       settings.put("durable.topic.deduplication-window", topics.deduplicationS() + "s");

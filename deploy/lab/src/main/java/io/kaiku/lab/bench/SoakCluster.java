@@ -268,8 +268,8 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
                     + (" = [" + ConfigUtil.quoteString(address) + "]")));
     lines.add(
         topic + " { max-age = 1h, when-full = discard-oldest, max-bytes = " + storeBytes() + " }");
-    if (options.isOrdered) {
-      lines.add("kaiku.durable.topic.order = topic");
+    if (!options.isOrdered) {
+      lines.add(topic + ".order = publisher");
     }
     return lines;
   }

@@ -332,9 +332,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       LOG.warn("no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off");
     }
     if (catalogue.awaitsGroup() && !settings.allowsOrder(kept)) {
-      LOG.warn(
-          "kaiku.durable.catalogue.await-group has no effect, because"
-              + " kaiku.durable.catalogue.enabled is off");
+      throw new IllegalArgumentException(
+          "kaiku.durable.catalogue.await-group is on, but this peer is no keeper of ordered topics;"
+              + " also set kaiku.durable.catalogue.enabled = on");
     }
     configuredTopics().distinct().forEach(lists::warnOfGaps);
     if (!isKeeper()) {

@@ -135,7 +135,7 @@ class ConversionSimTest {
     var world = start(1, 3);
     world.operator().perform(CONVERT);
     SimKeeper survivor = world.run(1_000).keeper(0);
-    assertThat(survivor.warnings()).anyMatch(text -> text.contains("order = topic"));
+    assertThat(survivor.warnings()).anyMatch(text -> text.contains("remove order = publisher"));
     List<SimKeeper> wiped = world.followers();
     wiped.forEach(SimKeeper::wipe);
     survivor.force();
@@ -158,6 +158,24 @@ class ConversionSimTest {
           "a keeper reports its events",
           () -> wiped.getFirst().machine().problem().orElse("").contains("back them up"));
     }
+  }
+
+  @Test
+  void aWipedKeeperKeepsThePublisherOrderOfTheOthers() {
+    var world = new DurableWorld(1, 3);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(5);
+    world.keeper(0).wipe();
+    for (SimKeeper keeper : world.keepers) {
+      keeper.order = SimKeeper.Order.TOPIC;
+      keeper.restart(keeper.manifest);
+    }
+
+    world.run(10_000).keeper(1).kill();
+    publisher.store(5);
+
+    assertThat(world.keeper(0).machine().manifest(TOPIC).isOrdered()).isFalse();
+    assertThat(world.run(2_000).keeper(0).status().report().getHeld()).isEqualTo(10);
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.kaiku.durable.core;
 
 import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
@@ -34,6 +35,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** With the default retention, an event stays for as long as it is needed. */
 class NeededEventsSimTest {
   private static final String LETTERS = DeadLetterRecord.topicFor(TOPIC);
+  private static final Manifest.Retention STATED_WEEK =
+      DurableWorld.WEEK.withAge(Manifest.Retention.stated(7 * DurableWorld.DAY_MS));
 
   private static DurableWorld worldOf(boolean isOrdered, int keepers) {
     return isOrdered ? DurableWorld.ordered(1, keepers) : new DurableWorld(1, keepers);
@@ -118,9 +121,7 @@ class NeededEventsSimTest {
   @Test
   void aStatedWeekIsAHardLimit() {
     var world = new DurableWorld(1);
-    Manifest.Retention week =
-        DurableWorld.WEEK.withAge(Manifest.Retention.stated(7 * DurableWorld.DAY_MS));
-    world.startOrdered(1, DurableWorld.SPEC.with(week)).addPublisher();
+    world.startOrdered(1, DurableWorld.SPEC.with(STATED_WEEK)).addPublisher();
     SimMember member = absentMemberOf(world);
     world.publishFor(1_000).run(2_000).skipDays(8);
 
@@ -200,6 +201,42 @@ class NeededEventsSimTest {
     StreamId stream = keeper.store.topic(LETTERS).streams().getFirst();
     return new FailureState.Retry(
         new EventRef(stream, 1), event.ref(), job.bucket(), event.origin().timeMs());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"UNLISTED,1", "UNLISTED,3", "TOPIC,3", "PUBLISHER,3"})
+  void aStoredWeekStaysAHardLimitIfTheSettingsStateIt(SimKeeper.Order order, int keepers) {
+    var world = new DurableWorld(1);
+    world.startKeepers(keepers, order, DurableWorld.WEEK, Manifest.Access.OPEN);
+    if (keepers > 1 && order != SimKeeper.Order.PUBLISHER) {
+      world.operator().found(world.keepers);
+    }
+    if (order == SimKeeper.Order.UNLISTED) {
+      world.operator().declare(TOPIC, DurableWorld.SPEC);
+    }
+    world.addPublisher().store(1);
+
+    for (SimKeeper keeper : world.keepers) {
+      keeper.defaults = DurableWorld.SPEC.with(STATED_WEEK);
+      keeper.restart(keeper.manifest.with(STATED_WEEK));
+      world.run(5_000);
+    }
+
+    assertThat(world.keepers)
+        .extracting(keeper -> keeper.machine().manifest(TOPIC).retention())
+        .containsOnly(STATED_WEEK);
+  }
+
+  @Test
+  void aMemberRefusesALongerRetentionUnderTheSameVersion() {
+    var world = new DurableWorld(1);
+    world.startKeepers(3, SimKeeper.Order.TOPIC, DurableWorld.WEEK, Manifest.Access.OPEN);
+    world.operator().found(world.keepers);
+    world.addPublisher().store(1);
+    SimKeeper keeper = world.keeper(0);
+    Manifest month = keeper.manifest.with(DurableWorld.WEEK.withAge(30 * DurableWorld.DAY_MS));
+
+    assertThatThrownBy(() -> keeper.restart(month)).hasMessageContaining("a higher version");
   }
 
   @Test

@@ -87,6 +87,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** Sees and may change each pulse that it receives. */
   UnaryOperator<Pulse> onPulse = UnaryOperator.identity();
 
+  /** What its settings give a topic that is created at run time. */
+  @Nullable TopicSpec defaults;
+
   private KeeperPeer keeper;
   EventStore store;
 
@@ -101,6 +104,11 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     @Override
     public boolean awaitsGroup() {
       return awaitsGroup;
+    }
+
+    @Override
+    public @Nullable TopicSpec defaultsOf(String name) {
+      return defaults;
     }
 
     @Override

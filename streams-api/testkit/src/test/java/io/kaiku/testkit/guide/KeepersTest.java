@@ -101,7 +101,7 @@ class KeepersTest {
 
   @Test
   void invalidKeepersLeaveTheNetworkUsable(TestNetwork network) {
-    assertThatThrownBy(() -> network.keep(10, "orders")).hasMessageContaining("1 to 9 keepers");
+    assertThatThrownBy(() -> network.keep(10, "orders")).hasMessageContaining("1 to 7 keepers");
     assertThatThrownBy(network::keep).hasMessageContaining("at least one topic");
     assertThatThrownBy(() -> network.keep("orders.dead")).hasMessageContaining("reserved");
 

@@ -248,6 +248,42 @@ final class CatalogueServer {
   }
 
   /**
+   * Refuses settings that change the limits of a group's topic without a higher version. They would
+   * not apply, and events could expire that they promise to keep.
+   */
+  void checkSettings() {
+    context
+        .config
+        .configured()
+        .forEach(
+            (name, configured) -> {
+              TopicEntry entry = context.catalogue.entries().get(name);
+              if (context.membership.isMember()
+                  && entry != null
+                  && entry.isOrdered()
+                  && differInLimits(entry.spec(), configured.spec())) {
+                throw new IllegalArgumentException(
+                    "the limits of the topic "
+                        + name
+                        + " differ from version "
+                        + entry.spec().settingsVersion()
+                        + " of its settings, which its keeper group has; give them a higher"
+                        + " version");
+              }
+            });
+  }
+
+  private static boolean differInLimits(TopicSpec stored, TopicSpec settings) {
+    Manifest.Retention kept = stored.retention();
+    Manifest.Retention wanted = settings.retention();
+    // Another member may state the week that this one leaves at its default.
+    boolean isSameRetention =
+        kept.equals(wanted) || kept.isStatedBy(wanted) || wanted.isStatedBy(kept);
+    return stored.settingsVersion() == settings.settingsVersion()
+        && !(isSameRetention && stored.deduplicationMs() == settings.deduplicationMs());
+  }
+
+  /**
    * Creates and changes the topics of the settings. In a group, a change needs a higher version,
    * because the leaders' settings can differ.
    */
@@ -261,7 +297,7 @@ final class CatalogueServer {
                 context.warn(
                     name,
                     "it is an ordered topic, but a keeper with these settings and an empty store"
-                        + " would order it by publisher; set kaiku.durable.topic.order = topic");
+                        + " would order it by publisher; remove order = publisher from them");
               }
             });
     Sequencer sequencer = context.sequencer();

@@ -71,6 +71,7 @@ final class GroupContext implements GroupView {
   long nowMs;
   long clockMs;
 
+  private final List<Keeper.Config> configured;
   private final Map<String, Long> warnedMs = new HashMap<>();
   private KeeperRole role = new KeeperRole.Waiting();
 
@@ -87,6 +88,7 @@ final class GroupContext implements GroupView {
       EventStore store,
       RandomGenerator random,
       long nowMs) {
+    this.configured = configured;
     this.config = config;
     this.self = config.self();
     this.store = store;
@@ -143,10 +145,30 @@ final class GroupContext implements GroupView {
     if (isStored) {
       warn(
           name,
-          "it keeps publisher order, as it is stored, although the settings have order ="
-              + " topic; convert it with kaiku topics convert");
+          "it is stored with publisher order, which ignores event IDs; convert it with kaiku"
+              + " topics convert");
     }
     return isStored;
+  }
+
+  /**
+   * Keeps a topic of the settings in publisher order, because another of its keepers has it so.
+   * This keeper has then lost its store, or is new, and must fetch the events.
+   */
+  void followPublisherOrder(String name, PeerId holder) {
+    List<Keeper.Config> parts =
+        configured.stream()
+            .filter(topic -> DeadLetterRecord.originOf(topic.topic()).equals(name))
+            .toList();
+    if (!parts.isEmpty()
+        && parts.getFirst().manifest().isKeeper(holder)
+        && !host.keeps(name)
+        && !catalogue.entries().containsKey(name)) {
+      parts.forEach(host::openByPublisher);
+      emit(
+          name,
+          new KeeperEvent.Notice("it keeps the topic in publisher order, as " + holder + " does"));
+    }
   }
 
   void beginStep(long stepMs) {

@@ -123,6 +123,7 @@ public final class KeeperPeer
     conversion = new Conversion(context, barriers);
     reconfiguration = new Reconfiguration(context, barriers);
     server = new CatalogueServer(context, proposer, barriers, conversion, reconfiguration);
+    server.checkSettings();
     StoredMembership membership = context.membership;
     if (!membership.divergence.isEmpty()) {
       context.stop(membership.divergence);

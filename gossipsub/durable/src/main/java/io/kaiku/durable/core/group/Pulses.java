@@ -257,18 +257,7 @@ final class Pulses {
             pulse,
             context.nowMs,
             byPublisher.stream().filter(name -> !context.topics.has(name)).toList()));
-    for (String name : byPublisher) {
-      if (context.config.configured().containsKey(name)
-          && !context.topics.has(name)
-          && !context.host.publisherTopics().contains(name)) {
-        context.warn(
-            name,
-            "it does not keep the topic, because the keeper "
-                + from
-                + " has it in publisher order; set order = publisher until the topic is"
-                + " converted");
-      }
-    }
+    byPublisher.forEach(name -> context.followPublisherOrder(name, from));
     if (context.hears(from)) {
       context.topics.onNews(from, continues ? pulse.topics().changed() : context.topics.names());
     }

@@ -109,6 +109,13 @@ public final class KeeperHost {
         .forEach(abandoned::add);
   }
 
+  /** Opens and starts a topic with publisher order that it does not keep yet. */
+  public void openByPublisher(Keeper.Config config) {
+    byPublisher.put(config.topic(), new PublisherOrder(config, this));
+    tick(config.topic());
+    out.emit(new Event(config.topic(), new KeeperEvent.Changed()));
+  }
+
   public void beginStep(long stepMs) {
     nowMs = stepMs;
   }
