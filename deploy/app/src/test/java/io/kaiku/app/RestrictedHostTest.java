@@ -43,16 +43,15 @@ class RestrictedHostTest {
 
   @Test
   void aSubscriptionIsNotPrintedToAPipeThatCannotBeObserved() {
-    try (Peer seed = Peer.builder().listen(KaikuProcess.LOOPBACK).startBlocking()) {
-      var sub =
-          KaikuProcess.run(
-              "-Djna.nounpack=true",
-              "-Djna.nosys=true",
-              "sub",
-              "orders",
-              "--subscription=billing",
-              "--seed=" + seed.addresses().getFirst());
-
+    try (Peer seed = Peer.builder().listen(KaikuProcess.LOOPBACK).startBlocking();
+        var sub =
+            KaikuProcess.start(
+                "-Djna.nounpack=true",
+                "-Djna.nosys=true",
+                "sub",
+                "orders",
+                "--subscription=billing",
+                "--seed=" + seed.addresses().getFirst())) {
       assertThat(sub.exitCode()).isEqualTo(1);
       assertThat(sub.stderr()).contains("JNA cannot be loaded");
     }
