@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param path the path of the topic's section {@code kafka}
  * @param replicationFactor 0 for the default
+ * @param statesMaxAge whether the topic's own section has a max-age, which the topic must then give
  * @param defaults the rules of the topic if this peer creates it
  */
 record KafkaSettings(
@@ -30,6 +32,7 @@ record KafkaSettings(
     int replicationFactor,
     boolean isCompacted,
     boolean sendsLiveEvents,
+    boolean statesMaxAge,
     TopicSpec defaults) {
   /** The suffix that turns a Kafka topic's name into the name of its subscription control topic. */
   static final String CONTROL_SUFFIX = ".kaiku-subscriptions";
@@ -91,7 +94,10 @@ record KafkaSettings(
     String servers = kafka.getString("bootstrap-servers").strip();
     String file = kafka.getString("properties-file");
     require(!servers.isEmpty() || !file.isEmpty(), path + ".bootstrap-servers must name a broker");
-    String kafkaTopic = own.hasPath("kafka.topic") ? kafka.getString("topic") : "";
+    String kafkaTopic = kafka.getString("topic");
+    require(
+        kafkaTopic.isEmpty() || own.hasPath("kafka.topic"),
+        "kaiku.durable.topic.kafka.topic cannot be a default; set " + path + ".topic instead");
     kafkaTopic = kafkaTopic.isEmpty() ? name : kafkaTopic;
     require(
         NAME.matcher(kafkaTopic).matches(),
@@ -120,8 +126,9 @@ record KafkaSettings(
             replicas,
             kafka.getBoolean("compact"),
             kafka.getBoolean("live-events"),
+            own.hasPath("max-age") && !spec.retention().keepsNeeded(),
             new TopicSpec(
-                spec.retention(),
+                resolveAge(spec).retention(),
                 spec.access(),
                 spec.copies(),
                 spec.dataCentres(),
@@ -130,6 +137,15 @@ record KafkaSettings(
     String objection = objectionTo(settings.defaults);
     require(objection == null, topic.path() + ": " + objection);
     return settings;
+  }
+
+  /**
+   * Replaces the age {@code auto} with no limit. Kafka deletes by age whether or not an event has
+   * been handled, so only that keeps every event that is still needed.
+   */
+  static TopicSpec resolveAge(TopicSpec spec) {
+    Manifest.Retention retention = spec.retention();
+    return retention.keepsNeeded() ? spec.with(retention.withAge(Batch.MAX_NUMBER)) : spec;
   }
 
   /** Returns why Kafka cannot follow some rules, with the remedy, or null if it can. */

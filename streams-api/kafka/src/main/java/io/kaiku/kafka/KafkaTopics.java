@@ -188,7 +188,7 @@ final class KafkaTopics implements ExternalBackend {
     if (objection != null) {
       throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, objection);
     }
-    return spec;
+    return KafkaSettings.resolveAge(spec);
   }
 
   @Override

@@ -3,9 +3,12 @@ package io.kaiku.kafka;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.error.Causes;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,6 +42,7 @@ import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Creates and describes the three Kafka topics of a durable topic: its events, its dead letters and
@@ -207,6 +211,7 @@ final class TopicAdmin {
     if (!isNew) {
       TopicProperties.checkSegments(events);
     }
+    checkAge(events, spec.retention().maxAgeMs());
     for (Runnable step : List.<Runnable>of(this::declareDeadLetters, this::requireControl)) {
       try {
         step.run();
@@ -220,6 +225,34 @@ final class TopicAdmin {
       }
     }
     return events.spec();
+  }
+
+  /** Logs what the age of a topic means, and fails if it is less than its settings state. */
+  private void checkAge(TopicInfo events, long wantedMs) {
+    long actualMs = events.spec().retention().maxAgeMs();
+    Duration age = Duration.ofMillis(Manifest.Retention.shown(actualMs));
+    if (settings.statesMaxAge() && actualMs < wantedMs) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          "the Kafka topic "
+              + events.kafkaTopic()
+              + " deletes events after "
+              + age
+              + ", which is less than the max-age in its settings; change the topic first, as with"
+              + " kaiku topics change");
+    } else if (actualMs < Batch.MAX_NUMBER) {
+      LOG.atLevel(actualMs < wantedMs ? Level.WARN : Level.INFO)
+          .log(
+              "Kafka deletes the events of {} after {}, even if a subscription has not handled"
+                  + " them; to keep them, change its max-age to auto",
+              name,
+              age);
+    } else if (events.expires()) {
+      LOG.info(
+          "Kafka keeps the events of {} without a limit of age, even after they are handled; to"
+              + " free its disks, state a max-age",
+          name);
+    }
   }
 
   private void declareDeadLetters() {

@@ -86,7 +86,9 @@ record TopicInfo(String name, TopicDescription description, Config config) {
     boolean isBounded = bytes > 0 && bytes < Long.MAX_VALUE / size();
     return new TopicSpec(
         new Manifest.Retention(
-            ageMs < 0 ? Batch.MAX_NUMBER : Math.clamp(ageMs, 1, Batch.MAX_NUMBER),
+            ageMs < 0
+                ? Batch.MAX_NUMBER
+                : Manifest.Retention.stated(Math.clamp(ageMs, 1, Batch.MAX_NUMBER)),
             isBounded ? bytes * size() : Long.MAX_VALUE,
             isBounded),
         Manifest.Access.OPEN,

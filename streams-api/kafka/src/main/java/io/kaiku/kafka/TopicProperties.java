@@ -77,7 +77,8 @@ final class TopicProperties {
       return switch (this) {
         case BYTES ->
             rule.maxBytes() == Long.MAX_VALUE ? -1 : Math.ceilDiv(rule.maxBytes(), partitions);
-        case AGE -> rule.maxAgeMs() == Batch.MAX_NUMBER ? -1 : rule.maxAgeMs();
+        case AGE ->
+            rule.maxAgeMs() == Batch.MAX_NUMBER ? -1 : Manifest.Retention.shown(rule.maxAgeMs());
       };
     }
 
@@ -277,7 +278,10 @@ final class TopicProperties {
                 + " with "
                 + required
                 + " is not allowed: "
-                + Causes.describe(refusal),
+                + Causes.describe(refusal)
+                + ("-1".equals(required.get(Limit.AGE.key))
+                    ? "; if the cluster requires a limit of age, state a max-age"
+                    : ""),
             refusal);
       }
       config.remove(preferred.get(removed++).key);

@@ -40,7 +40,11 @@ class KafkaRestrictionsTest extends OneBrokerFixture {
         .hasMessageContaining("retention.ms must be at least")
         .hasRootCauseInstanceOf(PolicyViolationException.class);
 
-    assertDelivers(declare(bus));
+    assertThat(Wait.failure(bus.catalogue().declare(TopicDefinition.of(name))))
+        .hasMessageContaining("state a max-age");
+
+    Wait.value(bus.catalogue().declare(brief.withMaxAge(Duration.ofDays(7))));
+    assertDelivers(topicOf(bus));
     assertWarned("refuses min.insync.replicas=1", "a property cannot be set");
     Wait.value(bus.catalogue().change(name, it -> it.withMaxAge(Duration.ofDays(2))));
     assertThat(Wait.failure(bus.catalogue().change(name, it -> brief)))

@@ -41,6 +41,7 @@ class KafkaSettingsTest extends TopicFixture {
           streams.topics.TOPIC.publishers = [PEER]        | cannot enforce
           durable.topics.TOPIC { max-age = 2h, kafka.compact = on } | no max-age
           durable.topics.TOPIC.kafka.topic = a.dead       | belongs to another
+          durable.topic.kafka.topic = a                   | cannot be a default
           durable.keep = [TOPIC]                          | also to keep
           durable.topics."a.postbox".kafka.partitions = 1 | a postbox needs keepers
           durable.topics.other.kafka.partitions = 1       | must name a broker

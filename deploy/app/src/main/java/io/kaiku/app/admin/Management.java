@@ -2,6 +2,7 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.EventBus;
@@ -89,11 +90,15 @@ final class Management {
             : TopicDefinition.of(name).withSites(sites.toArray(String[]::new));
     var unused = ApiStages.join(catalogue.declare(before.isEmpty() ? wanted : existing));
     TopicDefinition topic = before.orElseGet(() -> find(name));
+    boolean isOnKafka = groups.isOnKafka(name);
     // Another creation may have come first. Kafka adjusts the values, so they do not show that.
     boolean matches =
         before.isPresent()
             ? TopicFormat.matches(given, topic)
-            : groups.isOnKafka(name) || TopicFormat.resultsFrom(given, topic, bus.peer().id());
+                || (isOnKafka
+                    && hasNoAge(topic)
+                    && TopicFormat.matches(given, topic.withAutoMaxAge()))
+            : isOnKafka || TopicFormat.resultsFrom(given, topic, bus.peer().id());
     if (!matches) {
       throw new HttpCall.Rejected(
           409,
@@ -101,7 +106,20 @@ final class Management {
               + name
               + " already exists with other settings; change them with kaiku topics change");
     }
-    return TopicFormat.complete(topic).put("result", before.isEmpty() ? "created" : "unchanged");
+    JsonFields result =
+        TopicFormat.complete(topic).put("result", before.isEmpty() ? "created" : "unchanged");
+    return isOnKafka ? result.put("retention", retentionOnKafka(topic)) : result;
+  }
+
+  private static String retentionOnKafka(TopicDefinition topic) {
+    return hasNoAge(topic)
+        ? "Kafka deletes no event by age, even after it is handled; to free its disks, state a"
+            + " max-age"
+        : "Kafka deletes each event at the max-age, even if a subscription has not handled it";
+  }
+
+  private static boolean hasNoAge(TopicDefinition topic) {
+    return LogFormat.isUnlimited(topic.maxAge());
   }
 
   private JsonFields change(String name, HttpParameters given) {

@@ -34,9 +34,11 @@ final class CatalogueCommands {
             case "unchanged" -> " already exists, and is unchanged";
             default -> " has one order for all its events";
           };
+      String note =
+          topic.has("retention") ? System.lineSeparator() + topic.path("retention").asText() : "";
       output.event(
           JsonFields.event("topicSettings").putAll(topic),
-          () -> "the topic " + name + result + TopicSettingOptions.describe(topic));
+          () -> "the topic " + name + result + TopicSettingOptions.describe(topic) + note);
       return ExitCode.OK;
     }
   }

@@ -10,7 +10,6 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.internal.spi.ApiStages;
 import java.io.PrintStream;
-import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
@@ -44,8 +43,6 @@ public final class TopicCommand extends ParentCommand {
           "Show the keepers, the other sites and the subscriptions. Fails if a keeper or a site has"
               + " a problem, a limit is reached, or events are unavailable.")
   static final class Status extends KeeperClientCommand {
-    private static final Duration UNLIMITED_AGE = Duration.ofDays(1_000 * 365);
-
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
       var deadLetters = topic.deadLetters().status();
@@ -137,7 +134,7 @@ public final class TopicCommand extends ParentCommand {
       var maxBytes = status.maxBytes();
       long hours = status.maxAge().toHours();
       String age = hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour");
-      return (status.maxAge().compareTo(UNLIMITED_AGE) > 0
+      return (LogFormat.isUnlimited(status.maxAge())
               ? "without a limit of age"
               : "for " + age + (status.autoMaxAge() ? " and then while it is needed" : ""))
           + (maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : "");

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.cli.TypedOnly;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.node.config.TimeParser;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -140,7 +141,9 @@ final class TopicSettingOptions {
   }
 
   static String maxAgeOf(JsonNode topic) {
-    String age = Table.duration(topic.path("maxAgeMs").asLong());
+    long ageMs = topic.path("maxAgeMs").asLong();
+    String age =
+        LogFormat.isUnlimited(Duration.ofMillis(ageMs)) ? "no limit" : Table.duration(ageMs);
     return topic.path("autoMaxAge").asBoolean() ? "auto (" + age + ", or while needed)" : age;
   }
 

@@ -9,6 +9,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Origins;
 import io.kaiku.streams.bus.Start;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -27,6 +28,11 @@ public final class LogFormat {
   private static final Pattern LETTER_ID = Pattern.compile("([0-9]{1,18})-[0-9a-f]+");
 
   private LogFormat() {}
+
+  /** Returns whether the maximum age of a topic stands for no limit. */
+  public static boolean isUnlimited(Duration maxAge) {
+    return maxAge.toDays() > 1_000 * 365;
+  }
 
   /**
    * Returns the ID of a dead letter. It begins with its timestamp, from which a replay finds it.

@@ -60,12 +60,13 @@ export const createTopic = () => ({
   fields: html`${input('Name', 'name', true)} ${settingsFields(null)}`,
   request: (form) => ({ method: 'PUT', path: pathOf(String(form.get('name')).trim()) + settingsIn(form) }),
   onSuccess: async (response) => {
-    const { name, result } = await response.json();
+    const { name, result, retention } = await response.json();
+    const note = retention ? ` ${retention}.` : '';
     if (result !== 'created') {
-      return 'The topic already exists, and is unchanged.';
+      return `The topic already exists, and is unchanged.${note}`;
     }
     location.hash = link('durable', name);
-    return 'The topic has been created.';
+    return `The topic has been created.${note}`;
   },
 });
 

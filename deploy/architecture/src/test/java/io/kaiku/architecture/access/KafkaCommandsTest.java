@@ -41,7 +41,12 @@ class KafkaCommandsTest {
         var events =
             new NewTopic("orders", 8, (short) 1).configs(Map.of("retention.ms", "2592000000"));
         admin.createTopics(List.of(events)).all().get();
-        kaiku("topics create orders --max-age 30d");
+        assertThat(retentionOf(kaiku("topics create orders --max-age 30d")))
+            .contains("even if a subscription has not handled it");
+        kaiku("topics change orders --max-age auto");
+        assertThat(retentionOf(kaiku("topics create orders --max-age auto")))
+            .contains("deletes no event by age");
+        kaiku("topics change orders --max-age 30d");
         assertThat(admin.listTopics().names().get())
             .contains("orders.dead", "orders.kaiku-subscriptions");
       }
@@ -73,6 +78,10 @@ class KafkaCommandsTest {
       assertThat(status.path("maxAgeMs").asLong()).isEqualTo(Duration.ofDays(30).toMillis());
       assertThat(first("message", kaiku("replay orders")).path("data").asText()).isEqualTo("tea");
     }
+  }
+
+  private static String retentionOf(List<JsonNode> output) {
+    return first("topicSettings", output).path("retention").asText();
   }
 
   private static JsonNode first(String event, List<JsonNode> output) {
