@@ -278,11 +278,12 @@ class FailingEventsSimTest {
 
   @Test
   @Tag("long")
-  void aBucketThatIsParkedBeyondTheRetentionReportsItsLossWhileTheOthersGoOn() {
+  void aBacklogThatIsDeferredBeyondTheRetentionReportsItsLossWhileTheOthersGoOn() {
     var brief =
         new DurableWorld(
             1, 1, new Manifest.Retention(20_000, Long.MAX_VALUE, false), Manifest.Access.OPEN);
     SimPublisher first = brief.addPublisher();
+    first.paddingBytes = 2_000;
     SimMember member =
         brief.addMember(
             it -> {
