@@ -74,15 +74,25 @@ record StoredSamples(Path directory) {
 
   /** Restores all samples into an empty database and directory. */
   void restore(String database, Path work) throws IOException, InterruptedException {
-    SourceTree.copyOwnerOnly(directory.resolve(DATA), work);
+    restoreFiles(work);
     runOnDump("psql", database, "--set=ON_ERROR_STOP=1");
+  }
+
+  void restoreFiles(Path work) throws IOException {
+    SourceTree.copyOwnerOnly(directory.resolve(DATA), work);
   }
 
   /** Returns what a build finds in some of the restored samples, by their names. */
   Map<String, List<String>> read(Build build, List<String> names, String database, Path work)
       throws Exception {
-    Instant written = Instant.parse(Files.readString(directory.resolve(WRITTEN)).strip());
-    long offset = Duration.between(Instant.now(), written).plusHours(1).toSeconds();
+    return readAfter(Duration.ofHours(1), build, names, database, work);
+  }
+
+  /** Reads the samples with a clock that is some time after their recording. */
+  Map<String, List<String>> readAfter(
+      Duration age, Build build, List<String> names, String database, Path work) throws Exception {
+    Instant time = Instant.parse(Files.readString(directory.resolve(WRITTEN)).strip()).plus(age);
+    long offset = Duration.between(Instant.now(), time).toSeconds();
     Map<String, String> clock =
         Map.of(
             "LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1",
@@ -90,7 +100,7 @@ record StoredSamples(Path directory) {
             "FAKETIME_DONT_FAKE_MONOTONIC", "1",
             "FAKETIME_FORCE_MONOTONIC_FIX", "0");
     try (var reader = start(build, clock, database, work)) {
-      if (Duration.between(written, Instant.parse(reader.await("time"))).toHours() > 1) {
+      if (Duration.between(time, Instant.parse(reader.await("time"))).toHours() != 0) {
         throw new IllegalStateException(
             "the reader's clock was not set; install the package libfaketime");
       }

@@ -9,6 +9,7 @@ import io.kaiku.durable.postgres.PostgresServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -62,6 +63,25 @@ class StoredSamplesTest {
   @MethodSource("releases")
   void theWorkingTreeFindsAllThatAReleaseHasStored(Release release) throws Exception {
     check(release, release.samples().names(), WorkingTree.BUILD, () -> {});
+  }
+
+  /** Release 1.2.0 itself finds no event of this topic after eight days. */
+  @Tag("long")
+  @Test
+  void aTopicThatWasStoredWithTheDefaultOfSevenDaysKeepsItsUnhandledEvents() throws Exception {
+    StoredSamples samples =
+        releases()
+            .filter(release -> release.version().equals("1.2.0"))
+            .findFirst()
+            .orElseThrow()
+            .samples();
+    samples.restoreFiles(work);
+
+    var found =
+        samples.readAfter(
+            Duration.ofDays(8), WorkingTree.BUILD, List.of("retention"), /* database= */ "", work);
+
+    assertThat(found.get("retention")).contains("declared-default events [first, second]");
   }
 
   /** The other members would repair this one, and the events alone would not show the fault. */
@@ -124,11 +144,12 @@ class StoredSamplesTest {
       samples.restore(database, work);
       damage.apply();
 
+      List<String> faults = new ArrayList<>();
       for (var found : samples.read(build, names, database, work).entrySet()) {
-        assertThat(MixedBus.differences(release.expectedIn(found.getKey()), found.getValue()))
-            .as(found.getKey())
-            .isEmpty();
+        MixedBus.differences(release.expectedIn(found.getKey()), found.getValue())
+            .forEach(fault -> faults.add(found.getKey() + ": " + fault));
       }
+      assertThat(faults).withFailMessage(() -> String.join("\n", faults)).isEmpty();
     } finally {
       server.stop();
     }
