@@ -42,14 +42,16 @@ record LeafSample(Path directory) implements Samples.Sample {
         Leaf leaf = open(gateway)) {
       found("leaf", leaf.id(), "pending", leaf.pending());
       var pending = new CountDownLatch(leaf.pending());
-      EventBus.of(gateway)
-          .topic("readings", Codec.utf8())
-          .consumer()
-          .start(
-              message -> {
-                found("leaf reading", message.from(), message.value());
-                pending.countDown();
-              });
+      var readings =
+          EventBus.of(gateway)
+              .topic("readings", Codec.utf8())
+              .consumer()
+              .start(
+                  message -> {
+                    found("leaf reading", message.from(), message.value());
+                    pending.countDown();
+                  });
+      await(readings.ready());
       leaf.sync();
       pending.await();
     }
