@@ -42,16 +42,14 @@ record LeafSample(Path directory) implements Samples.Sample {
         Leaf leaf = open(gateway)) {
       found("leaf", leaf.id(), "pending", leaf.pending());
       var pending = new CountDownLatch(leaf.pending());
-      var readings =
-          EventBus.of(gateway)
-              .topic("readings", Codec.utf8())
-              .consumer()
-              .start(
-                  message -> {
-                    found("leaf reading", message.from(), message.value());
-                    pending.countDown();
-                  });
-      await(readings.ready());
+      EventBus.of(gateway)
+          .topic("readings", Codec.utf8())
+          .consumer()
+          .start(
+              message -> {
+                found("leaf reading", message.from(), message.value());
+                pending.countDown();
+              });
       leaf.sync();
       pending.await();
     }
