@@ -74,7 +74,7 @@ public final class GroupPeer {
                       .filter(words::contains)
                       .isPresent());
       case "replicated" ->
-          awaitUntil(() -> Probes.statusOf(orders()).filter(Probes::isReplicated).isPresent());
+          awaitUntil(() -> Probes.statusOf(orders()).filter(Probes::hasCaughtUp).isPresent());
       case "start" -> {
         publishBurst();
         isPublishing = true;

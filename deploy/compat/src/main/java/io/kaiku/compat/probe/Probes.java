@@ -95,11 +95,20 @@ final class Probes {
     }
   }
 
-  /** Returns whether a group has a leader, and all its members have equally many events. */
-  static boolean isReplicated(LogStatus status) {
+  /**
+   * Returns whether a group has a leader, and no member lacks an event that another has announced.
+   * It compares no counts, because only members of release 1.2 include duplicates in them.
+   */
+  static boolean hasCaughtUp(LogStatus status) {
     return status.leader().isPresent()
         && status.keepers().stream()
-            .allMatch(keeper -> keeper.upToDate() && keeper.problem().isEmpty())
+            .allMatch(
+                keeper -> keeper.upToDate() && keeper.problem().isEmpty() && keeper.behind() == 0);
+  }
+
+  /** Returns whether the members of one release have caught up, and have equally many events. */
+  static boolean isReplicated(LogStatus status) {
+    return hasCaughtUp(status)
         && status.keepers().stream().map(LogStatus.Keeper::events).distinct().count() == 1;
   }
 
