@@ -25,7 +25,9 @@ import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -144,7 +146,7 @@ class NeededEventsSimTest {
     SimPublisher publisher = world.addPublisher();
     SimMember member = world.addMember(it -> it.isPoison = event -> event.number() == 1);
     world.publishFor(1_000).settle();
-    List<FailureState.Retry> letters = List.of(storeLetter(world, member));
+    List<FailureState.Retry> letters = List.of(storeLetter(world, member, "billing"));
 
     world.skipDays(60);
 
@@ -163,6 +165,40 @@ class NeededEventsSimTest {
     assertThat(heldLetters(world)).containsOnly(0L);
   }
 
+  @Test
+  void interleavedDeadLettersNeedOneIntervalWhenTheyAreResolved() {
+    var world = new DurableWorld(1);
+    world.startOrdered(1, DurableWorld.SPEC).addPublisher();
+    SimMember member = world.addMember(it -> it.isPoison = event -> event.number() == 1);
+    world.publishFor(1_000).settle();
+    List<FailureState.Retry> own = new ArrayList<>();
+    for (int i = 0; i < 4; i++) {
+      own.add(storeLetter(world, member, "billing"));
+      storeLetter(world, member, "audit");
+    }
+
+    world.intervene(
+        new Intervention.Request(
+            "billing", true, null, List.of(own.get(0), own.get(1), own.get(3)), true));
+
+    // The letters of the other subscription count as resolved where they close a gap.
+    List<FailureState.Retry> all =
+        LongStream.rangeClosed(1, 7)
+            .mapToObj(number -> withNumber(own.getFirst(), number))
+            .toList();
+    assertThat(world.intervene(new Intervention.Request("billing", false, null, all)))
+        .map(InterventionState.RESOLVED::equals)
+        .containsExactly(true, true, true, false, false, false, true);
+  }
+
+  private static FailureState.Retry withNumber(FailureState.Retry retry, long number) {
+    return new FailureState.Retry(
+        new EventRef(retry.letter().stream(), number),
+        retry.event(),
+        retry.bucket(),
+        retry.timeMs());
+  }
+
   private static List<Long> heldLetters(DurableWorld world) {
     return world.keepers.stream()
         .map(keeper -> keeper.machine().status(LETTERS).report().getHeld())
@@ -170,12 +206,13 @@ class NeededEventsSimTest {
   }
 
   /** Stores the dead letter of the event that a member has given up, and returns its retry. */
-  private static FailureState.Retry storeLetter(DurableWorld world, SimMember member) {
+  private static FailureState.Retry storeLetter(
+      DurableWorld world, SimMember member, String subscription) {
     MemberJob job = member.givenUp.getFirst();
     StoredEvent event = job.event();
     var letter =
         new DeadLetterRecord(
-            "billing",
+            subscription,
             "poison",
             job.attempts(),
             event.origin().stream(),
@@ -200,7 +237,10 @@ class NeededEventsSimTest {
     world.run(5_000);
     StreamId stream = keeper.store.topic(LETTERS).streams().getFirst();
     return new FailureState.Retry(
-        new EventRef(stream, 1), event.ref(), job.bucket(), event.origin().timeMs());
+        new EventRef(stream, keeper.store.topic(LETTERS).held(stream).highest()),
+        event.ref(),
+        job.bucket(),
+        event.origin().timeMs());
   }
 
   @ParameterizedTest
@@ -312,7 +352,9 @@ class NeededEventsSimTest {
     SimMember index = sites.addMember("ap", "index", OriginFilter.ALL);
     sites.world.run(2_000);
     sites.isolate("ap");
-    sites.world.publishFor(1_000).run(5_000);
+    for (int round = 0; round < 3; round++) {
+      sites.world.publishFor(1_000).run(5_000).skipDays(30);
+    }
     sites.destroy("eu");
     sites.world.skipDays(30);
 

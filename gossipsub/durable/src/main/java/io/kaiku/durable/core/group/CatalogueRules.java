@@ -162,7 +162,9 @@ final class CatalogueRules {
               + other
               + "; start that keeper, or if it is gone for good, restart these keepers");
     }
-    return isTooShort(spec) ? tooShort() : create(name, spec, site, sequencer);
+    // The reply thus shows the age that will apply, and a declaration of `auto` fails.
+    TopicSpec effective = overridesAuto(name, spec) ? spec.withStatedAge() : spec;
+    return isTooShort(spec) ? tooShort() : create(name, effective, site, sequencer);
   }
 
   /** Returns whether a topic has the age {@code auto}, while the settings state seven days. */

@@ -322,13 +322,9 @@ final class CatalogueServer {
             .toList();
     restatedRevision = stated.isEmpty() ? sequencer.revision() : -1;
     for (TopicEntry entry : stated) {
-      Manifest.Retention week = entry.spec().retention();
       barriers.proposeOnce(
           entry.name(),
-          new LogCommand.Put(
-              entry.version(),
-              entry.with(
-                  entry.spec().with(week.withAge(Manifest.Retention.stated(week.maxAgeMs()))))));
+          new LogCommand.Put(entry.version(), entry.with(entry.spec().withStatedAge())));
     }
   }
 

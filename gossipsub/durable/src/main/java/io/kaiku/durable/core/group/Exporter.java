@@ -233,8 +233,11 @@ final class Exporter {
     }
     OriginEnd end = held.end();
     if (!session.known.has(end)) {
+      // The other site cannot request an origin that the tables have forgotten, because no
+      // inventory lists it.
       if (end.site().equals(tables.entry().site().name())
-          || session.forwarded.contains(end.origin())) {
+          || session.forwarded.contains(end.origin())
+          || origins.held().endOf(end.origin()) == null) {
         session.add(record.encoded(), end);
       } else {
         session.passed.raise(end);

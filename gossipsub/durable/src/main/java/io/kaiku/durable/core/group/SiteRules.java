@@ -110,8 +110,13 @@ final class SiteRules {
   private @Nullable String objectionToExisting(
       TopicEntry entry, boolean isForced, Sequencer sequencer) {
     long horizonMs = context.medianClockMs() - entry.spec().retention().maxAgeMs();
-    if (Objects.requireNonNull(sequencer.tablesOf(entry.name())).ends().stream()
-        .anyMatch(end -> LogStream.termOf(end.stream()) == 0 && end.timeMs() >= horizonMs)) {
+    boolean holdsEarlier =
+        entry.spec().retention().keepsNeeded()
+            && context.store.topic(entry.name()).streams().stream()
+                .anyMatch(stream -> LogStream.termOf(stream) == 0);
+    if (holdsEarlier
+        || Objects.requireNonNull(sequencer.tablesOf(entry.name())).ends().stream()
+            .anyMatch(end -> LogStream.termOf(end.stream()) == 0 && end.timeMs() >= horizonMs)) {
       return "it still has events from before its conversion, which no other site could import;"
           + " wait until they have expired";
     }

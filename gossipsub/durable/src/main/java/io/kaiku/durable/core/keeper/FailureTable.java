@@ -41,7 +41,7 @@ final class FailureTable {
   FailureTable(KeeperContext context, StreamIndex streams, Supplier<Definition> definition) {
     this.context = context;
     this.definition = definition;
-    this.retries = new RetryTable(context, streams);
+    this.retries = new RetryTable(context, streams, () -> definition.get().name());
   }
 
   Collection<BucketState> buckets() {

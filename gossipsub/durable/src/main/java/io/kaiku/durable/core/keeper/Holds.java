@@ -112,9 +112,11 @@ final class Holds {
       holds.addAll(origin == null ? List.of() : origin.holds.letters.holdsOnLetters());
     } else {
       holds.addAll(letters.holdsOnEvents());
-      // The search of a site's place reads records, which a young topic is spared.
+      // The search of a site's place reads records, which a topic that is known to be young is
+      // spared.
       if (context.manifest.site().isReplicated()
-          && streams.oldestMsAfter(stream -> 0) < reportedBeforeMs) {
+          && (streams.oldestMsAfter(stream -> 0) < reportedBeforeMs
+              || streams.all().stream().anyMatch(stream -> !stream.lacking().isEmpty()))) {
         holds.addAll(context.order.holdsOfSites());
       }
     }

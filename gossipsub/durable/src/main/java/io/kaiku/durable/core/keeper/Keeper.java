@@ -539,12 +539,7 @@ public final class Keeper {
             .setStreams(streams.all().size())
             .setHeld(streams.held())
             .setOldestMs(streams.oldestMsAfter(stream -> 0))
-            .setBehind(
-                count(
-                    stream ->
-                        Ranges.of(1, Math.max(stream.stable, stream.reported))
-                            .minus(stream.gone)
-                            .minus(stream.synced)))
+            .setBehind(count(StreamIndex.KeptStream::lacking))
             .setUnavailable(count(streams::unavailable))
             .setUnderReplicated(count(streams::underReplicated))
             .addAllSubscriptions(subscriptions.status())

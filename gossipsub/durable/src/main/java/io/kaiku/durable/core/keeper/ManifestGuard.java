@@ -20,6 +20,7 @@ final class ManifestGuard {
   private final Set<PeerId> confirmed = new LinkedHashSet<>();
 
   private final Manifest configured;
+  private final Manifest stored;
   private final long settingsVersion;
 
   /** The version in the settings if the stored manifest applies instead, and otherwise 0. */
@@ -53,17 +54,17 @@ final class ManifestGuard {
       settingsVersion = version;
     }
     this.configured = context.manifest;
+    // The stored form stays, so that the release which has written it accepts the same settings.
+    this.stored = previous != null && isRestated(previous) ? previous : configured;
     confirmed.add(context.self);
-    if (configured.equals(previous)) {
+    if (stored.equals(previous)) {
       confirmed.addAll(saved.confirmed);
       if (settingsVersion != saved.settingsVersion) {
         save();
       }
       return;
     }
-    if (previous != null && isRestated(previous)) {
-      confirmed.addAll(saved.confirmed);
-    } else if (previous != null) {
+    if (previous != null) {
       check(previous, saved.confirmed, succession != Keeper.Succession.CHECKED);
     }
     save();
@@ -181,6 +182,6 @@ final class ManifestGuard {
   }
 
   private void save() {
-    SavedState.putManifest(context.store, configured, settingsVersion, List.copyOf(confirmed));
+    SavedState.putManifest(context.store, stored, settingsVersion, List.copyOf(confirmed));
   }
 }

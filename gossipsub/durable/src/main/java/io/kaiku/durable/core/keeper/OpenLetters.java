@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the oldest open dead letter of each subscription, and the oldest event of such a letter,
@@ -42,9 +43,11 @@ final class OpenLetters {
 
   private boolean isComplete;
 
-  private record Oldest(long letterMs, long eventMs) {
+  /** The time of a subscription's oldest letter, and the oldest event of its letters. */
+  private record Oldest(long letterMs, long eventMs, EventRef event) {
     Oldest min(Oldest other) {
-      return new Oldest(Math.min(letterMs, other.letterMs), Math.min(eventMs, other.eventMs));
+      Oldest first = eventMs <= other.eventMs ? this : other;
+      return new Oldest(Math.min(letterMs, other.letterMs), first.eventMs, first.event);
     }
   }
 
@@ -98,7 +101,11 @@ final class OpenLetters {
     subscriptions
         .live()
         .forEach(one -> current.put(one.definition.name(), one.failures.retries.resolved()));
-    if (!current.equals(resolved)) {
+    // A size limit can delete the event of a letter, which is then no longer open.
+    if (!current.equals(resolved)
+        || oldest.values().stream()
+            .anyMatch(
+                one -> !context.store.held(one.event.stream()).contains(one.event.number()))) {
       resolved = current;
       scanned.clear();
       oldest.clear();
@@ -129,14 +136,23 @@ final class OpenLetters {
     return true;
   }
 
+  /** Returns null if the event is no dead letter, as any reader can write to their topic. */
+  static @Nullable DeadLetterRecord letterIn(KeptBatch record, int index) {
+    try {
+      return DeadLetterRecord.decode(
+          DeadLetterRecord.originOf(record.stream().topic()),
+          record.signed().entry(index).payload());
+    } catch (MalformedException e) {
+      return null;
+    }
+  }
+
   /** Returns false if this keeper has yet to copy the event of an open letter. */
   private boolean addAll(KeptBatch record) {
     for (int index = 0; index < record.count(); index++) {
-      DeadLetterRecord letter;
-      try {
-        letter = DeadLetterRecord.decode(context.topic, record.signed().entry(index).payload());
-      } catch (MalformedException e) {
-        continue; // Any reader can write to the topic, and such an event cannot be retried.
+      DeadLetterRecord letter = letterIn(record, index);
+      if (letter == null) {
+        continue;
       }
       KeptSubscription owner = subscriptions.get(letter.subscription());
       EventRef event = letter.place();
@@ -148,7 +164,8 @@ final class OpenLetters {
         if (eventMs < 0) {
           return false;
         }
-        oldest.merge(letter.subscription(), new Oldest(record.timeMs(), eventMs), Oldest::min);
+        oldest.merge(
+            letter.subscription(), new Oldest(record.timeMs(), eventMs, event), Oldest::min);
       }
     }
     return true;

@@ -1,11 +1,13 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.FailureState.Resolved;
 import io.kaiku.durable.core.rpc.FailureState.Retry;
 import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -18,6 +20,7 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 
 /**
  * The dead letters of one subscription that wait for their retry, and those whose retry has ended.
@@ -30,15 +33,20 @@ final class RetryTable {
   /** The size after which no further batch is sent for one heartbeat. */
   private static final int MAX_FETCH_BYTES = 1 << 20;
 
+  /** The widest gap between resolved dead letters that is read in order to close it. */
+  private static final int MAX_GAP = 64;
+
   private static final Comparator<Resolved> OLDEST_FIRST =
       Comparator.comparingLong(Resolved::timeMs).thenComparing(Resolved::stream);
 
   private final KeeperContext context;
   private final StreamIndex streams;
+  private final Supplier<String> subscription;
   private final NavigableSet<Retry> pending = new TreeSet<>(Retry.ORDER);
   private final Map<StreamId, Resolved> resolved = new TreeMap<>();
 
-  RetryTable(KeeperContext context, StreamIndex streams) {
+  RetryTable(KeeperContext context, StreamIndex streams, Supplier<String> subscription) {
+    this.subscription = subscription;
     this.context = context;
     this.streams = streams;
   }
@@ -115,7 +123,7 @@ final class RetryTable {
    */
   boolean merge(List<Retry> retries, List<Resolved> ended) {
     List<Resolved> before = resolved();
-    ended.forEach(some -> resolved.merge(some.stream(), some, RetryTable::union));
+    ended.forEach(some -> resolved.merge(some.stream(), some, this::union));
     resolved.values().removeIf(some -> some.timeMs() < context.forgetBeforeMs() && areGone(some));
     boolean changed = pending.removeIf(retry -> isResolved(retry.letter()) || isExpired(retry));
     for (Retry retry : retries) {
@@ -129,9 +137,41 @@ final class RetryTable {
     return changed || !before.equals(resolved());
   }
 
-  private static Resolved union(Resolved one, Resolved other) {
-    return new Resolved(
-        one.stream(), one.letters().union(other.letters()), Math.max(one.timeMs(), other.timeMs()));
+  /**
+   * Adds resolved dead letters, together with the letters of other subscriptions that lie between
+   * them and the previous ones. Interleaved letters would otherwise each need an interval, and
+   * those beyond the limit would be open again, and hold back the topic for good.
+   */
+  private Resolved union(Resolved known, Resolved other) {
+    Ranges added = other.letters().minus(known.letters());
+    Ranges all = known.letters().union(added);
+    // More intervals than one request has come from another keeper, which has closed their gaps.
+    for (int i = 0; i < Math.min(added.size(), FailureState.MAX_RETRIES); i++) {
+      long last = added.first(i) - 1;
+      long first = all.intersect(Ranges.of(1, last)).highest() + 1;
+      if (first <= last && last - first < MAX_GAP && areOfOthers(known.stream(), first, last)) {
+        all = all.union(Ranges.of(first, last));
+      }
+    }
+    return new Resolved(known.stream(), all, Math.max(known.timeMs(), other.timeMs()));
+  }
+
+  private boolean areOfOthers(StreamId stream, long first, long last) {
+    Keeper dead = context.sibling();
+    KeptBatch record = null;
+    for (long number = first; dead != null && number <= last; number++) {
+      if (record == null || !record.contains(number)) {
+        record = KeptBatch.read(dead.context.store, stream, number);
+      }
+      if (record == null) {
+        return false;
+      }
+      DeadLetterRecord letter = OpenLetters.letterIn(record, (int) (number - record.first()));
+      if (letter != null && letter.subscription().equals(subscription.get())) {
+        return false;
+      }
+    }
+    return dead != null;
   }
 
   /** Forgets the oldest resolved dead letters, which then count as open again. */

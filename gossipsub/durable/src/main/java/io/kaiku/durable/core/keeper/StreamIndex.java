@@ -80,6 +80,11 @@ final class StreamIndex {
       this.id = id;
     }
 
+    /** Returns the stable events that this keeper has yet to sync or to copy. */
+    Ranges lacking() {
+      return Ranges.of(1, Math.max(stable, reported)).minus(gone).minus(synced);
+    }
+
     /** Returns what another keeper needs to know. */
     StreamState state() {
       return stateWith(synced, DuplicateIndex.EMPTY);

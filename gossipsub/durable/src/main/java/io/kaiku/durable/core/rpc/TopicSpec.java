@@ -119,6 +119,11 @@ public record TopicSpec(
         other, access, copies, dataCentres, deduplicationMs, settingsVersion, options);
   }
 
+  /** Returns a copy whose age is a hard limit. */
+  public TopicSpec withStatedAge() {
+    return with(retention.withAge(Manifest.Retention.stated(retention.maxAgeMs())));
+  }
+
   public TopicSpec with(Options other) {
     return new TopicSpec(
         retention, access, copies, dataCentres, deduplicationMs, settingsVersion, other);
