@@ -15,10 +15,16 @@ import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.lang.reflect.TypeVariable;
 import java.lang.reflect.WildcardType;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
+import java.time.ZoneId;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TimeZone;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -131,9 +137,21 @@ public final class JavaTypes {
         .anyMatch(prefix -> name.equals(prefix + own) || name.equals(prefix + flag));
   }
 
-  /** Returns the class of a value, which for an enum constant with a body is the enum. */
+  /**
+   * Returns the class as which a value is read. That is the enum of a constant with a body, and the
+   * public type of a scalar that the JDK implements in a subclass.
+   */
   static Class<?> classOf(Object value) {
-    return value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass();
+    return switch (value) {
+      case Enum<?> constant -> constant.getDeclaringClass();
+      case InetAddress address -> InetAddress.class;
+      case ZoneId zone -> ZoneId.class;
+      case ByteBuffer buffer -> ByteBuffer.class;
+      case Path path -> Path.class;
+      case TimeZone zone -> TimeZone.class;
+      case Charset charset -> Charset.class;
+      default -> value.getClass();
+    };
   }
 
   /** Returns the type of a map from keys like this one to strings. */
