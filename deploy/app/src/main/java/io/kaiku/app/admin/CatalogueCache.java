@@ -81,7 +81,7 @@ final class CatalogueCache {
    */
   CompletionStage<Boolean> isDurable(String name) {
     boolean isKnown = bus.isDurable(name);
-    return isKnown || !groups.isAnyKnown()
+    return isKnown || !groups.mayHaveUnannouncedTopics()
         ? CompletableFuture.completedStage(isKnown)
         : lookUp(name);
   }

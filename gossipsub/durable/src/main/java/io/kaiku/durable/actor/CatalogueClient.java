@@ -48,6 +48,13 @@ public final class CatalogueClient {
     return settings.allowsOrder(module.keptTopics()) || module.finder.knowsOrderingKeeper();
   }
 
+  /** Returns whether a known keeper can have topics that it does not announce by their names. */
+  public boolean knowsUnannouncedTopics() {
+    return settings.catalogue.enabled()
+        || module.finder.knowsCatalogue()
+        || (knowsCatalogue() && !listedKeepers().isEmpty());
+  }
+
   /** Returns the keepers in {@code kaiku.durable.topic.keepers}, with their data centres. */
   public SequencedMap<PeerId, String> listedKeepers() {
     return new TreeMap<>(settings.defaults.keepers());

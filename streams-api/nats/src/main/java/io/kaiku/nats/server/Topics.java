@@ -221,6 +221,10 @@ final class Topics {
       throw gateway.bus.isDurable(name)
           ? ApiError.needsTopicOrder(name)
           : ApiError.unavailable("no keeper of ordered topics is known");
+    } else if (!module.catalogue().knowsUnannouncedTopics()
+        && !ordered.containsKey(name)
+        && !gateway.bus.isDurable(name)) {
+      return Optional.empty();
     }
     long startNanos = System.nanoTime();
     try {

@@ -63,6 +63,11 @@ public final class KeeperGroups {
     return catalogue.knowsCatalogue();
   }
 
+  /** Returns whether a known keeper can have topics that were created at run time. */
+  public boolean mayHaveUnannouncedTopics() {
+    return catalogue.knowsUnannouncedTopics();
+  }
+
   /** Returns the view of one keeper, or for an empty string all groups of the network. */
   public List<GroupReport> status(String via) {
     return via.isEmpty()
