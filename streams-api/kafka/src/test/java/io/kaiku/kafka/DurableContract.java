@@ -311,6 +311,25 @@ abstract class DurableContract extends TopicFixture {
   }
 
   @Test
+  void aDiscardedDeadLetterIsNotRetried() {
+    DurableTopic<String> topic = declare("shop");
+    topic.consumer("billing").startAcknowledging(message -> message.giveUp("invalid"));
+    Wait.value(topic.publish("first", Meta.key("k")));
+    Wait.value(topic.publish("second", Meta.key("k")));
+    network.awaitCaughtUp(topic, "billing");
+    List<Message<DeadLetter>> letters = replay(topic.deadLetters(), Start.beginning());
+    List<Message<DeadLetter>> first = letters.subList(0, 1);
+
+    assertThat(Wait.value(topic.discardDeadLetters(first)))
+        .containsExactly(DeadLetter.State.RESOLVED);
+
+    assertThat(Wait.value(topic.retryDeadLetters(first)))
+        .containsExactly(DeadLetter.State.RESOLVED);
+    assertThat(Wait.value(topic.deadLetterStates(letters)))
+        .containsExactly(DeadLetter.State.RESOLVED, DeadLetter.State.OPEN);
+  }
+
+  @Test
   void blocksOnlyOneKeyAndKeepsItsAttemptsUntilItIsSkipped() {
     DurableTopic<String> topic = declare("shop");
     Queue<String> calls = new ConcurrentLinkedQueue<>();

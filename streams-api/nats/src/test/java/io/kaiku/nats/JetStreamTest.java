@@ -25,12 +25,14 @@ import io.nats.client.api.PublishAck;
 import io.nats.client.api.RetentionPolicy;
 import io.nats.client.api.StreamConfiguration;
 import io.nats.client.impl.Headers;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class JetStreamTest extends StreamFixture {
   @BeforeEach
@@ -300,8 +302,14 @@ class JetStreamTest extends StreamFixture {
   }
 
   @Test
-  void aTopicThatIsOrderedByPublisherIsNoStream() throws Exception {
-    network.keep("legacy");
+  void aTopicThatIsOrderedByPublisherIsNoStream(@TempDir Path directory) throws Exception {
+    network.start(
+        "legacy",
+        keeper ->
+            keeper
+                .dataFolder(directory)
+                .keep("legacy")
+                .config("kaiku.durable.topic.order = publisher"));
     Connection other = connect(gateway("b"));
 
     assertThatThrownBy(() -> other.jetStream().publish("legacy", bytes("tea")))

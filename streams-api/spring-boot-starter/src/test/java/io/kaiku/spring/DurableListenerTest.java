@@ -194,6 +194,7 @@ class DurableListenerTest {
             "kaiku.bus.durable.keep=orders,invoices",
             "kaiku.bus.durable.directory=" + directory.resolve("my #1 store"),
             "kaiku.bus.durable.keepers.eu-west=" + id,
+            "kaiku.bus.data-centre=eu-west",
             "kaiku.bus.settings.durable.topic.max-age=30d")
         .run(
             context -> {

@@ -159,8 +159,8 @@ export const retry = (topic, { id, subscription }) => ({
   onSuccess: describeRetries,
 });
 
-/** @type {(topic: string, letter: DeadLetter) => Action} */
-export const discard = (topic, { id, subscription }) => ({
+/** @type {(topic: string, letter: DeadLetter, onResolved: () => void) => Action} */
+export const discard = (topic, { id, subscription }, onResolved) => ({
   title: 'Discard this dead letter?',
   consequence: html`<bdi>${subscription}</bdi> can then no longer retry its event, and the keepers stop holding that event for it.`,
   verb: 'Discard',
@@ -169,7 +169,10 @@ export const discard = (topic, { id, subscription }) => ({
     method: 'POST',
     path: `${pathOf(topic, 'subscriptions', subscription, 'discard')}?${new URLSearchParams({ letter: id })}`,
   }),
-  onSuccess: async () => 'The dead letter is resolved.',
+  onSuccess: async () => {
+    onResolved();
+    return 'The dead letter is resolved.';
+  },
 });
 
 /** @type {(topic: string, subscriptions: string[]) => Action} */

@@ -50,7 +50,8 @@ class DurableApiTest {
         new KeeperNode(
             directory,
             "durable.keep = [\"orders/eu\", managed, acked, slow, dead, gone, silent, crash, stuck,"
-                + " paged, hooks, patient, letters, mislabelled, waiting]",
+                + " paged, hooks, patient, letters, mislabelled, waiting]\n"
+                + "durable.topics { managed.order = publisher, mislabelled.order = publisher }",
             () -> "");
   }
 
@@ -284,6 +285,8 @@ class DurableApiTest {
       assertThat(node.call("POST", billing + "/retry?from=beginning", ""))
           .hasToString("{\"retrying\":1,\"resolved\":1,\"expired\":0,\"notFound\":[]}");
       assertThat(consumer.next("message").path("data").asText()).isEqualTo("invalid");
+      assertThat(node.call("POST", billing + "/discard?from=beginning", ""))
+          .hasToString("{\"retrying\":0,\"resolved\":2,\"expired\":0,\"notFound\":[]}");
     }
   }
 

@@ -19,7 +19,25 @@ class ManagementApiTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
-    node = new KeeperNode(directory, "durable { keep = [old], catalogue.enabled = on }", () -> "");
+    node =
+        new KeeperNode(
+            directory,
+            "durable { keep = [old], topics.old.order = publisher, catalogue.enabled = on }",
+            () -> "");
+  }
+
+  @Test
+  void theAgeAutoDiffersFromAStatedWeek() {
+    String path = "/api/catalogue/week";
+    assertThat(node.call("PUT", path, "").path("autoMaxAge").asBoolean()).isTrue();
+    assertThat(resultOf("PUT", path + "?maxAgeMs=7d")).isEqualTo("unchanged");
+
+    JsonNode stated = node.call("PATCH", path + "?maxAgeMs=7d", "");
+    assertThat(stated.path("autoMaxAge").asBoolean()).isFalse();
+    assertThat(stated.path("maxAgeMs").asLong()).isEqualTo(Duration.ofDays(7).toMillis());
+    assertThat(node.send("PUT", path + "?maxAgeMs=auto", "").statusCode()).isEqualTo(409);
+    assertThat(node.call("PATCH", path + "?maxAgeMs=auto", "").path("autoMaxAge").asBoolean())
+        .isTrue();
   }
 
   @Test

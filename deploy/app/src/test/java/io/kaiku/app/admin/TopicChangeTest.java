@@ -1,6 +1,7 @@
 package io.kaiku.app.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.harness.Wait;
@@ -87,6 +88,7 @@ class TopicChangeTest {
     assertThat(CHANGES).map(Change::parameter).isEqualTo(PARAMETERS);
     assertThat(TopicDefinition.class.getMethods())
         .filteredOn(method -> method.getName().startsWith("with"))
+        .filteredOn(method -> method.getParameterCount() > 0)
         .hasSameSizeAs(TopicFormat.PARAMETERS);
   }
 
@@ -162,8 +164,14 @@ class TopicChangeTest {
 
   @Test
   void aDeclarationChangesNoProperty() {
+    var givingMore = Set.of("maxAgeMs", "maxBytes", "whenFull");
     for (Change change : CHANGES) {
-      Wait.value(node.bus.catalogue().declare(change.inJava.apply(TopicDefinition.of("t"))));
+      var declared = node.bus.catalogue().declare(change.inJava.apply(TopicDefinition.of("t")));
+      if (givingMore.contains(change.parameter)) {
+        assertThatThrownBy(() -> Wait.value(declared)).hasMessageContaining("gives less");
+      } else {
+        Wait.value(declared);
+      }
       assertThat(
               node.send("PUT", "/api/catalogue/t", change.parameter + "=" + change.value)
                   .statusCode())

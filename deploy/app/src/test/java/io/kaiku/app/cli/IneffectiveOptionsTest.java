@@ -91,7 +91,7 @@ class IneffectiveOptionsTest {
       bounds buckets caller card-name channel config copies count data-centre data-centres data-dir
       deduplication-window dht door download durable durable-channel echo epsilon event-id event-key
       exec explain file follow force from from-kafka grant group header help helper host id input
-      interval json kafka kafka-config kafka-topic keep keeper leader limited listen literal
+      interval json kafka kafka-config kafka-topic keep keeper leader limited listen literal live
       log-format log-level managers max-age max-batch max-bytes max-events-per-publisher mdns metric
       metrics-port min-batch name nats nats-websocket network network-key not-before offline once
       origins others output period periods persona policy-file port-mapping prefer profile proxy

@@ -62,6 +62,8 @@ class DurableConsoleTest {
                 .listen(CommandPeer.LOOPBACK)
                 .dataFolder(directory.resolve("data"))
                 .keepOrdered()
+                .config("kaiku.durable.topic.order = publisher")
+                .config("kaiku.durable.topics.orders.max-age = 7d")
                 .config("kaiku.durable.keep = [orders, " + ConfigUtil.quoteString(MARKUP) + "]"));
     admin.start(keeper, () -> false, TreeMap::new, List::of);
     url = URI.create(admin.url().orElseThrow());
@@ -168,6 +170,16 @@ class DurableConsoleTest {
         .hasSize(26)
         .doesNotHaveDuplicates()
         .containsExactlyInAnyOrderElementsOf(shipped);
+
+    var audit =
+        topic.consumer("audit").subject("void").startAcknowledging(event -> event.giveUp("void"));
+    try (audit) {
+      Wait.value(topic.publish("{}", Meta.key("z").subject("void")));
+      awaitRow("Dead letters", "audit .* open");
+      submit("Discard…", Map.of());
+      awaitRow("Dead letters", "audit .* resolved");
+    }
+    Wait.value(topic.deleteSubscription("audit"));
   }
 
   @Test

@@ -259,6 +259,8 @@ class DurableCommandsTest {
 
     assertThat(client("dead-letters", "retry", "orders", "biling", "--from", "1h").stderr())
         .contains("has no subscription biling");
+    assertThat(client("dead-letters", "discard", "orders", "biling", "--from", "1h").stderr())
+        .contains("has no subscription biling");
     assertThat(client("subscription", "delete", "orders", "billing").exitCode()).isZero();
     assertThat(client("dead-letters", "retry", "orders", "billing", "--from", "1h").stderr())
         .contains(

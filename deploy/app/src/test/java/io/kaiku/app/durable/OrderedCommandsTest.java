@@ -43,6 +43,7 @@ class OrderedCommandsTest {
     user.run(OK, "topics change orders --max-bytes 1GiB" + admin).contains("30d", "1.0 GiB");
     user.run(OK, "topics list" + seed).containsPattern("orders +30d");
     user.run(OK, "topics show orders --json" + admin).contains("\"maxBytes\":1073741824");
+    user.run(OK, "topics change orders --max-age auto" + admin).contains("or while needed");
     user.run(FAILED, "topics show order" + admin).contains("does not exist");
 
     user.run(FAILED, "pub orders a --live --wait 2" + seed).contains("orders");
