@@ -39,7 +39,7 @@ final class OpenLetters {
   private final Map<String, Oldest> oldest = new TreeMap<>();
 
   /** The subscriptions and their resolved letters when this pass began. */
-  private Map<String, List<FailureState.Resolved>> resolved = Map.of();
+  private Map<String, List<FailureState.Resolved>> resolved = new HashMap<>();
 
   private boolean isComplete;
 
