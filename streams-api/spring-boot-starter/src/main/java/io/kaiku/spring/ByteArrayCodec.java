@@ -5,6 +5,7 @@ import io.kaiku.kernel.text.ContentTypes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.spi.ContentTypeDecoder;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,9 +49,22 @@ final class ByteArrayCodec implements Codec<byte[]>, ContentTypeDecoder<byte[]> 
   }
 
   @Override
-  public byte[] decode(Bytes bytes, @Nullable String contentType) {
-    boolean mayBeBase64 = json.contentType().equals(contentType) && startsWith(bytes, '"');
-    return mayBeBase64 ? decode(bytes) : bytes.toArray();
+  public byte[] decode(Bytes bytes, Map<String, String> headers) {
+    return mayBeBase64(bytes, headers) ? decode(bytes) : bytes.toArray();
+  }
+
+  @Override
+  public Map<String, String> headersFor(Bytes payload, Map<String, String> headers) {
+    return mayBeBase64(payload, headers) && fromJson(payload) != null
+        ? Map.of(VERBATIM_HEADER, Integer.toString(payload.size()))
+        : Map.of();
+  }
+
+  /** Base64 has a content type, but that may be any which the application has set. */
+  private static boolean mayBeBase64(Bytes bytes, Map<String, String> headers) {
+    return startsWith(bytes, '"')
+        && headers.containsKey(ContentTypes.HEADER)
+        && !Integer.toString(bytes.size()).equals(headers.get(VERBATIM_HEADER));
   }
 
   /** Returns the bytes that a string in Base64 or an array of numbers stands for, or else null. */

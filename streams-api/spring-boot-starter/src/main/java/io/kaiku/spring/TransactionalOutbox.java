@@ -8,6 +8,7 @@ import io.kaiku.streams.bus.JdbcOutbox;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.OutboxRelay;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -112,12 +113,12 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     requireTransaction(opened.database, topic);
     Codec<Object> codec = codecs.get(event.getClass());
     Bytes payload = codec.encode(event);
-    Meta typed = withTypeOf(codec, meta);
+    Meta typed = withTypeOf(codec, payload, meta);
     ConnectionCallback<String> add = connection -> opened.outbox.add(connection, payload, typed);
     return Objects.requireNonNull(new JdbcTemplate(opened.database.source).execute(add));
   }
 
-  private static Meta withTypeOf(Codec<?> codec, Meta meta) {
+  private static Meta withTypeOf(Codec<?> codec, Bytes payload, Meta meta) {
     Meta typed =
         meta.headers().containsKey(ContentTypes.HEADER)
             ? meta
@@ -125,7 +126,9 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     for (var header : KryoLayout.of(codec).headers().entrySet()) {
       typed = typed.header(header.getKey(), header.getValue());
     }
-    return typed;
+    return codec instanceof ContentTypeDecoder<?> decoder
+        ? typed.headers(decoder.headersFor(payload, typed.headers()))
+        : typed;
   }
 
   /** Fails unless the event would be committed with the application's changes. */

@@ -8,6 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
@@ -210,6 +211,28 @@ class HandlerPayloadTest {
     Wait.value(
         network.bus("shop").topic("blobs", Codec.json(byte[].class)).publish(new byte[] {1, 2}));
     assertThat(handlers.blobs.take().value()).containsExactly(1, 2);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"image/png", "application/json", "application/octet-stream"})
+  void aByteArrayArrivesUnchangedWhateverItsContentType(String type) {
+    Meta meta = Meta.none().header("content-type", type);
+    Inbox<Bytes> wire = Inbox.of(network.bus("shop").topic("blobs", Codec.bytes()));
+    EventTopic<byte[]> base64 = network.bus("shop").topic("blobs", Codec.json(byte[].class));
+    for (String text : List.of("\"abcd\"", "\"\"", "\"a b!\"", "[1]", "tea")) {
+      byte[] bytes = Bytes.utf8(text).toArray();
+      Wait.value(template.publish("blobs", bytes, meta));
+      Message<byte[]> raw = handlers.blobs.take();
+      assertThat(raw.value()).isEqualTo(bytes);
+      assertThat(raw.header("content-type")).hasValue(type);
+      assertThat(wire.take().value().utf8()).isEqualTo(text);
+
+      for (Meta sent : List.of(meta, Meta.none().headers(raw.headers()))) {
+        Wait.value(base64.publish(bytes, sent));
+        assertThat(handlers.blobs.take().value()).isEqualTo(bytes);
+        assertThat(wire.take().value().utf8()).isNotEqualTo(text);
+      }
+    }
   }
 
   @Test

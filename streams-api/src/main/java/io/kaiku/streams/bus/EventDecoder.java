@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  * subscription's virtual thread, so a slow codec cannot stall the router. Not thread-safe.
  */
 final class EventDecoder<T> {
+  private static final List<String> TYPE_HEADERS =
+      List.of(ContentTypes.HEADER, KryoLayout.FIELDS_HEADER, KryoLayout.LAYOUT_HEADER);
 
   private final String topic;
   private final Codec<T> codec;
@@ -64,7 +66,7 @@ final class EventDecoder<T> {
   private EventAttributes lastAttributes = EventAttributes.NONE;
 
   // The result of the last comparison, because it is slow.
-  private @Nullable Bytes comparedAttributes;
+  private @Nullable Map<String, String> comparedHeaders;
   private @Nullable String lastMismatch;
 
   private record Publisher(String id, String dataCentre, Instant receivedAt) {
@@ -170,7 +172,7 @@ final class EventDecoder<T> {
       }
       value =
           needsContentType && attributes != null
-              ? ((ContentTypeDecoder<T>) codec).decode(payload, contentTypeOf(attributes))
+              ? ((ContentTypeDecoder<T>) codec).decode(payload, attributesOf(attributes).headers())
               : codec.decode(payload);
     } catch (RuntimeException e) {
       // Not only CodecException: a remote payload must never end a subscription.
@@ -221,7 +223,10 @@ final class EventDecoder<T> {
   }
 
   EventAttributes attributesOf(Element element) {
-    Bytes encoded = element.attributes();
+    return attributesOf(element.attributes());
+  }
+
+  private EventAttributes attributesOf(Bytes encoded) {
     if (!encoded.equals(encodedAttributes)) {
       encodedAttributes = encoded.compact();
       lastAttributes = EventAttributes.decode(encoded);
@@ -234,17 +239,25 @@ final class EventDecoder<T> {
     if (attributes == null) {
       return null;
     }
-    if (!attributes.equals(comparedAttributes)) {
-      Map<String, String> headers = EventAttributes.decode(attributes).headers();
+    Map<String, String> headers = attributesOf(attributes).headers();
+    if (!hasComparedType(headers)) {
       String format = ContentTypes.mismatch(headers.get(ContentTypes.HEADER), contentType);
       lastMismatch = format != null ? format : KryoLayout.ofHeaders(headers).readAs(kryo);
-      comparedAttributes = attributes.compact();
+      comparedHeaders = headers;
     }
     return lastMismatch;
   }
 
-  private static @Nullable String contentTypeOf(Bytes attributes) {
-    return EventAttributes.decode(attributes).headers().get(ContentTypes.HEADER);
+  private boolean hasComparedType(Map<String, String> headers) {
+    if (comparedHeaders == null) {
+      return false;
+    }
+    for (String name : TYPE_HEADERS) {
+      if (!Objects.equals(headers.get(name), comparedHeaders.get(name))) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private Publisher publisherOf(@Nullable PeerId author, long receivedAtMs) {

@@ -15,6 +15,7 @@ import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
@@ -239,8 +240,12 @@ public final class EventTopic<T> {
   Batch.Entry encode(T event, Meta meta) {
     Bytes attributes = layout.isEmpty() || !isOrdered() ? meta.encoded() : withLayout(meta);
     try {
-      return new Batch.Entry(
-          attributes, Objects.requireNonNull(codec.encode(event), "the codec returned null"));
+      Bytes payload = Objects.requireNonNull(codec.encode(event), "the codec returned null");
+      if (codec instanceof ContentTypeDecoder<?> decoder) {
+        Map<String, String> needed = decoder.headersFor(payload, meta.headers());
+        attributes = needed.isEmpty() ? attributes : meta.headers(needed).encoded();
+      }
+      return new Batch.Entry(attributes, payload);
     } catch (RuntimeException e) {
       throw new KaikuException.CodecFailed(
           name(),
