@@ -23,10 +23,12 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
 import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.topic.PublishGate;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -317,7 +319,32 @@ public final class DurableTopic<T> extends EventLog<T> {
       Supplier<TopicBackend.Publisher> destination,
       long maxBlockMs,
       Meta meta) {
-    return publish(event, destination, maxBlockMs, new Result<>(meta, stored -> stored));
+    var result = new Result<Stored>(meta, stored -> stored);
+    if (!PublishGate.isHolding(live.raw())) {
+      return publish(event, destination, maxBlockMs, result);
+    }
+    // Earlier events of EventTopic.publish are still held, so this one queues behind them.
+    try {
+      Batch.Entry entry = event.get();
+      PublishGate.Sender<Boolean> sender =
+          (isDurable, mayBlock) -> {
+            var unused = publish(() -> entry, destination, mayBlock ? maxBlockMs : -1, result);
+            return CompletableFuture.completedFuture(true);
+          };
+      var unused =
+          PublishGate.publish(live.raw(), entry.size(), maxBlockMs >= 0, sender)
+              .whenComplete(
+                  (sent, failure) -> {
+                    if (failure != null) {
+                      result.fail(
+                          new DurableException.NotStored(name(), Causes.describe(failure)),
+                          live.raw()::complain);
+                    }
+                  });
+    } catch (KaikuException e) {
+      result.fail(e, live.raw()::complain);
+    }
+    return result;
   }
 
   private <R> CompletionStage<R> publish(

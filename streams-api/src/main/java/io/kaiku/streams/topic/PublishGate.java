@@ -68,11 +68,16 @@ public final class PublishGate {
         : gate.decide(topic, System.nanoTime() + HOLD_NANOS);
   }
 
+  /** Returns whether events of a topic are held, which a later event must not overtake. */
+  public static boolean isHolding(Topic topic) {
+    return topic.manager().gate().backlogs.containsKey(topic.name());
+  }
+
   /** Publishes an event of a size, after the earlier events of its topic. */
   public static <R> CompletionStage<R> publish(
       Topic topic, int size, boolean blocking, Sender<R> sender) {
     PublishGate gate = topic.manager().gate();
-    if (!gate.backlogs.containsKey(topic.name())) {
+    if (!isHolding(topic)) {
       CompletableFuture<Boolean> decision = isDurable(topic);
       if (decision.state() == CompletableFuture.State.SUCCESS) {
         return sender.send(decision.resultNow(), blocking);

@@ -2,18 +2,24 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.services.core.ServiceOffer;
+import io.kaiku.services.core.TopicFilter;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.spi.Audience;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.topic.PublishGate;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
 import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -82,6 +88,83 @@ class PlainPublishTest {
     Wait.value(shop.catalogue().delete("orders"));
     Wait.until("it is live", () -> !Wait.value(Audience.isDurable(orders(shop).raw())));
     assertThat(Wait.value(orders(shop).publish(3)).stored()).isEmpty();
+  }
+
+  @Test
+  void aDurablePublishDoesNotOvertakeAHeldEvent() {
+    EventBus keeper = BUSES.onLoopback("eu", Orders.keptIn(directory));
+    EventTopic<Integer> plain = orders(joining(keeper));
+    DurableTopic<Integer> durable = plain.durable();
+    Meta key = Meta.key("customer");
+
+    Orders.numbers(1, 200).stream()
+        .map(n -> n % 2 == 1 ? plain.publish(n, key) : durable.publish(n, key))
+        .toList()
+        .forEach(result -> Wait.value(result));
+
+    assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 200));
+  }
+
+  @Test
+  void aTopicThatIsCreatedAgainIsStoredAgain() {
+    EventBus keeper = catalogue();
+    EventBus shop = joining(keeper);
+    TopicFilter none = TopicFilter.ofCatalogue(List.of());
+    Wait.value(keeper.catalogue().declare(TopicDefinition.of("orders")));
+    TopicFilter created =
+        awaitFilter(shop, filter -> filter.mayContain(TopicFilter.Key.of("orders")));
+    Wait.value(keeper.catalogue().delete("orders"));
+    awaitFilter(shop, none::equals);
+
+    // The shop publishes between the deletion and its announcement.
+    announce(keeper, created, shop);
+    assertThat(Wait.value(orders(shop).publish(0)).stored()).isEmpty();
+    announce(keeper, none, shop);
+    Wait.value(keeper.catalogue().declare(TopicDefinition.of("orders")));
+
+    awaitFilter(shop, created::equals);
+    Wait.until("it is stored", () -> Wait.value(orders(shop).publish(1)).stored().isPresent());
+  }
+
+  @Test
+  @Tag("system")
+  void aNewTopicOfAKeeperWithoutAFilterIsFoundWithoutAPublish() {
+    EventBus keeper = catalogue();
+    EventBus shop = joining(keeper);
+    // The lock keeps the keeper from announcing a filter, as one of release 1.2 never does.
+    synchronized (PeerAccess.runtimeOf(keeper.peer()).durable()) {
+      announce(keeper, TopicFilter.EMPTY, shop);
+      Wait.until("it is cached", () -> isCachedAsLive(orders(shop)));
+
+      Wait.value(keeper.catalogue().declare(TopicDefinition.of("orders")));
+
+      Wait.until(
+          "it is listed", () -> PeerAccess.durableOf(shop.peer()).knownTopics().contains("orders"));
+      Wait.until("the cache is dropped", () -> !PublishGate.isKnownLive(orders(shop).raw()));
+      assertThat(Wait.value(orders(shop).publish(1)).stored()).isPresent();
+      awaitFilter(shop, TopicFilter::isEmpty);
+    }
+  }
+
+  private static boolean isCachedAsLive(EventTopic<Integer> topic) {
+    return Wait.value(topic.publish(0)).stored().isEmpty() && PublishGate.isKnownLive(topic.raw());
+  }
+
+  private static void announce(EventBus keeper, TopicFilter filter, EventBus receiver) {
+    PeerRuntime runtime = PeerAccess.runtimeOf(keeper.peer());
+    runtime.protocols().directory().announceCatalogue(runtime.handle(), filter);
+    awaitFilter(receiver, filter::equals);
+  }
+
+  private static TopicFilter awaitFilter(EventBus bus, Predicate<TopicFilter> condition) {
+    var offers = PeerAccess.runtimeOf(bus.peer()).protocols().directory().index();
+    return Wait.present(
+        "the filter",
+        () ->
+            offers.possibleProvidersOf(DurableModule.catalogueOf("")).stream()
+                .map(ServiceOffer::catalogue)
+                .filter(condition)
+                .findAny());
   }
 
   @Test

@@ -25,6 +25,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -52,6 +53,9 @@ public final class DurabilityResolver implements Durability {
   /** A match of a filter is rarely false, so it counts if the keepers do not respond in time. */
   private static final long CONFIRMATION_MS = 3_000;
 
+  /** How often it is checked whether the next list of a catalogue without a filter is due. */
+  private static final long LIST_CHECK_MS = 1_000;
+
   private static final Claim ANY_CATALOGUE = DurableModule.catalogueOf("");
 
   private final PeerHandle peer;
@@ -61,6 +65,7 @@ public final class DurabilityResolver implements Durability {
   private final DurableModule module;
   private final Set<String> configured;
   private final AtomicLong revision = new AtomicLong(1);
+  private final AtomicBoolean isListing = new AtomicBoolean();
 
   // The following fields are guarded by this.
   private final SequencedMap<PeerId, Catalogue> catalogues = new LinkedHashMap<>();
@@ -71,6 +76,7 @@ public final class DurabilityResolver implements Durability {
   private volatile long aloneSinceMs = Long.MAX_VALUE;
   private volatile boolean hasJoined;
   private volatile boolean hasListed;
+  private volatile boolean isStopped;
 
   /** What a keeper has last announced. The filter of a keeper of release 1.2 is empty. */
   private record Catalogue(TopicFilter topics, @Nullable String service, long seenMs) {}
@@ -96,6 +102,7 @@ public final class DurabilityResolver implements Durability {
     directory.index().possibleProvidersOf(ANY_CATALOGUE).forEach(offer -> onOffer(offer, null));
     module.knownTopics().observe(this::invalidate);
     var unused = Authorizers.onChange(peer.swarm(), this::invalidate);
+    var unusedStop = peer.stopped().whenComplete((done, failure) -> isStopped = true);
     directory.setJoining(peer, true);
     var unusedStage =
         seeds
@@ -135,6 +142,8 @@ public final class DurabilityResolver implements Durability {
             offer.peer(),
             new Catalogue(offer.catalogue(), service, nowMs()),
             MAX_CATALOGUES);
+        // A topic may have been created, even if the filter equals an earlier one.
+        confirmations.values().removeIf(known -> !known.exists.getNow(false));
       }
       invalidate();
     } else if (protocols.stream()
@@ -205,6 +214,9 @@ public final class DurabilityResolver implements Durability {
     // A keeper of release 1.2 announces no filter, so its catalogue is listed from time to time.
     if (hasCatalogueWithoutFilter()) {
       CompletableFuture<?> listed = module.knownTopics().refresh().toCompletableFuture();
+      if (isListing.compareAndSet(false, true)) {
+        listLater();
+      }
       if (!hasListed) {
         return after(listed.thenRun(() -> hasListed = true), () -> findInCatalogues(topic));
       }
@@ -212,6 +224,21 @@ public final class DurabilityResolver implements Durability {
     return module.knownTopics().contains(topic)
         ? CompletableFuture.completedFuture(true)
         : matchFilters(topic);
+  }
+
+  /** Keeps the list current, because a publisher with a cached decision does not ask again. */
+  private void listLater() {
+    CompletableFuture.delayedExecutor(LIST_CHECK_MS, TimeUnit.MILLISECONDS, ApiFutures::runCallback)
+        .execute(
+            () -> {
+              if (!isStopped && hasCatalogueWithoutFilter()) {
+                var unused = module.knownTopics().refresh();
+                listLater();
+              } else {
+                isListing.set(false);
+                invalidate();
+              }
+            });
   }
 
   /** Returns whether a connected peer is about to become the first neighbour in the directory. */
