@@ -33,6 +33,10 @@ import org.jspecify.annotations.Nullable;
  * collections are compared by content, whatever their classes. An instance serves one value.
  */
 final class ValueComparison {
+  private static final int MAX_HASH_DEPTH = 4;
+  private static final int MAX_HASHED_ITEMS = 16;
+  private static final int HASH_FACTOR = 1_000_003;
+
   private static final ClassValue<Boolean> HAS_EQUALS =
       new ClassValue<>() {
         @Override
@@ -200,7 +204,7 @@ final class ValueComparison {
     return null;
   }
 
-  /** Pairs elements by equality, and entries by their keys. Only the rest takes quadratic time. */
+  /** Pairs elements by equality, and entries by their keys. The rest is paired by content. */
   private @Nullable String compareUnordered(Collection<?> items, Collection<?> copy) {
     if (items.size() != copy.size()) {
       return changedSize(items, copy);
@@ -218,18 +222,82 @@ final class ValueComparison {
         unpaired.add(item);
       }
     }
-    for (Object item : unpaired) {
-      Iterator<?> candidates = byKey.values().iterator();
-      String found = changed(item, null);
-      while (found != null && candidates.hasNext()) {
-        found = differenceOf(item, candidates.next());
+    return unpaired.isEmpty() ? null : pairByContent(unpaired, byKey.values());
+  }
+
+  private @Nullable String pairByContent(List<?> items, Collection<?> copies) {
+    Map<Integer, List<@Nullable Object>> byHash = HashMap.newHashMap(copies.size());
+    for (Object copy : copies) {
+      byHash.computeIfAbsent(hashOf(copy, holder, 0), hash -> new ArrayList<>(1)).add(copy);
+    }
+    for (Object item : items) {
+      List<?> likely = byHash.get(hashOf(item, holder, 0));
+      String found = likely == null ? "" : removeMatch(item, likely);
+      // The hash is only a hint, because a value may be read back in an equivalent form.
+      Iterator<List<@Nullable Object>> others = byHash.values().iterator();
+      while (found != null && others.hasNext()) {
+        String next = removeMatch(item, others.next());
+        found = next == null || found.isEmpty() ? next : found;
       }
       if (found != null) {
-        return "[]" + found;
+        return "[]" + (found.isEmpty() ? changed(item, null) : found);
       }
-      candidates.remove();
     }
     return null;
+  }
+
+  /** Returns null if a match was removed, or else the last difference, which may be empty. */
+  private @Nullable String removeMatch(@Nullable Object item, List<?> candidates) {
+    String found = "";
+    for (int i = candidates.size() - 1; i >= 0 && found != null; i--) {
+      found = differenceOf(item, candidates.get(i));
+      if (found == null) {
+        candidates.remove(i);
+      }
+    }
+    return found;
+  }
+
+  /** Hashes the upper levels of the content. The limits end cycles, and bound the work. */
+  private int hashOf(@Nullable Object value, @Nullable Field outer, int depth) {
+    if (value == null || depth > MAX_HASH_DEPTH || isTree(value)) {
+      return 0;
+    }
+    return switch (value) {
+      case Enum<?> constant -> constant.ordinal();
+      case Number number -> Double.hashCode(number.doubleValue());
+      case Optional<?> optional -> hashOf(optional.orElse(null), outer, depth);
+      case Map.Entry<?, ?> entry ->
+          31 * hashOf(entry.getKey(), outer, depth) + hashOf(entry.getValue(), outer, depth + 1);
+      case Map<?, ?> map -> hashOf(map.entrySet(), outer, depth);
+      case Object[] array -> hashOf(Arrays.asList(array), outer, depth);
+      case Collection<?> items ->
+          items.size() > MAX_HASHED_ITEMS
+              ? items.size()
+              : items.stream().mapToInt(item -> hashOf(item, outer, depth + 1)).sum();
+      default -> hashOfObject(value, outer, depth);
+    };
+  }
+
+  private int hashOfObject(Object value, @Nullable Field outer, int depth) {
+    Class<?> type = value.getClass();
+    if (type.isArray()) {
+      return Arrays.deepHashCode(new Object[] {value});
+    }
+    if (JavaTypes.isJdk(type)) {
+      return HAS_EQUALS.get(type) ? value.hashCode() : 0;
+    }
+    Layout layout = layouts.apply(type);
+    if (layout.members.isEmpty() && !type.isRecord() && HAS_EQUALS.get(type)) {
+      return value.hashCode();
+    }
+    int hash = 0;
+    for (Field field : layout.fields) {
+      if (layout.mayBeWritten(field) && (outer == null || !HiddenFields.excludes(outer, field))) {
+        hash = HASH_FACTOR * hash + hashOf(JavaTypes.read(field, value), field, depth + 1);
+      }
+    }
+    return hash;
   }
 
   private static @Nullable Object keyOf(@Nullable Object item) {

@@ -3,11 +3,16 @@ package io.kaiku.streams.codec;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonValue;
 import com.google.protobuf.ListValue;
 import com.google.protobuf.Value;
 import io.kaiku.streams.bus.Meta;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Each codec refuses to write a value that would not be read back. */
@@ -52,6 +57,54 @@ class LossyWriteTest {
     account.balance = 7;
 
     assertThatThrownBy(() -> codec.encode(account)).hasMessageContaining("field balance");
+  }
+
+  /** Counts its comparisons. */
+  public static final class Code {
+    static final AtomicInteger COMPARISONS = new AtomicInteger();
+
+    @JsonValue final String text;
+
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    Code(String text) {
+      this.text = text;
+    }
+
+    @Override
+    public boolean equals(Object other) {
+      COMPARISONS.incrementAndGet();
+      return other instanceof Code code && text.equals(code.text);
+    }
+
+    @Override
+    public int hashCode() {
+      return text.hashCode();
+    }
+  }
+
+  /** Has no {@code equals}. */
+  public static final class Item {
+    public Code code = new Code("");
+    public Account account = new Account();
+  }
+
+  record Stock(Set<Item> items) {}
+
+  @Test
+  void aSetOfObjectsWithoutEqualsIsComparedInLinearTime() {
+    Set<Item> items = new HashSet<>();
+    for (int i = 0; i < 1_000; i++) {
+      var item = new Item();
+      item.code = new Code("c" + i);
+      items.add(item);
+    }
+    Codec<Stock> codec = Codec.json(Stock.class);
+
+    codec.encode(new Stock(items));
+
+    assertThat(Code.COMPARISONS).hasValueBetween(1_000, 4_000);
+    items.iterator().next().account.balance = 7;
+    assertThatThrownBy(() -> codec.encode(new Stock(items))).hasMessageContaining("balance");
   }
 
   @Test
