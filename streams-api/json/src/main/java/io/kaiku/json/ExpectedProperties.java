@@ -112,6 +112,20 @@ public final class ExpectedProperties {
     }
   }
 
+  /**
+   * Checks an array from which a value was read, because its class has the shape of an array.
+   *
+   * @param order the names of the properties by their positions
+   */
+  public void checkArray(List<String> order, int length, Object value) {
+    for (int i = length; i < order.size(); i++) {
+      int index = indexes.getOrDefault(key(order.get(i)), -1);
+      if (index >= 0) {
+        checkMissing(needed.get(index), List.of(), value);
+      }
+    }
+  }
+
   private void checkMissing(Needed missing, List<String> names, Object value) {
     String name = missing.property.names.getFirst();
     String unknown =

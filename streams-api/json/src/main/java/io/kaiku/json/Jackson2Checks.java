@@ -22,6 +22,7 @@ import com.fasterxml.jackson.databind.deser.BeanDeserializerBase;
 import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
 import com.fasterxml.jackson.databind.deser.CreatorProperty;
 import com.fasterxml.jackson.databind.deser.SettableBeanProperty;
+import com.fasterxml.jackson.databind.deser.impl.BeanAsArrayDeserializer;
 import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
 import com.fasterxml.jackson.databind.deser.std.EnumDeserializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
@@ -164,6 +165,9 @@ final class Jackson2Checks extends BeanDeserializerModifier {
     /** Computed at the first value, because the delegate has its properties only once resolved. */
     private transient volatile @Nullable ExpectedProperties expected;
 
+    /** The names of the properties by their positions. It is set before {@link #expected}. */
+    private transient volatile List<String> order = List.of();
+
     ObjectCheck(JsonDeserializer<?> delegate, boolean unwrapped) {
       super(delegate);
       this.unwrapped = unwrapped;
@@ -183,16 +187,28 @@ final class Jackson2Checks extends BeanDeserializerModifier {
     public Object deserialize(JsonParser parser, DeserializationContext context)
         throws IOException {
       Jackson2Parser checked = wrap(parser);
+      var array =
+          isArrayShaped() && checked.hasToken(JsonToken.START_ARRAY)
+              ? checked.getParsingContext()
+              : null;
       Object value = _delegatee.deserialize(checked, context);
-      if (value != null && checked.hasToken(JsonToken.END_OBJECT)) {
+      if (value != null && (array != null || checked.hasToken(JsonToken.END_OBJECT))) {
         ExpectedProperties properties = expected;
         if (properties == null) {
           properties = inspect(context.getConfig(), value);
           expected = properties;
         }
-        properties.check(checked.names, value);
+        if (array == null) {
+          properties.check(checked.names, value);
+        } else {
+          properties.checkArray(order, array.getEntryCount(), value);
+        }
       }
       return value;
+    }
+
+    private boolean isArrayShaped() {
+      return _delegatee instanceof BeanAsArrayDeserializer;
     }
 
     private ExpectedProperties inspect(DeserializationConfig config, Object value) {
@@ -212,6 +228,11 @@ final class Jackson2Checks extends BeanDeserializerModifier {
       bean.properties()
           .forEachRemaining(
               property -> properties.add(describe(config, property, inclusion, hasDefaults)));
+      order =
+          description.findProperties().stream()
+              .map(property -> property.getName())
+              .filter(bean::hasProperty)
+              .toList();
       Set<String> ignored = new HashSet<>(typeProperties);
       description.findProperties().stream()
           .filter(property -> !bean.hasProperty(property.getName()))

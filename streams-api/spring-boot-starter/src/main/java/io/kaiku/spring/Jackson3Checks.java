@@ -30,6 +30,7 @@ import tools.jackson.databind.cfg.EnumFeature;
 import tools.jackson.databind.deser.CreatorProperty;
 import tools.jackson.databind.deser.SettableBeanProperty;
 import tools.jackson.databind.deser.ValueDeserializerModifier;
+import tools.jackson.databind.deser.bean.BeanAsArrayDeserializer;
 import tools.jackson.databind.deser.bean.BeanDeserializerBase;
 import tools.jackson.databind.deser.jdk.EnumDeserializer;
 import tools.jackson.databind.deser.std.DelegatingDeserializer;
@@ -157,6 +158,9 @@ final class Jackson3Checks extends ValueDeserializerModifier {
     /** Computed at the first value, because the delegate has its properties only once resolved. */
     private volatile @Nullable ExpectedProperties expected;
 
+    /** The names of the properties by their positions. It is set before {@link #expected}. */
+    private volatile List<String> order = List.of();
+
     ObjectCheck(ValueDeserializer<?> delegate, boolean unwrapped) {
       super(delegate);
       this.unwrapped = unwrapped;
@@ -176,16 +180,28 @@ final class Jackson3Checks extends ValueDeserializerModifier {
     @Override
     public Object deserialize(JsonParser parser, DeserializationContext context) {
       Jackson3Parser checked = wrap(parser);
+      var array =
+          isArrayShaped() && checked.hasToken(JsonToken.START_ARRAY)
+              ? checked.streamReadContext()
+              : null;
       Object value = _delegatee.deserialize(checked, context);
-      if (value != null && checked.hasToken(JsonToken.END_OBJECT)) {
+      if (value != null && (array != null || checked.hasToken(JsonToken.END_OBJECT))) {
         ExpectedProperties properties = expected;
         if (properties == null) {
           properties = inspect(context, value);
           expected = properties;
         }
-        properties.check(checked.names, value);
+        if (array == null) {
+          properties.check(checked.names, value);
+        } else {
+          properties.checkArray(order, array.getEntryCount(), value);
+        }
       }
       return value;
+    }
+
+    private boolean isArrayShaped() {
+      return _delegatee instanceof BeanAsArrayDeserializer;
     }
 
     private ExpectedProperties inspect(DeserializationContext context, Object value) {
@@ -206,6 +222,11 @@ final class Jackson3Checks extends ValueDeserializerModifier {
       bean.properties()
           .forEachRemaining(
               property -> properties.add(describe(config, property, inclusion, hasDefaults)));
+      order =
+          description.findProperties().stream()
+              .map(property -> property.getName())
+              .filter(bean::hasProperty)
+              .toList();
       Set<String> ignored = new HashSet<>(typeProperties);
       description.findProperties().stream()
           .filter(property -> !bean.hasProperty(property.getName()))

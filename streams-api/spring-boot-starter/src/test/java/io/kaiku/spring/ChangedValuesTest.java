@@ -10,6 +10,7 @@ import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
@@ -343,6 +344,43 @@ class ChangedValuesTest {
       assertThatThrownBy(() -> codecs.apply(Step.class).decode(json(step)))
           .hasMessageContaining("cents");
     }
+  }
+
+  @JsonFormat(shape = JsonFormat.Shape.ARRAY)
+  @JsonPropertyOrder({"tags", "cents", "note"})
+  record Row(List<String> tags, long cents, String note) {}
+
+  @JsonFormat(shape = JsonFormat.Shape.ARRAY)
+  @JsonPropertyOrder({"tags", "cents", "note"})
+  static final class RowBean {
+    public String note = "";
+    public long cents;
+    public List<String> tags = List.of();
+  }
+
+  @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
+  @JsonSubTypes(@JsonSubTypes.Type(value = Rows.class, name = "rows"))
+  interface Table {}
+
+  record Rows(Row row) implements Table {}
+
+  @ParameterizedTest
+  @MethodSource("all")
+  void aPrimitiveThatIsMissingFromAnArrayIsUnreadable(Function<Class<?>, Codec<?>> codecs) {
+    // Jackson buffers the tokens that precede the name of the type.
+    Map.of(Row.class, "#", RowBean.class, "#", Table.class, "{'row':#,'kind':'rows'}")
+        .forEach(
+            (type, form) -> {
+              Codec<?> codec = codecs.apply(type);
+              for (String row : List.of("[['a'],5,'n']", "[[],5]")) {
+                assertThat(codec.decode(json(form.replace("#", row))))
+                    .hasFieldOrPropertyWithValue(type == Table.class ? "row.cents" : "cents", 5L);
+              }
+              for (String row : List.of("[['a','b','c']]", "[]")) {
+                assertThatThrownBy(() -> codec.decode(json(form.replace("#", row))))
+                    .hasMessageContaining("cents is missing");
+              }
+            });
   }
 
   @ParameterizedTest
