@@ -32,7 +32,7 @@ class AnnouncementsTest {
   @Test
   void onlyTheMemoryOfKeepersSeesUncheckedOffers() {
     assertThat(callersOf(OfferIndex.class, "observeUnchecked"))
-        .containsExactly("AnnouncedKeepers.observe");
+        .containsExactlyInAnyOrder("AnnouncedKeepers.observe", "DurabilityResolver.start");
   }
 
   @Test

@@ -79,7 +79,7 @@ class ManualFaultsTest {
         arguments(block("hocon", "kaiku.node.netwrok = a"), "kaiku.node.netwrok"),
         arguments(block("hocon", "kaiku.node.other-file = a"), "kaiku.node.other-file"),
         arguments(block("hocon", "kaiku.elsewhere.a = 1"), "unknown"),
-        arguments(block("hocon", "node.network = a"), "unknown"),
+        arguments(block("hocon", "node.network = a"), "have no effect"),
         arguments(block("hocon", "kaiku.options.none = a"), "unknown"),
         arguments(block("hocon", "kaiku.peers.network = a"), "deprecated"),
         arguments(block("hocon", "kaiku.dht.mode = sometimes"), "sometimes"),

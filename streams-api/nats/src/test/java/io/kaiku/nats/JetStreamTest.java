@@ -3,6 +3,7 @@ package io.kaiku.nats;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.typesafe.config.ConfigUtil;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Meta;
@@ -307,7 +308,7 @@ class JetStreamTest extends StreamFixture {
         "legacy",
         keeper ->
             keeper
-                .dataFolder(directory)
+                .config("kaiku.durable.directory = " + ConfigUtil.quoteString(directory.toString()))
                 .keep("legacy")
                 .config("kaiku.durable.topic.order = publisher"));
     Connection other = connect(gateway("b"));

@@ -14,6 +14,9 @@ final class DurationSettings {
   /** Selects the values that are worth parsing. */
   private static final Pattern WITH_UNIT = Pattern.compile("[0-9Pp].*[A-Za-z]");
 
+  /** The end of the only duration whose default, {@code auto}, does not show its type. */
+  static final String MAX_AGE = ".max-age";
+
   private DurationSettings() {}
 
   /**
@@ -46,9 +49,10 @@ final class DurationSettings {
 
   private static boolean hasDurationDefault(String key, Config reference) {
     String name = "." + ConfigUtil.splitPath(key).getLast();
-    return reference.withOnlyPath("kaiku").entrySet().stream()
-        .filter(entry -> entry.getKey().endsWith(name))
-        .anyMatch(entry -> hasUnit(entry.getValue()) && isHoconDuration(entry.getValue()));
+    return name.equals(MAX_AGE)
+        || reference.withOnlyPath("kaiku").entrySet().stream()
+            .filter(entry -> entry.getKey().endsWith(name))
+            .anyMatch(entry -> hasUnit(entry.getValue()) && isHoconDuration(entry.getValue()));
   }
 
   private static boolean hasUnit(ConfigValue value) {

@@ -62,7 +62,8 @@ final class RoundedSettings {
   private static @Nullable String problemOf(ConfigValue value, String model, Object example) {
     if (SIZE.matcher(model).matches() || example.toString().matches("\\d+ ?[KMG]iB")) {
       return problemOfSize(value);
-    } else if (model.endsWith(".max-age") || example.toString().matches("\\d+ ?(ms|[smhd])")) {
+    } else if (model.endsWith(DurationSettings.MAX_AGE)
+        || example.toString().matches("\\d+ ?(ms|[smhd])")) {
       return !value.unwrapped().equals("auto") && isBelowAMillisecond(value)
           ? "the duration is less than 1ms; a number without a unit is in" + " milliseconds"
           : null;

@@ -18,12 +18,16 @@ final class HoldGauges {
   /** The holders with series of their own. Later ones share a series for each kind. */
   private static final int MAX_HOLDERS = 2 * Hold.MAX_REPORTED;
 
+  private static final String OTHER = "other";
+
   private final TopicGauges gauges;
   private final Set<Map<String, String>> exported = new HashSet<>();
   private volatile Map<Map<String, String>, Long> sinceMs = Map.of();
 
   HoldGauges(TopicGauges gauges) {
     this.gauges = gauges;
+    // One series always exists, so that a query can tell "no hold" from a missing metric.
+    export(Map.of("kind", "subscription", "holder", OTHER));
   }
 
   /** Replaces the sample, and registers the series of new holders. */
@@ -39,7 +43,12 @@ final class HoldGauges {
     Map<String, String> tags =
         exported.contains(own) || exported.size() < MAX_HOLDERS
             ? own
-            : Map.of("kind", kind, "holder", "other");
+            : Map.of("kind", kind, "holder", OTHER);
+    export(tags);
+    return tags;
+  }
+
+  private void export(Map<String, String> tags) {
     if (exported.add(tags)) {
       gauges.add(
           MetricNames.KEEPER_HELD_BACK,
@@ -47,6 +56,5 @@ final class HoldGauges {
           tags,
           () -> KeeperMetrics.ageS(sinceMs.getOrDefault(tags, 0L)));
     }
-    return tags;
   }
 }
