@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.consume.MemberJob;
 import io.kaiku.durable.core.consume.StoredEvent;
+import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.manage.Intervention;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -105,6 +106,26 @@ class NeededEventsSimTest {
     member.start();
     assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);
     assertThat(member.failure).isEmpty();
+  }
+
+  @Test
+  void aRunningSubscriptionDoesNotHoldTheEventsOfOtherSubjects() {
+    DurableWorld world = worldOf(true, 1);
+    world.addPublisher();
+    world.addMember(
+        member ->
+            member.options =
+                new SubscriptionMember.Options(
+                    "billing",
+                    List.of("refund"),
+                    "refund"::equals,
+                    DurableWorld.BEGINNING,
+                    member.options.policy(),
+                    ""));
+
+    world.publishFor(1_000).run(5_000).skipDays(8);
+
+    assertThat(held(world.keepers)).containsOnly(0L);
   }
 
   @Test
