@@ -36,7 +36,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   private final DurableConsumers consumers;
   private final List<Subscription> subscriptions = new ArrayList<>();
   private final List<Registration> registrations = new ArrayList<>();
-  private final LateHandlers lateHandlers = new LateHandlers(LOG::error);
+  private final LateHandlers lateHandlers = new LateHandlers();
   private volatile boolean running;
   private volatile boolean closing;
 

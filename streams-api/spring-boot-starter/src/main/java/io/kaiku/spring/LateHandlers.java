@@ -1,27 +1,21 @@
 package io.kaiku.spring;
 
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
+import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 
-/** Reports the beans with handlers that are created too late to be started, once for each class. */
+/** Refuses the beans with handlers that are created too late for those to be started. */
 final class LateHandlers implements BeanPostProcessor {
-  private final Set<Class<?>> checked = ConcurrentHashMap.newKeySet();
-  private final Consumer<String> log;
-
-  LateHandlers(Consumer<String> log) {
-    this.log = log;
-  }
+  private final Map<Class<?>, Boolean> hasHandlers = new ConcurrentHashMap<>();
 
   @Override
   public Object postProcessBeforeInitialization(Object bean, String name) {
-    if (checked.add(bean.getClass()) && HandlerScanner.hasHandlers(bean.getClass())) {
-      log.accept(
-          "the handlers of the bean "
-              + name
-              + " do not run, because it was created after the start; make it a singleton whose"
-              + " @Bean method returns "
+    if (hasHandlers.computeIfAbsent(bean.getClass(), HandlerScanner::hasHandlers)) {
+      throw new BeanCreationException(
+          name,
+          "its handlers would not run, because it is created after the start; make it a singleton"
+              + " whose @Bean method returns "
               + bean.getClass().getName());
     }
     return bean;

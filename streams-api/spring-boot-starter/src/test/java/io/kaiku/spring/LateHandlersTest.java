@@ -1,9 +1,8 @@
 package io.kaiku.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
@@ -14,13 +13,14 @@ class LateHandlersTest {
   }
 
   @Test
-  void aClassWithHandlersIsReportedOnce() {
-    List<String> errors = new ArrayList<>();
+  void aBeanWithHandlersIsRefusedEachTime() {
     var beans = new DefaultListableBeanFactory();
-    beans.addBeanPostProcessor(new LateHandlers(errors::add));
+    beans.addBeanPostProcessor(new LateHandlers());
 
-    List.of(Object.class, Billing.class, Billing.class).forEach(beans::createBean);
-
-    assertThat(errors).singleElement().asString().contains("do not run", Billing.class.getName());
+    assertThat(beans.createBean(Object.class)).isNotNull();
+    for (int attempt = 0; attempt < 2; attempt++) {
+      assertThatThrownBy(() -> beans.createBean(Billing.class))
+          .hasMessageContainingAll("would not run", Billing.class.getName());
+    }
   }
 }
