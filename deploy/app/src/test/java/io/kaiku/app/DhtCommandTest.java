@@ -92,6 +92,7 @@ class DhtCommandTest {
       assertThat(found.event("provider").path("peerId").asText())
           .isEqualTo(providing.await("ready").path("peerId").asText());
       assertThat(dht("find-providers", "another song").exitCode()).isEqualTo(1);
+      assertThat(providing.handle().isAlive()).isTrue();
     }
   }
 }

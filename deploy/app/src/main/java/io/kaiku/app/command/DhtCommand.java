@@ -213,7 +213,16 @@ public final class DhtCommand implements Runnable {
           int stored = await(dht.provide(key), "providing");
           output.event(
               JsonFields.event("provided").put("name", name).put("told", stored),
-              () -> stored + " peers stored the value");
+              () ->
+                  stored == 0
+                      ? "no server has stored the provider record; it is announced again once this"
+                          + " peer has an address (see --listen and --static-relay); press Ctrl-C"
+                          + " to stop"
+                      : stored
+                          + " peers stored the provider record of "
+                          + live.peer().id()
+                          + "; press Ctrl-C to stop");
+          awaitShutdown();
           return ExitCode.OK;
         });
   }
@@ -304,12 +313,8 @@ public final class DhtCommand implements Runnable {
           int stored = await(dht.put(parsed.bytes(), bytes), "storing");
           output.event(
               JsonFields.event("stored").put("key", key).put("took", stored),
-              () ->
-                  stored == 0
-                      ? "no server stored the value; the servers may not accept its namespace, or"
-                          + " may have a better value"
-                      : stored + " peers stored the value");
-          return stored == 0 ? ExitCode.FAILED : ExitCode.OK;
+              () -> stored + " peers stored the value");
+          return ExitCode.OK;
         });
   }
 
