@@ -38,6 +38,7 @@ final class DemoPeer {
   volatile DemoPeerProcess process;
 
   private final List<String> arguments;
+  private final Path tokenFile;
   private final BiConsumer<DemoPeerProcess, JsonNode> faultRequests;
 
   /** The first process, whose addresses are reused after a restart. */
@@ -70,7 +71,7 @@ final class DemoPeer {
     this.arguments = new ArrayList<>(List.of("demo-member", "--json"));
     arguments.addAll(List.of("--data-centre", dataCentre, "--name", name));
     arguments.addAll(List.of("--key", directory.resolve(name + ".key").toString()));
-    arguments.addAll(List.of("--admin-token-file", directory.resolve(TOKEN_FILE).toString()));
+    this.tokenFile = directory.resolve(TOKEN_FILE);
     arguments.addAll(border == null ? List.of("--as-border") : List.of("--seed", border.address()));
     this.faultRequests = faultRequests;
     this.first = startProcess(extraArguments);
@@ -100,6 +101,9 @@ final class DemoPeer {
   private DemoPeerProcess startProcess(List<String> extraArguments) throws IOException {
     var all = new ArrayList<>(arguments);
     all.addAll(extraArguments);
+    if (all.contains("--admin")) {
+      all.addAll(List.of("--admin-token-file", tokenFile.toString()));
+    }
     return DemoPeerProcess.start(name, ChildJvm.command(JVM_OPTIONS, all), faultRequests);
   }
 
