@@ -16,7 +16,8 @@ public enum Refusal {
   EXPIRED(9, "the events are older than the topic's retention"),
   FUTURE(10, "the events' timestamps are more than five minutes ahead of its clock"),
   FORK(11, "it holds other events with the same numbers; a process may have been cloned"),
-  NOT_KEPT(12, "it is not configured to keep the topic"),
+  NOT_KEPT(
+      12, "it is not configured to keep the topic, or its keepers still need `kaiku group found`"),
   QUOTA(13, "the publisher has reached its quota of events, until some of them expire"),
   STREAM_LIMIT(
       14,
