@@ -160,7 +160,7 @@ class LeafReadTest {
             .mapToObj(at -> Identity.ed25519(Bytes.utf8(String.valueOf(at).repeat(32))))
             .toList();
     String manifest =
-        "durable.topic { delay-leases = off, keepers = "
+        "durable.topic { order = publisher, delay-leases = off, keepers = "
             + keys.stream().map(key -> "\"" + key.peerId() + "\"").toList()
             + " }";
     List<Peer> keepers = new ArrayList<>();

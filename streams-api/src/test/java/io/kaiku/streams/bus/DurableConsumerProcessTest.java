@@ -70,7 +70,7 @@ class DurableConsumerProcessTest {
       var id = Keys.plain(directory.resolve("key" + index)).loadOrCreate().peerId();
       list.add(ConfigUtil.quoteString(addresses.getLast() + "/p2p/" + id));
     }
-    settings = "kaiku.durable.topic.keepers = " + list + "\n";
+    settings = "kaiku.durable.topic { order = publisher, keepers = " + list + " }\n";
     startKeepers();
     operator = EventBus.builder().config(settings).listen("127.0.0.1:0").startBlocking();
   }

@@ -167,7 +167,7 @@ class KeeperRightsTest extends PolicyFixture {
   @Test
   @Tag("system")
   void aKeeperOfATopicWithoutOrderGetsNoFurtherEvent() throws Exception {
-    EventBus[] keepers = startKeepers("durable.keep = [orders]");
+    EventBus[] keepers = startKeepers(Orders.BY_PUBLISHER + "durable.keep = [orders]");
     publish("orders", "the first order");
     Wait.until("the keeper has the event", () -> holds(0, "the first order"));
 

@@ -39,6 +39,7 @@ class ReplicatedTopicTest {
     return BUSES.start(
         dataCentre,
         Orders.keptIn(directory.resolve(dataCentre))
+            + Orders.BY_PUBLISHER
             + "durable.topic.keepers { "
             + keepers
             + " }, durable.directory = "

@@ -159,8 +159,8 @@ export const retry = (topic, { id, subscription }) => ({
   onSuccess: describeRetries,
 });
 
-/** @type {(topic: string, letter: DeadLetter, onResolved: () => void) => Action} */
-export const discard = (topic, { id, subscription }, onResolved) => ({
+/** @type {(topic: string, letter: DeadLetter) => Action} */
+export const discard = (topic, { id, subscription }) => ({
   title: 'Discard this dead letter?',
   consequence: html`<bdi>${subscription}</bdi> can then no longer retry its event, and the keepers stop holding that event for it.`,
   verb: 'Discard',
@@ -169,10 +169,7 @@ export const discard = (topic, { id, subscription }, onResolved) => ({
     method: 'POST',
     path: `${pathOf(topic, 'subscriptions', subscription, 'discard')}?${new URLSearchParams({ letter: id })}`,
   }),
-  onSuccess: async () => {
-    onResolved();
-    return 'The dead letter is resolved.';
-  },
+  onSuccess: () => 'The dead letter is resolved.',
 });
 
 /** @type {(topic: string, subscriptions: string[]) => Action} */

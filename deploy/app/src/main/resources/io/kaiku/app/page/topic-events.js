@@ -184,7 +184,7 @@ export class TopicEvents {
       <td class=${state === 'open' || state === 'expired' ? 'serious' : ''}>${state}</td>
       ${cell(
         html`${mayRetry ? button('Retry…', () => actions.retry(this.#topic, letter)) : ''}
-        ${mayRetry ? button('Discard…', () => actions.discard(this.#topic, letter, () => this.#letters.load())) : ''}
+        ${mayRetry ? button('Discard…', () => actions.discard(this.#topic, letter)) : ''}
         ${mayRetry || state === 'expired' ? button('Publish again…', () => actions.publishAgain(this.#topic, letter)) : ''}`,
       )}
     </tr>`;

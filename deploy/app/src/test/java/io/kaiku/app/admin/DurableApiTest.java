@@ -438,7 +438,7 @@ class DurableApiTest {
   void deadLettersAreListedWithoutAMajority(@TempDir Path directory) throws IOException {
     var homes = List.of(directory.resolve("first"), directory.resolve("second"));
     var keepers =
-        "durable.topics.orders.keepers = "
+        "durable.topic.order = publisher, durable.topics.orders.keepers = "
             + Stream.of("first", "second", "absent")
                 .map(
                     home ->
@@ -588,7 +588,7 @@ class DurableApiTest {
         homes.stream()
             .map(home -> Keys.plain(home.resolve("data/key")).loadOrCreate().peerId())
             .toList();
-    var keepers = "durable.topics.orders.keepers = " + ids;
+    var keepers = "durable.topic.order = publisher, durable.topics.orders.keepers = " + ids;
     var event = "x".repeat(1_000_000);
     try (var first = new KeeperNode(homes.getFirst(), keepers, () -> "");
         var threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -659,7 +659,12 @@ class DurableApiTest {
     try (var first = new KeeperNode(directory, "", () -> "")) {
       self = first.bus.id();
     }
-    var keepers = "durable.topics.orders.keepers = [" + self + ", " + node.bus.id() + "]";
+    var keepers =
+        "durable.topic.order = publisher, durable.topics.orders.keepers = ["
+            + self
+            + ", "
+            + node.bus.id()
+            + "]";
     try (var alone = new KeeperNode(directory, keepers, () -> "")) {
       assertFails(
           alone.send("POST", "/api/durable/orders/events", "one"),

@@ -175,6 +175,7 @@ class DurableConsoleTest {
         topic.consumer("audit").subject("void").startAcknowledging(event -> event.giveUp("void"));
     try (audit) {
       Wait.value(topic.publish("{}", Meta.key("z").subject("void")));
+      submitForm(labelled("Search dead letters"), Map.of("from", "", "until", ""));
       awaitRow("Dead letters", "audit .* open");
       submit("Discard…", Map.of());
       awaitRow("Dead letters", "audit .* resolved");

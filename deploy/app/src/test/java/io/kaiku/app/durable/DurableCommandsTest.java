@@ -48,7 +48,8 @@ class DurableCommandsTest {
 
   @Test
   void aSubscriptionResumesAfterTheLastEventThatWasRead() throws IOException {
-    assertThat(publish(lines(1, 500)).lines()).containsExactly("stored 500 events in orders");
+    assertThat(publish(lines(1, 500)).lines())
+        .containsExactly("stored 500 events in orders, up to offset 500");
 
     List<String> read = new ArrayList<>();
     try (var head =

@@ -72,7 +72,7 @@ class OrderedCommandsTest {
 
   @Test
   void conversionIsExplicit() {
-    user.start("eu", "--keep orders,unused");
+    user.start("eu", "--keep orders,unused -Dkaiku.durable.topic.order=publisher");
     user.run(OK, "pub orders a --durable --event-id 1" + user.seed("eu"))
         .contains("does not deduplicate");
     user.run(FAILED, "topics convert orders" + user.admin("eu")).contains("--keeper");
