@@ -19,6 +19,7 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -62,7 +63,7 @@ final class JavaSurface implements Surface {
     ApiText.read(released).forEach(type -> types.put(type.name, type));
     Deque<String> pending = new ArrayDeque<>(types.keySet());
     pending.removeIf(name -> !words.contains(simpleName(name)));
-    SortedSet<String> shown = new TreeSet<>();
+    NavigableSet<String> shown = new TreeSet<>();
     while (!pending.isEmpty()) {
       ClassNode type = types.get(pending.remove());
       if (type != null && shown.add(type.name.replace('/', '.'))) {

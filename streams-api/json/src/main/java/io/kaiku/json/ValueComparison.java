@@ -264,7 +264,7 @@ final class ValueComparison {
       return 0;
     }
     return switch (value) {
-      case Enum<?> constant -> constant.ordinal();
+      case Enum<?> constant -> constant.name().hashCode();
       case Number number -> Double.hashCode(number.doubleValue());
       case Optional<?> optional -> hashOf(optional.orElse(null), outer, depth);
       case Map.Entry<?, ?> entry ->
@@ -325,7 +325,7 @@ final class ValueComparison {
     }
     if (value instanceof Date time && copy.getClass() == Date.class) {
       // A Timestamp from a database may be in a field of type Date.
-      return copy.equals(time) && !time.toString().matches(".*\\.\\d{4,}");
+      return ((Date) copy).getTime() == time.getTime() && !time.toString().matches(".*\\.\\d{4,}");
     }
     return HAS_EQUALS.get(value.getClass())
         ? value.equals(copy)

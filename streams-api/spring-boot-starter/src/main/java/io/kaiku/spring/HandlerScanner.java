@@ -57,8 +57,6 @@ final class HandlerScanner {
   final List<Annotated<KaikuResponder>> responders = new ArrayList<>();
   final Map<Class<?>, Object> services = new LinkedHashMap<>();
 
-  /** Describes the annotations that have no effect. */
-
   /** An annotated method, which is called through its bean's proxy so that transactions apply. */
   record Annotated<A extends Annotation>(A annotation, Object bean, Method method) {
     /** Returns whether the parameter is an envelope of the payload rather than the payload. */

@@ -80,7 +80,7 @@ class SubjectChangeSimTest {
     SimMember first = addMember(world, "placed");
     SimMember second = addMember(world, "placed");
     publish(world, publisher, "placed");
-    world.run(world.random.nextInt(2) * 10_000); // The members may be quiescent.
+    world.run(world.random.nextInt(2) * 10_000L); // The members may be quiescent.
 
     SimMember added = addMember(world, "paid", "placed");
     world.runUntil("the new replica is ready", () -> added.ready);

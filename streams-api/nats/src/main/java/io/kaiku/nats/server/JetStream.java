@@ -28,7 +28,7 @@ final class JetStream {
   JetStream(Gateway gateway) {
     this.streamApi = new StreamApi(gateway);
     this.changes = new StreamChanges(gateway, streamApi);
-    this.messages = new StoredMessages(gateway, streamApi);
+    this.messages = new StoredMessages(streamApi);
     this.consumerApi = new ConsumerApi(gateway, streamApi);
     this.consumers = new Consumers(gateway, consumerApi);
   }

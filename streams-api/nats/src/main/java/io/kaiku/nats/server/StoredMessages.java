@@ -18,11 +18,9 @@ import java.util.function.Predicate;
 
 /** Gets single messages of a stream by their sequence. Its methods block. */
 final class StoredMessages {
-  private final Gateway gateway;
   private final StreamApi streams;
 
-  StoredMessages(Gateway gateway, StreamApi streams) {
-    this.gateway = gateway;
+  StoredMessages(StreamApi streams) {
     this.streams = streams;
   }
 

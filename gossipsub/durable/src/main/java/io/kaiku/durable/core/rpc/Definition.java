@@ -64,7 +64,7 @@ public record Definition(
     if (options.subjectsChangedMs != other.options.subjectsChangedMs) {
       return options.subjectsChangedMs > other.options.subjectsChangedMs;
     }
-    return options.subjectsChangedMs == 0 || subjects.equals(other.subjects)
+    return (options.subjectsChangedMs == 0 || subjects.equals(other.subjects))
         ? options.replaces(other.options)
         : subjects.toString().compareTo(other.subjects.toString()) > 0;
   }
