@@ -83,6 +83,7 @@ class QueueGroupDisagreementTest {
     assertThat(later).isEmpty();
 
     first.close();
+    Wait.value(first.ended());
     Wait.value(changes.publish(7));
     Wait.until("the later member has taken over", () -> later.contains(7));
   }
