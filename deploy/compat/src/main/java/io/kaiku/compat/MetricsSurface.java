@@ -9,7 +9,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -31,7 +30,7 @@ final class MetricsSurface implements Surface {
 
   @Override
   public List<String> describe(Build build) throws Exception {
-    SortedSet<String> lines = new TreeSet<>(observe(build, registered -> false));
+    Set<String> lines = new TreeSet<>(observe(build, registered -> false));
     Set<String> registered = new HashSet<>(lines.stream().map(line -> line.split(" ")[0]).toList());
     declared(build).stream().filter(name -> !registered.contains(name)).forEach(lines::add);
     return List.copyOf(lines);

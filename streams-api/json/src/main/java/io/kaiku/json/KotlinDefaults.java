@@ -158,7 +158,7 @@ final class KotlinDefaults extends BeanDeserializerModifier {
       Object[] others = arguments.clone();
       others[index] =
           arguments[index] instanceof Boolean
-              ? Boolean.TRUE
+              ? true
               : arguments[index] instanceof Character ? (Object) 'a' : (Object) (byte) 1;
       String problem =
           "the property " + name + " is missing; give it a default value, or make it nullable";

@@ -11,8 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
 import org.springframework.context.ApplicationListener;
@@ -27,7 +25,6 @@ import org.springframework.scheduling.TaskScheduler;
  * its bean is destroyed, so that running tasks can still publish.
  */
 final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
-  private static final Logger LOG = LoggerFactory.getLogger(KaikuLifecycle.class);
   private static final int PHASE = SmartLifecycle.DEFAULT_PHASE - 4_096;
 
   private final ConfigurableApplicationContext context;

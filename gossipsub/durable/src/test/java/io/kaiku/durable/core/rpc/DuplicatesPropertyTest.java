@@ -31,7 +31,7 @@ class DuplicatesPropertyTest {
   }
 
   private static long eventsIn(BitSet model, int first, int last) {
-    return last - first + 1 - model.get(first, last + 1).cardinality();
+    return (long) last - first + 1 - model.get(first, last + 1).cardinality();
   }
 
   @Test
