@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The hashes of one list of Kryo classes. A hash is null if the sender has not declared it.
  *
- * @param contentType has the hash of the simple names of the classes, which release 1.1 added
- * @param fields the hash of their fields and enum constants, which release 1.2 added
+ * @param contentType the content type, which includes the hash of the classes' simple names
+ * @param fields the hash of their fields and enum constants
  * @param layout the hash of all that, of the event class, and of the type arguments of the fields
  */
 public record KryoVersion(
