@@ -1,6 +1,5 @@
 package io.kaiku.streams.internal.jdbc;
 
-import io.kaiku.node.metrics.LogThrottle;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -9,7 +8,6 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
-import org.slf4j.LoggerFactory;
 
 /**
  * A stored format: a table, and the script that creates it with all that belongs to it. The name of
@@ -20,8 +18,6 @@ record Layout(String table, int version, int minServerVersion) {
 
   /** The advisory lock for creating tables: "KaikuDDL" in ASCII. */
   private static final long LOCK = 0x4b61696b7544444cL;
-
-  private static final LogThrottle DURABILITY_LOG = new LogThrottle();
 
   /** Finds the tables of a layout whose rows a crash would delete. */
   private static final String UNLOGGED =
@@ -74,11 +70,11 @@ record Layout(String table, int version, int minServerVersion) {
               + unlogged.getFirst()
               + " SET LOGGED as a migration");
     }
-    // The events are then as durable as the application's own changes, which test databases waive.
-    if (!Sql.test(connection, "SELECT current_setting('fsync')::boolean")
-        && DURABILITY_LOG.record(1, System.nanoTime() / 1_000_000) > 0) {
-      LoggerFactory.getLogger(Layout.class)
-          .warn("the database runs with fsync = off, so a crash of its host can corrupt {}", table);
+    if (!Sql.test(connection, "SELECT current_setting('fsync')::boolean")) {
+      throw new SQLException(
+          "a crash of the database's host could corrupt "
+              + table
+              + ", because the server runs with fsync=off; set fsync=on");
     }
   }
 

@@ -221,6 +221,24 @@ class OutboxTableTest {
   }
 
   @Test
+  void aServerWithoutFsyncIsRefused() throws SQLException {
+    // Other tests share the server, so only this transaction sees the setting as off.
+    try (Connection connection = begin(database.direct())) {
+      execute(
+          connection,
+          """
+          CREATE FUNCTION current_setting(text) RETURNS text LANGUAGE sql AS
+          'SELECT CASE $1 WHEN ''fsync'' THEN ''off'' ELSE pg_catalog.current_setting($1) END';
+          SELECT set_config('search_path', current_schema() || ', pg_catalog', true)\
+          """);
+
+      assertThatThrownBy(() -> PositionTable.LAYOUT.prepare(connection))
+          .hasMessageContaining("set fsync=on");
+      connection.rollback();
+    }
+  }
+
+  @Test
   void anOutboxPublisherIsRefusedIfAProxySharesItsSession() throws SQLException {
     table.requireOwnSession();
     try (Connection session = database.direct().getConnection()) {
