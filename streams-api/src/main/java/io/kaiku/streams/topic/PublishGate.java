@@ -6,9 +6,11 @@ import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
+import io.kaiku.streams.internal.flow.ObservedFuture;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -146,19 +148,23 @@ public final class PublishGate {
 
     void send(boolean isDurable) {
       try {
-        var unused =
-            sender
-                .send(isDurable, false)
-                .whenComplete(
-                    (result, failure) -> {
-                      if (failure == null) {
-                        succeed(result);
-                      } else {
-                        reject(failure, topic::complain);
-                      }
-                    });
+        CompletionStage<R> sent = sender.send(isDurable, false);
+        if (sent instanceof ObservedFuture<R> result) {
+          // A callback would count as a use, after which single events share no acknowledgements.
+          result.forward(this::adopt);
+        } else {
+          var unused = sent.whenComplete(this::adopt);
+        }
       } catch (RuntimeException e) {
         reject(e, topic::complain);
+      }
+    }
+
+    private void adopt(@Nullable R result, @Nullable Throwable failure) {
+      if (failure == null) {
+        succeed(Objects.requireNonNull(result));
+      } else {
+        reject(failure, topic::complain);
       }
     }
   }

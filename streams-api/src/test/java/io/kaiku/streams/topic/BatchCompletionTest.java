@@ -27,6 +27,17 @@ class BatchCompletionTest {
   }
 
   @Test
+  void aResultThatIsOnlyForwardedIsNotUsed() {
+    BatchCompletion<String> completion = newCompletion();
+    var held = new CompletableFuture<String>();
+    ((ObservedFuture<String>) completion.newFuture())
+        .forward((value, failure) -> held.complete(value));
+    completion.complete("sent", null);
+    assertThat(held).isCompletedWithValue("sent");
+    assertThat(isUsed).isFalse();
+  }
+
+  @Test
   void aBatchIsUsedIfAnyOfItsResultsIsPolled() {
     BatchCompletion<String> completion = newCompletion();
     var unused = completion.newFuture();

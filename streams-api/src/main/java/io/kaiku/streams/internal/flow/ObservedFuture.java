@@ -6,6 +6,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +24,17 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
   private volatile boolean awaited;
 
   private volatile @Nullable Consumer<@Nullable Throwable> watcher;
+  private volatile @Nullable BiConsumer<@Nullable T, @Nullable Throwable> forwarder;
+
+  /**
+   * Sets the one action that passes the outcome on to a future that stands in for this one. That
+   * counts as no use of the result, and an ignored failure is left to the other future. The action
+   * runs at least once, and must not block.
+   */
+  public final void forward(BiConsumer<@Nullable T, @Nullable Throwable> action) {
+    forwarder = action;
+    onCompleted();
+  }
 
   /**
    * Sets the one action that learns the outcome without counting as a dependent. It runs at least
@@ -66,13 +78,21 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
 
   private void onCompleted() {
     Consumer<@Nullable Throwable> action = watcher;
-    if (action != null && isDone()) {
-      action.accept(
-          switch (state()) {
-            case FAILED -> exceptionNow();
-            case CANCELLED -> new CancellationException();
-            default -> null;
-          });
+    BiConsumer<@Nullable T, @Nullable Throwable> next = forwarder;
+    if ((action == null && next == null) || !isDone()) {
+      return;
+    }
+    Throwable failure =
+        switch (state()) {
+          case FAILED -> exceptionNow();
+          case CANCELLED -> new CancellationException();
+          default -> null;
+        };
+    if (action != null) {
+      action.accept(failure);
+    }
+    if (next != null) {
+      next.accept(failure == null ? resultNow() : null, failure);
     }
   }
 
@@ -88,7 +108,7 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
     if (!observed) {
       AFTER_GRACE_PERIOD.execute(
           () -> {
-            if (!observed) {
+            if (!observed && forwarder == null) {
               onUnobserved.accept(cause);
             }
           });
