@@ -43,7 +43,7 @@ final class QueueGroupCalls implements Carrier<QueueGroupStatus> {
   private static final long TIMEOUT_MS = 2_000;
 
   /** The most peers that are called, including those whose offers are stale. */
-  private static final int MAX_PEERS = 4 * QueueGroupMember.MAX_MEMBERS;
+  private static final int MAX_PEERS = 2 * QueueGroupMember.MAX_MEMBERS;
 
   private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-group").factory();
 

@@ -27,8 +27,8 @@ import java.util.function.Supplier;
 public final class QueueGroupMember<E>
     implements Machine<
         QueueGroupMember.Command, QueueGroupStatus, QueueGroupMember.Tick, QueueGroupEvent> {
-  /** The most members, because each needs a bucket. */
-  public static final int MAX_MEMBERS = Buckets.COUNT;
+  /** The most members. Those beyond the number of buckets stand by. */
+  public static final int MAX_MEMBERS = 256;
 
   private static final long TICK_MS = 100;
   private static final int MAX_LOOKUPS = 10;

@@ -60,6 +60,33 @@ class QueueGroupMemberSimTest {
   }
 
   @Test
+  void aMemberKnowsMoreOthersThanThereAreBuckets() {
+    var group = new QueueGroupSimulation(1);
+    group.eventsPerStep = 0;
+    Node first = group.join();
+    group.connected = (one, other) -> one.equals(first) || other.equals(first);
+    IntStream.range(0, Buckets.COUNT + 2).forEach(i -> group.join());
+
+    group.run(100);
+
+    assertThat(first.notices).isEmpty();
+  }
+
+  @Test
+  @Tag("long")
+  void membersBeyondTheNumberOfBucketsStandBy() {
+    var group = new QueueGroupSimulation(1);
+    group.eventsPerStep = 1;
+    for (int i = 0; i < Buckets.COUNT + 2; i++) {
+      group.join();
+    }
+    group.run(2_000);
+
+    assertThat(group.nodes).allMatch(node -> node.member.buckets() <= 1 && node.notices.isEmpty());
+    assertThat(group.finish()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
   void aLeavingMemberPassesItsBacklogToTheMemberThatHasIt() {
     var group = new QueueGroupSimulation(1);
     group.maxHandlerMs = 200;
