@@ -89,6 +89,19 @@ class PublishingSimTest {
   }
 
   @Test
+  void theEventsOfABurstTimeOutTogether() {
+    world.run(1_000).partition(publisher, world.keeper(0));
+    for (int i = 0; i < 5; i++) {
+      world.run(200);
+      publisher.publish(1);
+    }
+
+    world.runUntil("the first has failed", () -> publisher.open.size() < 5);
+
+    assertThat(publisher.open).isEmpty();
+  }
+
+  @Test
   void withoutEnoughKeepersAnEventIsNotStoredAndNeverDelivered() {
     world.run(1_000).partition(publisher, world.keeper(0));
     world.run(100);

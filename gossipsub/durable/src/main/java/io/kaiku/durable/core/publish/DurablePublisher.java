@@ -46,6 +46,12 @@ public final class DurablePublisher
   public static final long TIMEOUT_MS = 30_000;
 
   /**
+   * Queued events that were published this close together time out together. Otherwise the keepers
+   * could return in between, and store the rest of a burst ahead of the retry of its first events.
+   */
+  private static final long BURST_MS = 1_000;
+
+  /**
    * The time without events after which it stops probing the keepers. The next event then waits for
    * a round trip.
    */
@@ -283,13 +289,15 @@ public final class DurablePublisher
 
   private void failQueued(
       long upToDeadlineMs, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    if (queue.isEmpty() || queue.getFirst().deadlineMs > upToDeadlineMs) {
+      return;
+    }
+    long lastMs = Math.max(upToDeadlineMs, queue.getFirst().deadlineMs + BURST_MS);
     List<Long> tokens = new ArrayList<>();
-    while (!queue.isEmpty() && queue.getFirst().deadlineMs <= upToDeadlineMs) {
+    while (!queue.isEmpty() && queue.getFirst().deadlineMs <= lastMs) {
       tokens.add(dequeue().token);
     }
-    if (!tokens.isEmpty()) {
-      out.emit(new NotStored(tokens, explain(nowMs), isDenied(nowMs)));
-    }
+    out.emit(new NotStored(tokens, explain(nowMs), isDenied(nowMs)));
   }
 
   private String explain(long nowMs) {
