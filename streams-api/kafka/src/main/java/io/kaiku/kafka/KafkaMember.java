@@ -50,7 +50,8 @@ final class KafkaMember {
     this.options = options;
     this.host = host;
     this.dataCentre = dataCentre;
-    this.name = new MemberName(self, host.tools().random().nextLong(1, Long.MAX_VALUE));
+    this.name =
+        new MemberName(self, host.tools().random().nextLong(1, Long.MAX_VALUE), options.role());
     this.dispatcher =
         new PartitionDispatcher(
             topic,

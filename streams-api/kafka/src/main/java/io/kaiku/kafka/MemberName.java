@@ -1,15 +1,23 @@
 package io.kaiku.kafka;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HexFormat;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The identity of a member, which it states as its client ID so that the status can name it. */
-record MemberName(PeerId peer, long id) {
-  private static final Pattern FORM = Pattern.compile("kaiku-(\\w+)-(\\p{XDigit}{16})");
+/**
+ * The identity of a member, which it states as its client ID so that the status can name it.
+ *
+ * @param role the subtype that its handler takes, or an empty string for all events
+ */
+record MemberName(PeerId peer, long id, String role) {
+  private static final Pattern FORM =
+      Pattern.compile("kaiku-(\\w+)-(\\p{XDigit}{16})(?:-(\\p{XDigit}+))?");
 
   /**
    * Parses a client ID. A client other than Kaiku gets {@link KafkaPartition#AUTHOR} in place of a
@@ -20,15 +28,23 @@ record MemberName(PeerId peer, long id) {
     try {
       if (parts.matches()) {
         return new MemberName(
-            PeerId.parse(parts.group(1)), HexFormat.fromHexDigitsToLong(parts.group(2)));
+            PeerId.parse(parts.group(1)),
+            HexFormat.fromHexDigitsToLong(parts.group(2)),
+            new String(
+                HexFormat.of().parseHex(Objects.requireNonNullElse(parts.group(3), "")), UTF_8));
       }
-    } catch (MalformedException e) {
+    } catch (MalformedException | IllegalArgumentException e) {
       // It only resembles the ID of a member.
     }
-    return new MemberName(KafkaPartition.AUTHOR, Integer.toUnsignedLong(clientId.hashCode()) + 1);
+    return new MemberName(
+        KafkaPartition.AUTHOR, Integer.toUnsignedLong(clientId.hashCode()) + 1, "");
   }
 
   String clientId() {
-    return "kaiku-" + peer + "-" + HexFormat.of().toHexDigits(id);
+    return "kaiku-"
+        + peer
+        + "-"
+        + HexFormat.of().toHexDigits(id)
+        + (role.isEmpty() ? "" : "-" + HexFormat.of().formatHex(role.getBytes(UTF_8)));
   }
 }

@@ -13,6 +13,8 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.apache.kafka.clients.consumer.Consumer;
@@ -28,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   private static final long CONTROL_INTERVAL_MS = 200;
+  private static final long ROLES_INTERVAL_MS = 1_000;
   private static final long BACKOFF_MS = 5_000;
 
   /**
@@ -66,6 +69,11 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   private long takeoverMs;
   private long expiredMs;
   private long releaseMs = Long.MAX_VALUE;
+
+  /** Whether no other member takes events that the handler of this one would skip. */
+  private boolean rolesAgree;
+
+  private long rolesMs;
   private boolean isStuck;
   private boolean isClosing;
 
@@ -134,7 +142,9 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     }
     boolean isAwaited = member.update(dispatcher -> dispatcher.step(expiredMs, member.nowMs()));
     committer.step(isAwaited, false);
-    boolean mayRead = member.options.subjects().isEmpty() || member.nowMs() < filterValidUntilMs;
+    boolean mayRead =
+        (member.options.subjects().isEmpty() || member.nowMs() < filterValidUntilMs)
+            && (rolesAgree || member.name.role().isEmpty());
     boolean isFlowing = reader.resumeWithRoom(mayRead) && !isAwaited && !host.isStopping();
     var unused = attempt(() -> reader.poll(isFlowing ? POLL : SHORT_POLL));
   }
@@ -179,6 +189,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     followReset();
     filterValidUntilMs = renewsFilter ? nowMs + FILTER_VALID_MS : filterValidUntilMs;
     followDemand();
+    followRoles();
     interventions.step(generation);
     subscription.log().flushInBackground();
     return true;
@@ -217,6 +228,24 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
       generation = latest;
       committer.setGeneration(latest);
     }
+  }
+
+  /** Compares the roles of the group's members after each assignment, and once a second. */
+  private void followRoles() {
+    String own = member.name.role();
+    if (own.isEmpty() || member.nowMs() < rolesMs || consumer.assignment().isEmpty()) {
+      return;
+    }
+    String group = subscription.group();
+    var described = member.admin.cluster.admin().describeConsumerGroups(List.of(group));
+    Optional<String> other =
+        Objects.requireNonNull(Cluster.await(described.all()).get(group)).members().stream()
+            .map(each -> MemberName.parse(each.clientId()).role())
+            .filter(role -> !role.equals(own))
+            .findAny();
+    rolesAgree = other.isEmpty();
+    rolesMs = member.nowMs() + ROLES_INTERVAL_MS;
+    other.ifPresent(role -> host.onEvent(new MemberEvent.RolesDiffer(own, role)));
   }
 
   /** A member whose stream has long had no demand leaves its partitions to the others. */
@@ -266,6 +295,8 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
 
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
+    rolesAgree = false;
+    rolesMs = 0;
     reader.onAssigned(partitions);
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.durable.postgres.PostgresServer;
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -18,10 +19,12 @@ import io.kaiku.streams.bus.JdbcOutbox;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.HandlerRole;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.testkit.Inbox;
 import java.nio.file.Path;
@@ -75,6 +78,32 @@ abstract class DurableContract extends TopicFixture {
         .containsExactly(stored.epoch(), stored.sequence(), stored.offset());
     assertThat(message.publishedAt()).contains(stored.publishedAt());
     assertThat(message.token()).isPositive();
+  }
+
+  private record InRole(String role, Queue<String> taken)
+      implements MessageHandler<String>, HandlerRole {
+    @Override
+    public void on(Message<String> message) {
+      taken.add(role);
+    }
+  }
+
+  @Test
+  void eventsWaitWhileConsumersTakeDifferentSubtypes() {
+    DurableTopic<String> topic = declare("shop");
+    Queue<String> taken = new ConcurrentLinkedQueue<>();
+    try (var log = new CapturedLog()) {
+      DurableConsumer old = topic.consumer("billing").start(new InRole("Paid", taken));
+      Wait.value(old.ready());
+      topicOf(start("billing")).consumer("billing").start(new InRole("Shipped", taken));
+      log.awaitLine(name, "consumer for Paid and one for Shipped");
+      publishNumbers(topic, 1, 100);
+
+      old.close();
+    }
+
+    Wait.until("all are handled", () -> taken.size() >= 100);
+    assertThat(taken).containsOnly("Shipped");
   }
 
   @Test
