@@ -6,12 +6,15 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.StringJoiner;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.InvalidRecordException;
@@ -27,6 +30,9 @@ final class RecordFormat {
 
   /** Lists the headers of an event whose values are in Base64, and {@link #KEY} for its key. */
   private static final String BASE64 = "kaiku-base64";
+
+  /** Lists the headers of a record that a later one of the same name hides, as NAME:BASE64. */
+  private static final String EARLIER = "kaiku-earlier";
 
   /** No header of an event can have this name. */
   private static final String KEY = ":key";
@@ -53,6 +59,7 @@ final class RecordFormat {
     Map<String, String> headers = new LinkedHashMap<>(event.headers());
     List<String> binary = words(headers.remove(BASE64));
     List<String> spellings = words(headers.remove(SPELLING));
+    List<String> earlier = words(headers.remove(EARLIER));
     boolean isTombstone = headers.remove(KafkaBridge.TOMBSTONE) != null && payload.isEmpty();
     headers.compute(SUBJECT, (name, given) -> event.subject().isEmpty() ? null : event.subject());
     var record =
@@ -62,6 +69,14 @@ final class RecordFormat {
             timeMs,
             event.key().isEmpty() ? null : toBytes(KEY, event.key(), binary),
             isTombstone ? null : arrayOf(payload));
+    for (String hidden : earlier) {
+      int colon = hidden.lastIndexOf(':');
+      record
+          .headers()
+          .add(
+              hidden.substring(0, Math.max(0, colon)),
+              decode(EARLIER, hidden.substring(colon + 1)));
+    }
     headers.forEach(
         (name, value) ->
             record.headers().add(withPrefix(name, "ce-", "ce_"), toBytes(name, value, binary)));
@@ -85,12 +100,16 @@ final class RecordFormat {
     Map<String, String> headers = new LinkedHashMap<>();
     Set<String> binary = new LinkedHashSet<>();
     Set<String> spellings = new LinkedHashSet<>();
+    boolean hasRepeats = false;
     for (Header header : record.headers()) {
       String name = eventNameOf(header.key());
       if (hasCapitals(header.key())) {
         spellings.add(header.key());
       }
-      headers.put(name, toText(name, header.value(), binary));
+      hasRepeats |= headers.put(name, toText(name, header.value(), binary)) != null;
+    }
+    if (hasRepeats) {
+      headers.compute(EARLIER, (name, old) -> hiddenIn(record.headers().toArray()));
     }
     String key = toText(KEY, record.key(), binary);
     String subject = headers.remove(SUBJECT);
@@ -98,6 +117,24 @@ final class RecordFormat {
     headers.compute(BASE64, (name, old) -> binary.isEmpty() ? null : String.join(" ", binary));
     return new Content(
         key, subject, headers, spellings.isEmpty() ? "" : String.join(" ", spellings));
+  }
+
+  /** Returns the value of {@link #EARLIER}, or null if each repeat equals the last of its name. */
+  private static @Nullable String hiddenIn(Header[] all) {
+    Map<String, Header> last = new HashMap<>();
+    for (Header header : all) {
+      last.put(eventNameOf(header.key()), header);
+    }
+    var hidden = new StringJoiner(" ");
+    for (Header header : all) {
+      byte[] value = header.value();
+      if (!Arrays.equals(
+          value, Objects.requireNonNull(last.get(eventNameOf(header.key()))).value())) {
+        hidden.add(
+            header.key() + ":" + (value == null ? "" : Base64.getEncoder().encodeToString(value)));
+      }
+    }
+    return hidden.length() == 0 ? null : hidden.toString();
   }
 
   private static String eventNameOf(String kafkaName) {
@@ -132,10 +169,15 @@ final class RecordFormat {
   }
 
   private static byte[] toBytes(String name, String text, List<String> binary) {
+    return binary.contains(name) ? decode(name, text) : text.getBytes(UTF_8);
+  }
+
+  private static byte[] decode(String name, String base64) {
     try {
-      return binary.contains(name) ? Base64.getDecoder().decode(text) : text.getBytes(UTF_8);
+      return Base64.getDecoder().decode(base64);
     } catch (IllegalArgumentException e) {
-      throw new InvalidRecordException(BASE64 + " lists " + name + ", which is not in Base64", e);
+      throw new InvalidRecordException(
+          "the record has a value for " + name + ", which is not in Base64", e);
     }
   }
 }

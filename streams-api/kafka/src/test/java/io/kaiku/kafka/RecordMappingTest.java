@@ -52,14 +52,32 @@ class RecordMappingTest {
         .isInstanceOf(KaikuException.Misconfigured.class);
   }
 
+  @Test
+  void repeatedHeadersReturnToKafkaInTheirOrder() {
+    var record = new ConsumerRecord<>("in", 0, 0, new byte[0], new byte[0]);
+    Stream.of(1, -1, (int) 'z')
+        .forEach(value -> record.headers().add("hop", new byte[] {value.byteValue()}));
+    Meta meta = new RecordMapping("in", "orders", "in").toMeta(record, Uuid.ZERO_UUID);
+
+    assertThat(meta.headers()).containsEntry("hop", "z");
+    assertThat(headersInKafka(meta).filter(header -> header.key().equals("hop")).map(Header::value))
+        .containsExactly(new byte[] {1}, new byte[] {-1}, new byte[] {'z'});
+  }
+
   private static Meta fromKafka(Stream<String> names) {
     var record = new ConsumerRecord<>("in", 0, 0, new byte[0], new byte[0]);
     names.forEach(name -> record.headers().add(name, new byte[] {'x'}));
     return new RecordMapping("in", "orders", "in").toMeta(record, Uuid.ZERO_UUID);
   }
 
-  @SuppressWarnings("unchecked") // The value is of that type.
   private static Stream<String> namesInKafka(Meta meta) {
+    return headersInKafka(meta)
+        .map(Header::key)
+        .filter(name -> !name.matches("kaiku-(via|origin|event-id)"));
+  }
+
+  @SuppressWarnings("unchecked") // The value is of that type.
+  private static Stream<Header> headersInKafka(Meta meta) {
     Map<String, Object> properties =
         Map.of(
             "headers",
@@ -85,8 +103,6 @@ class RecordMappingTest {
                 new Class<?>[] {Message.class},
                 (proxy, method, arguments) -> properties.get(method.getName()));
     return Arrays.stream(
-            new RecordMapping("out", "orders", "out").toRecord(event).headers().toArray())
-        .map(Header::key)
-        .filter(name -> !name.matches("kaiku-(via|origin|event-id)"));
+        new RecordMapping("out", "orders", "out").toRecord(event).headers().toArray());
   }
 }
