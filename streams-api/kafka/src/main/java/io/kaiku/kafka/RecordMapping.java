@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.internal.Headers;
 import java.net.URLEncoder;
 import java.time.Instant;
 import java.util.LinkedHashMap;
@@ -28,7 +29,7 @@ final class RecordMapping {
   private static final String TIMESTAMP = "kafka-timestamp";
 
   /** Lists the bridges that a copy has crossed, each as {@code name:topic:kafkaTopic}. */
-  private static final String VIA = "kaiku-via";
+  private static final String VIA = Headers.VIA;
 
   private final String topic;
   private final String kafkaTopic;
@@ -91,12 +92,12 @@ final class RecordMapping {
     Meta meta = Meta.key(content.key());
     String subject = content.subject();
     headers.put(TIMESTAMP, Long.toString(record.timestamp()));
-    // Setting the ID by its name marks it as this event's own.
-    meta =
-        meta.headers(headers)
-            .header(
-                JdbcPositions.ID_HEADER,
-                Objects.requireNonNull(headers.get(JdbcPositions.ID_HEADER)));
+    meta = meta.headers(headers);
+    for (Map.Entry<String, String> header : headers.entrySet()) {
+      if (Headers.identifiesEvent(header.getKey())) {
+        meta = meta.header(header.getKey(), header.getValue());
+      }
+    }
     meta = subject == null ? meta : meta.subject(subject);
     String spellings = content.spellings();
     return spellings.isEmpty() ? meta : meta.header(RecordFormat.SPELLING, spellings);
@@ -121,8 +122,7 @@ final class RecordMapping {
     if (looped && !reportedLoop.getAndSet(true)) {
       LOG.info(
           "the bridge {} skips {} and any later copy that names it in {}; unless the topic is"
-              + " bridged in both directions, another bridge has the same name or a service passes"
-              + " that header on",
+              + " bridged in both directions, another bridge has the same name",
           hop,
           id,
           VIA);

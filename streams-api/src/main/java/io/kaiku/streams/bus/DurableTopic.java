@@ -273,28 +273,22 @@ public final class DurableTopic<T> extends EventLog<T> {
     RunningOperation operation = live.publishing().start(meta.headers());
     return operation.endWith(
         () ->
-            publish(
-                () -> entryOf(event, meta, operation.context()),
-                this::publisher,
-                maxBlockMs,
-                meta));
+            publish(() -> entryOf(event, meta, operation.context()), this::publisher, maxBlockMs));
   }
 
   /** Publishes like {@link #publishInTurn} an event that was observed when it entered an outbox. */
   CompletionStage<Stored> relay(T event, Meta meta) {
-    return publish(() -> entryOf(event, meta, Map.of()), this::publisher, -1, meta);
+    return publish(() -> entryOf(event, meta, Map.of()), this::publisher, -1);
   }
 
   /** Stores an event of {@link EventTopic#publish}, which has already encoded and observed it. */
-  CompletionStage<Published> publishEncoded(
-      Batch.Entry given, Bytes optional, Meta meta, boolean blocking) {
+  CompletionStage<Published> publishEncoded(Batch.Entry given, Bytes optional, boolean blocking) {
     long startNanos = System.nanoTime();
     return publish(
         () -> checked(() -> given, optional),
         this::publisher,
         blocking ? runtime.config().maxBlockMs() : -1,
         new Result<>(
-            meta,
             stored ->
                 new Published(
                     List.of(),
@@ -315,11 +309,8 @@ public final class DurableTopic<T> extends EventLog<T> {
 
   /** Publishes an event. A failure to create it, or its publisher, fails the stage. */
   CompletionStage<Stored> publish(
-      Supplier<Batch.Entry> event,
-      Supplier<TopicBackend.Publisher> destination,
-      long maxBlockMs,
-      Meta meta) {
-    var result = new Result<Stored>(meta, stored -> stored);
+      Supplier<Batch.Entry> event, Supplier<TopicBackend.Publisher> destination, long maxBlockMs) {
+    var result = new Result<Stored>(stored -> stored);
     if (!PublishGate.isHolding(live.raw())) {
       return publish(event, destination, maxBlockMs, result);
     }
@@ -398,36 +389,15 @@ public final class DurableTopic<T> extends EventLog<T> {
     return typed.size() <= Manifest.MAX_EVENT_BYTES ? typed : given;
   }
 
-  private void warnOfCopiedId() {
-    runtime
-        .tools()
-        .log()
-        .warn(
-            "durable.copied-id",
-            peer.id(),
-            () ->
-                "topic "
-                    + name()
-                    + " skips an event as a duplicate, and its "
-                    + TopicSpec.ID_HEADER
-                    + " may have been copied with the headers of another event; set or clear the ID"
-                    + " with Meta.eventId");
-  }
-
   private final class Result<R> extends IsolatedFuture<R> implements TopicBackend.Outcome {
-    private final boolean hasCopiedId;
     private final Function<Stored, R> convert;
 
-    Result(Meta meta, Function<Stored, R> convert) {
-      this.hasCopiedId = meta.hasCopiedId();
+    Result(Function<Stored, R> convert) {
       this.convert = convert;
     }
 
     @Override
     public void onStored(StreamId stream, int index, Receipt receipt) {
-      if (hasCopiedId && receipt.isDuplicate(index)) {
-        warnOfCopiedId();
-      }
       succeed(convert.apply(new Stored(stream, index, receipt)));
     }
 

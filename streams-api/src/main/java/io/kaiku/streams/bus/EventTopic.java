@@ -216,12 +216,11 @@ public final class EventTopic<T> {
         blocking,
         (isDurable, mayBlock) ->
             isDurable
-                ? store(entry, optional, meta, mayBlock)
+                ? store(entry, optional, mayBlock)
                 : publisher.publish(entry, optional, mayBlock, meta.isTraced()));
   }
 
-  private CompletionStage<Published> store(
-      Batch.Entry entry, Bytes optional, Meta meta, boolean blocking) {
+  private CompletionStage<Published> store(Batch.Entry entry, Bytes optional, boolean blocking) {
     DurableTopic<T> log = stored;
     if (log == null) {
       try {
@@ -233,7 +232,7 @@ public final class EventTopic<T> {
       }
       stored = log;
     }
-    return log.publishEncoded(entry, optional, meta, blocking);
+    return log.publishEncoded(entry, optional, blocking);
   }
 
   /** Encodes an event, or throws {@link KaikuException.CodecFailed}. */

@@ -29,18 +29,16 @@ public final class Meta {
   /** The most headers of an event. */
   public static final int MAX_HEADERS = EventAttributes.MAX_HEADERS;
 
-  private static final Meta NONE = new Meta(EventAttributes.NONE, false, false);
+  private static final Meta NONE = new Meta(EventAttributes.NONE, false);
 
   private final EventAttributes attributes;
   private final Bytes encoded;
   private final boolean traced;
-  private final boolean hasCopiedId;
 
-  private Meta(EventAttributes attributes, boolean traced, boolean hasCopiedId) {
+  private Meta(EventAttributes attributes, boolean traced) {
     this.attributes = attributes;
     this.encoded = attributes.encode();
     this.traced = traced;
-    this.hasCopiedId = hasCopiedId;
     if (encoded.size() > EventAttributes.MAX_BYTES) {
       throw new KaikuException.Misconfigured(
           "header",
@@ -68,8 +66,8 @@ public final class Meta {
   }
 
   /**
-   * Returns metadata with a key, which names the entity that the event is about. Keys do not affect
-   * the order: each publisher's events are ordered as a whole.
+   * Returns metadata with a key, which names the entity that the event is about. A consumer handles
+   * the events of one key in order.
    *
    * @param key up to 1,024 bytes of UTF-8; empty for none
    */
@@ -81,7 +79,7 @@ public final class Meta {
           "the key has " + bytes + " bytes, but the limit is " + EventAttributes.MAX_KEY_BYTES,
           "use a shorter key");
     }
-    return new Meta(new EventAttributes(key, "", Map.of()), false, false);
+    return new Meta(new EventAttributes(key, "", Map.of()), false);
   }
 
   /**
@@ -93,8 +91,7 @@ public final class Meta {
    */
   public Meta subject(String subject) {
     SubjectPattern.checkSubject(subject);
-    return new Meta(
-        new EventAttributes(attributes.key(), subject, attributes.headers()), traced, hasCopiedId);
+    return new Meta(new EventAttributes(attributes.key(), subject, attributes.headers()), traced);
   }
 
   /**
@@ -104,19 +101,19 @@ public final class Meta {
    * @param name an HTTP field name of up to 128 characters; it is converted to lower case
    */
   public Meta header(String name, String value) {
-    return withHeaders(
-        Headers.merge(headers(), Map.of(name, value)),
-        hasCopiedId && !name.equalsIgnoreCase(TopicSpec.ID_HEADER));
+    return withHeaders(Headers.merge(headers(), Map.of(name, value)));
   }
 
   /**
-   * Returns a copy with several {@linkplain #header headers}. Those of a received message include
-   * its ID, so call {@link #eventId(String)} afterwards if the new event is not a copy of that
-   * message.
+   * Returns a copy with several {@linkplain #header headers}, such as those of a received message.
+   * It leaves out those by which Kaiku recognizes that message, such as its {@linkplain
+   * #eventId(String) ID}, because the new event would be dropped as a repeat. For a copy of the
+   * message, call {@code eventId(message.eventId())} afterwards.
    */
   public Meta headers(Map<String, String> headers) {
-    return withHeaders(
-        Headers.merge(headers(), headers), hasCopiedId || headers.containsKey(TopicSpec.ID_HEADER));
+    Map<String, String> added = new LinkedHashMap<>(headers);
+    added.keySet().removeIf(Headers::identifiesEvent);
+    return withHeaders(Headers.merge(headers(), added));
   }
 
   /**
@@ -136,18 +133,16 @@ public final class Meta {
     others.remove(TopicSpec.ID_HEADER);
     others.remove(TopicSpec.REPUBLISHED_HEADER);
     return withHeaders(
-        Headers.merge(others, id.isEmpty() ? Map.of() : Map.of(TopicSpec.ID_HEADER, id)), false);
+        Headers.merge(others, id.isEmpty() ? Map.of() : Map.of(TopicSpec.ID_HEADER, id)));
   }
 
   Meta without(String header) {
     Map<String, String> others = new LinkedHashMap<>(headers());
-    return others.remove(header) == null
-        ? this
-        : withHeaders(Headers.merge(others, Map.of()), hasCopiedId);
+    return others.remove(header) == null ? this : withHeaders(Headers.merge(others, Map.of()));
   }
 
-  private Meta withHeaders(Map<String, String> all, boolean isIdCopied) {
-    return new Meta(new EventAttributes(key(), subject(), all), traced, isIdCopied);
+  private Meta withHeaders(Map<String, String> all) {
+    return new Meta(new EventAttributes(key(), subject(), all), traced);
   }
 
   /** Returns a copy with the attributes of a CloudEvent, as headers. */
@@ -160,7 +155,7 @@ public final class Meta {
    * Overlay.events()} while the overlay is being watched. The events of one batch share a trace.
    */
   public Meta traced() {
-    return new Meta(attributes, true, hasCopiedId);
+    return new Meta(attributes, true);
   }
 
   /** Returns the key; empty if there is none. */
@@ -185,7 +180,7 @@ public final class Meta {
 
   /** Returns the metadata of a received event. */
   static Meta of(EventAttributes attributes) {
-    return new Meta(attributes, false, false);
+    return new Meta(attributes, false);
   }
 
   Bytes encoded() {
@@ -195,11 +190,6 @@ public final class Meta {
   /** Returns the ID by which keepers recognize a duplicate, or an empty string. */
   String deduplicationId() {
     return headers().containsKey(TopicSpec.REPUBLISHED_HEADER) ? "" : eventId();
-  }
-
-  /** Returns whether the ID came in a map of headers, and so may be that of another event. */
-  boolean hasCopiedId() {
-    return hasCopiedId;
   }
 
   boolean isTraced() {

@@ -51,8 +51,8 @@ public final class OutboxRelay implements AutoCloseable {
 
   private CompletableFuture<Stored> publish(OutboxTable.Row row) {
     try {
-      Meta copied = Meta.key(row.key()).headers(row.headers());
-      Meta meta = copied.eventId(copied.eventId()); // The ID is the row's own.
+      String id = row.headers().getOrDefault(JdbcPositions.ID_HEADER, "");
+      Meta meta = Meta.key(row.key()).headers(row.headers()).eventId(id);
       return topic
           .relay(row.payload(), row.subject().isEmpty() ? meta : meta.subject(row.subject()))
           .toCompletableFuture();

@@ -92,8 +92,7 @@ public final class Postbox<T> {
             log.publish(
                 () -> seal(to, encode(message, meta, operation.context()), meta.deduplicationId()),
                 () -> log.runtime.module().publisher(log.name(), to, log.runtime.pubSub()),
-                log.runtime.config().maxBlockMs(),
-                meta));
+                log.runtime.config().maxBlockMs()));
   }
 
   /**

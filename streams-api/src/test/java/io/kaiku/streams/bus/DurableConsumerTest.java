@@ -394,8 +394,7 @@ class DurableConsumerTest {
         orders.publish(
             () -> new Batch.Entry(Bytes.wrap(attributes), Bytes.utf8("not a number")),
             () -> orders.runtime.module().publisher("orders", orders.runtime.pubSub()),
-            -1,
-            Meta.none()));
+            -1));
 
     orders.consumer("billing").retry(5, Duration.ZERO).start(message -> {});
 

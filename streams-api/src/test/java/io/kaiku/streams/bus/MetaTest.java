@@ -20,6 +20,20 @@ class MetaTest {
   }
 
   @Test
+  void passedOnHeadersLackThoseThatWouldMakeTheEventARepeat() {
+    Map<String, String> received =
+        Map.of(
+            "Kaiku-Event-Id", "cause",
+            "kaiku-republished", "true",
+            "kaiku-via", "erp:orders:orders",
+            "kaiku-gateway", "1",
+            "tenant", "acme");
+
+    assertThat(Meta.none().eventId("own").headers(received).headers())
+        .isEqualTo(Map.of("kaiku-event-id", "own", "tenant", "acme"));
+  }
+
+  @Test
   void everyLimitIsEnforcedWithItsCause() {
     Map<String, String> many =
         IntStream.range(0, 65).boxed().collect(Collectors.toMap(i -> "h" + i, i -> ""));

@@ -6,7 +6,6 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.testing.TestDatabase;
 import java.sql.Connection;
-import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -22,11 +21,10 @@ class OrderedJdbcOutboxTest extends JdbcOutboxTest {
   void anotherReplicaRepeatsNothingThatARelayHasPublishedBeforeItsCrash() throws Exception {
     EventBus crashing = buses.start("eu", "streams.shutdown-timeout = 50ms", keeper);
     JdbcOutbox<Integer> first = outboxOf(crashing);
-    Map<String, String> passedOn =
-        Map.of(TopicSpec.ID_HEADER, "cause", TopicSpec.REPUBLISHED_HEADER, "true");
     try (Connection connection = begin()) {
       for (int number : Orders.numbers(0, 29)) {
-        first.add(connection, number, Meta.key("k" + number % 10).headers(passedOn));
+        Meta meta = Meta.key("k" + number % 10).eventId("cause");
+        first.add(connection, number, meta.header(TopicSpec.REPUBLISHED_HEADER, "true"));
       }
       connection.commit();
       TestDatabase.execute(connection, "SELECT FROM kaiku_outbox FOR UPDATE");

@@ -111,18 +111,15 @@ class OrderedTopicTest {
   }
 
   @Test
-  void onlyAnIdThatCameWithCopiedHeadersCausesAWarning() {
+  void eventsThatPassOnTheHeadersOfOneMessageAreNoDuplicates() {
     DurableTopic<String> topic = declare("copied");
-    Meta copied =
-        Meta.none().headers(Meta.none().eventId("cause").headers()).header("tenant", "acme");
-    try (var log = new CapturedLog()) {
-      Wait.value(topic.publish("first", copied));
-      Wait.value(topic.publish("first", copied.eventId("cause")));
-      assertThat(log.lines()).noneMatch(line -> line.contains("topic copied skips"));
+    Meta cause = Meta.none().eventId("cause").header("tenant", "acme");
+    Meta passedOn = Meta.none().headers(cause.headers());
 
-      Wait.value(topic.publish("second", copied));
-      log.awaitLine("topic copied skips", "Meta.eventId");
-    }
+    assertThat(Wait.value(topic.publish("cause", cause)).duplicate()).isFalse();
+    assertThat(Wait.value(topic.publish("first", passedOn)).duplicate()).isFalse();
+    assertThat(Wait.value(topic.publish("second", passedOn)).duplicate()).isFalse();
+    assertThat(Wait.value(topic.publish("cause", passedOn.eventId("cause"))).duplicate()).isTrue();
   }
 
   @Test

@@ -26,7 +26,7 @@ record HeaderMapping(String key, Map<String, String> headers) {
   static final HeaderMapping NONE = new HeaderMapping("", Map.of());
 
   /** Marks an event that its gateway has already delivered to its own clients. */
-  static final String GATEWAY = "kaiku-gateway";
+  static final String GATEWAY = io.kaiku.streams.internal.Headers.GATEWAY;
 
   private static final String LAYOUT = "kaiku-nats-headers";
   private static final String KEY = "Kaiku-Key";

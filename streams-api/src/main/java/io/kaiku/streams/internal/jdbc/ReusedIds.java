@@ -6,9 +6,9 @@ import java.util.SequencedMap;
 import org.slf4j.LoggerFactory;
 
 /**
- * Warns if an event that was skipped as a duplicate is in fact a new event that has inherited the
- * ID of a recent one. That happens when a handler passes its headers on, or when Kafka reuses an
- * offset. Thread-safe.
+ * Warns if an event that was skipped as a duplicate differs from the recent one with the same ID.
+ * That happens when a publisher gives two events one ID, or when Kafka reuses an offset.
+ * Thread-safe.
  */
 final class ReusedIds {
   private static final int MAX_RECENT = 256;
@@ -48,7 +48,7 @@ final class ReusedIds {
       LoggerFactory.getLogger(ReusedIds.class)
           .warn(
               "the subscription {} has skipped the event {}, because one with another payload had"
-                  + " the same header {}; do not pass that header on to a new event",
+                  + " the same header {}; give each event its own ID",
               subscription,
               event.position(),
               EventIdentity.HEADER);
