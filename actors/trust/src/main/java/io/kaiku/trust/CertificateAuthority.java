@@ -1,5 +1,6 @@
 package io.kaiku.trust;
 
+import io.kaiku.trust.core.Authorities;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -89,6 +90,16 @@ public final class CertificateAuthority {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Creates a CA that is valid at any time. */
+  public static CertificateAuthority createTimeless() {
+    return create(0, Authorities.NEVER_MS);
+  }
+
+  /** Issues a certificate that is valid for as long as the CA, whatever the clocks show. */
+  public ServiceCertificate issueTimeless(String service) {
+    return issue(service, List.of(), 0, Authorities.NEVER_MS);
   }
 
   /** Returns the CA's own certificate and key. */

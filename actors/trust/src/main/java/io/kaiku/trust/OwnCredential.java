@@ -34,6 +34,7 @@ final class OwnCredential {
   private volatile Authorities.Validated validated;
   private Bytes encoded = Bytes.EMPTY;
   private long issuedMs;
+  private long renewedMs;
 
   /**
    * Issues the first credential.
@@ -140,15 +141,17 @@ final class OwnCredential {
 
   /** Issues a new credential if it is due, or if the clock has been set back. */
   boolean renewIfDue(long nowMs) {
-    boolean isDue = nowMs >= issuedMs + RENEWAL_MS || nowMs < issuedMs - Authorities.CLOCK_SKEW_MS;
+    boolean isDue = nowMs >= renewedMs + RENEWAL_MS || nowMs < renewedMs - Authorities.CLOCK_SKEW_MS;
     if (isDue) {
-      issuedMs = 0;
+      // Other peers refuse a time in the future, unless it only orders timeless credentials.
+      issuedMs = validated.isTimeless() ? issuedMs : 0;
       issue(nowMs);
     }
     return isDue;
   }
 
   private void issue(long nowMs) {
+    renewedMs = nowMs;
     issuedMs = Math.max(nowMs, issuedMs + 1);
     encoded = Credential.issue(identity, certificate, network, issuedMs);
   }

@@ -175,7 +175,8 @@ public final class PeerTrust {
   public SignedPolicy apply(Policy next) throws MalformedException {
     lock.lock();
     try {
-      long version = Math.max(timeMs(), state.policyVersion() + 1);
+      // If the predecessor is ahead of the clock, two administrators must not choose one version.
+      long version = Math.max(timeMs(), state.policyVersion() + tools.random().nextLong(1, 10_000));
       SignedPolicy signed =
           SignedPolicy.open(SignedPolicy.sign(next, own.certificate(), network, version));
       var unused = state.acceptPolicy(signed, timeMs());

@@ -15,6 +15,9 @@ public record Authorities(TrustAnchors anchors) {
   /** How far the clock of a signer may be ahead of the verifier's. */
   public static final long CLOCK_SKEW_MS = PathValidator.CLOCK_SKEW_MS;
 
+  /** The end of a certificate that has none: the last second of 9999 (RFC 5280, 4.1.2.5). */
+  public static final long NEVER_MS = 253_402_300_799_000L;
+
   /**
    * A valid chain.
    *
@@ -32,6 +35,11 @@ public record Authorities(TrustAnchors anchors) {
     /** Returns the earliest expiry in the path. */
     public long expiresMs() {
       return path.stream().mapToLong(Chains::endMs).min().orElseThrow();
+    }
+
+    /** Returns whether it is valid until it is revoked. No check then depends on a clock. */
+    public boolean isTimeless() {
+      return expiresMs() >= NEVER_MS;
     }
   }
 

@@ -23,9 +23,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param serial the serial number of the service's certificate
  * @param expiresMs the end of the statement or of a certificate, whichever is earlier
+ * @param isTimeless whether the certificates never expire. The statement's times then only order
+ *     the credentials of a peer, and {@code expiresMs} is a time of the verifier's own clock
  */
 public record Credential(
-    PeerId peer, String service, BigInteger serial, long issuedMs, long expiresMs, Bytes encoded) {
+    PeerId peer, String service, BigInteger serial, long issuedMs, long expiresMs, boolean isTimeless, Bytes encoded) {
 
   /** The size limit of an encoded credential. */
   public static final int MAX_BYTES = 13 << 10;
@@ -72,14 +74,36 @@ public record Credential(
       throw new MalformedException(subject + " was signed by its peer for another certificate");
     }
     Certified.requireNetwork(subject, statement.getNetwork(), network);
-    checkTimes(subject, statement, nowMs);
+    if (!chain.isTimeless()) {
+      checkTimes(subject, statement, nowMs);
+    }
     return new Credential(
         envelope.signer(),
         chain.service(),
         chain.leaf().getSerialNumber().abs(),
         statement.getIssuedMs(),
-        Math.min(statement.getExpiresMs(), chain.expiresMs()),
+        chain.isTimeless() ? nowMs + LIFETIME_MS : Math.min(statement.getExpiresMs(), chain.expiresMs()),
+        chain.isTimeless(),
         encoded.compact());
+  }
+
+  /**
+   * Returns this credential as another peer has passed it on. A timeless one must end when that
+   * peer's copy does, or the peers would renew it for each other for ever.
+   *
+   * @param remainingMs the remaining lifetime of that copy, or a negative number if the peer has
+   *     not stated it
+   */
+  Credential passedOn(long remainingMs, long nowMs) {
+    long endMs = remainingMs < 0 ? issuedMs + LIFETIME_MS : nowMs + remainingMs;
+    return isTimeless
+        ? new Credential(peer, service, serial, issuedMs, Math.min(expiresMs, endMs), true, encoded)
+        : this;
+  }
+
+  /** Returns whether it has ended, or would last too long because the clock has been set back. */
+  boolean hasEnded(long nowMs) {
+    return expiresMs <= nowMs || (isTimeless && expiresMs > nowMs + 2 * LIFETIME_MS);
   }
 
   private static void checkTimes(String subject, StatementMessage statement, long nowMs)

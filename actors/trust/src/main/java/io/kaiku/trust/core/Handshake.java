@@ -52,7 +52,7 @@ public final class Handshake {
     }
     SignedPolicy policy = state.policy();
     TrustMessage response = request(state, own);
-    return policy != null && request.policyVersion() < policy.version()
+    return policy != null && request.policyVersion() < state.policyVersion()
         ? response.withPolicy(policy.encoded())
         : response;
   }

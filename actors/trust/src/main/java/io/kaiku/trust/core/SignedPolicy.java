@@ -1,5 +1,6 @@
 package io.kaiku.trust.core;
 
+import io.kaiku.kernel.x509.Chains;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -80,6 +81,11 @@ public record SignedPolicy(
           blocks.isEmpty() ? "it is not a signed policy" : "it contains several policies");
     }
     return open(blocks.getFirst().content());
+  }
+
+  /** Returns whether its signer's certificate never expires, so that no clock limits its version. */
+  boolean isTimeless() {
+    return Chains.endMs(chain.getFirst()) >= Authorities.NEVER_MS;
   }
 
   /** Returns the form in which it is stored. */

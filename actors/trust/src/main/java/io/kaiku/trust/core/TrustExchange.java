@@ -180,7 +180,7 @@ public final class TrustExchange
       onPolicy(from, message.policy(), timeMs, out);
     }
     if (message.kind() == Kind.RESPONSE && !neighbour.asked.isEmpty()) {
-      onCredentials(from, message.credentials(), timeMs, out);
+      onCredentials(from, message, timeMs, out);
       for (PeerId peer : neighbour.asked) {
         Long issuedMs = neighbour.offered.remove(peer);
         if (issuedMs != null && lacks(peer, issuedMs)) {
@@ -195,13 +195,12 @@ public final class TrustExchange
       }
     }
     if (!message.wanted().isEmpty()) {
-      List<Bytes> held =
+      List<Credential> held =
           message.wanted().stream()
               .map(state::credentialOf)
               .filter(Objects::nonNull)
-              .map(Credential::encoded)
               .toList();
-      out.send(from, message(Kind.RESPONSE).withCredentials(held));
+      out.send(from, message(Kind.RESPONSE).withHeld(held, timeMs));
     }
   }
 
@@ -217,10 +216,11 @@ public final class TrustExchange
   }
 
   private void onCredentials(
-      PeerId from, List<Bytes> credentials, long timeMs, Outbox<TrustMessage, Timer, Event> out) {
-    for (Bytes encoded : credentials) {
+      PeerId from, TrustMessage response, long timeMs, Outbox<TrustMessage, Timer, Event> out) {
+    for (int i = 0; i < response.credentials().size(); i++) {
+      long remainingMs = i < response.remainingMs().size() ? response.remainingMs().get(i) : -1;
       try {
-        state.acceptCredential(encoded, timeMs);
+        state.acceptPassedOn(response.credentials().get(i), remainingMs, timeMs);
       } catch (MalformedException e) {
         out.emit(new Refused(from, false, String.valueOf(e.getMessage())));
       }

@@ -15,6 +15,7 @@ import java.util.List;
  *
  * @param policyVersion the version of the sender's policy, or 0
  * @param policy an encoded {@link SignedPolicy}, or empty
+ * @param remainingMs for each credential of a response, the time until the sender's copy ends
  * @param refusal why the sender refuses the receiver's credential or policy, or empty
  * @param wanted the peers whose credentials the sender requests
  */
@@ -23,6 +24,7 @@ public record TrustMessage(
     long policyVersion,
     Bytes policy,
     List<Bytes> credentials,
+    List<Integer> remainingMs,
     String refusal,
     List<Offer> offers,
     List<PeerId> wanted) {
@@ -68,27 +70,33 @@ public record TrustMessage(
 
   /** Returns a message that has only the version of the sender's policy. */
   static TrustMessage of(Kind kind, long policyVersion) {
-    return new TrustMessage(kind, policyVersion, Bytes.EMPTY, List.of(), "", List.of(), List.of());
+    return new TrustMessage(kind, policyVersion, Bytes.EMPTY, List.of(), List.of(), "", List.of(), List.of());
   }
 
   TrustMessage withPolicy(Bytes encoded) {
-    return new TrustMessage(kind, policyVersion, encoded, credentials, refusal, offers, wanted);
+    return new TrustMessage(kind, policyVersion, encoded, credentials, remainingMs, refusal, offers, wanted);
   }
 
   TrustMessage withCredentials(List<Bytes> encoded) {
-    return new TrustMessage(kind, policyVersion, policy, encoded, refusal, offers, wanted);
+    return new TrustMessage(kind, policyVersion, policy, encoded, List.of(), refusal, offers, wanted);
+  }
+
+  TrustMessage withHeld(List<Credential> held, long nowMs) {
+    List<Bytes> encoded = held.stream().map(Credential::encoded).toList();
+    List<Integer> remaining = held.stream().map(one -> Math.clamp(one.expiresMs() - nowMs, 0, Integer.MAX_VALUE)).toList();
+    return new TrustMessage(kind, policyVersion, policy, encoded, remaining, refusal, offers, wanted);
   }
 
   TrustMessage withRefusal(String reason) {
-    return new TrustMessage(kind, policyVersion, policy, credentials, reason, offers, wanted);
+    return new TrustMessage(kind, policyVersion, policy, credentials, remainingMs, reason, offers, wanted);
   }
 
   TrustMessage withOffers(List<Offer> held) {
-    return new TrustMessage(kind, policyVersion, policy, credentials, refusal, held, wanted);
+    return new TrustMessage(kind, policyVersion, policy, credentials, remainingMs, refusal, held, wanted);
   }
 
   TrustMessage withWanted(List<PeerId> peers) {
-    return new TrustMessage(kind, policyVersion, policy, credentials, refusal, offers, peers);
+    return new TrustMessage(kind, policyVersion, policy, credentials, remainingMs, refusal, offers, peers);
   }
 
   /** Returns the protobuf form. */
@@ -98,6 +106,7 @@ public record TrustMessage(
             .setKind(kind.code())
             .setPolicyVersion(policyVersion)
             .setPolicy(ProtoBytes.toByteString(policy))
+            .addAllRemainingMs(remainingMs)
             .setRefusal(refusal);
     credentials.forEach(encoded -> message.addCredentials(ProtoBytes.toByteString(encoded)));
     wanted.forEach(peer -> message.addWanted(ProtoBytes.toByteString(peer.bytes())));
@@ -129,6 +138,7 @@ public record TrustMessage(
         message.getPolicyVersion(),
         ProtoBytes.fromByteString(message.getPolicy()),
         message.getCredentialsList().stream().map(ProtoBytes::fromByteString).toList(),
+        List.copyOf(message.getRemainingMsList()),
         message.getRefusal(),
         offers,
         wanted);

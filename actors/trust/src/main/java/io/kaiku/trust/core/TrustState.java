@@ -74,9 +74,12 @@ public final class TrustState {
     return policy;
   }
 
-  /** Returns the version of the policy, or 0 without one. */
+  /**
+   * Returns the version of the policy, or 0 without one. No clock bounds the version of a timeless
+   * policy, so it counts as 0 once its signer is not trusted, and cannot block its successors.
+   */
   public long policyVersion() {
-    return policy == null ? 0 : policy.version();
+    return policy == null || (distrust != null && policy.isTimeless()) ? 0 : policy.version();
   }
 
   /** Returns a number that rises whenever there is something new for other peers. */
@@ -109,7 +112,7 @@ public final class TrustState {
   private void verifyAgain(Credential held, long nowMs) {
     try {
       Credential current = verify(held.encoded(), nowMs);
-      if (current.expiresMs() != held.expiresMs()) {
+      if (!current.isTimeless() && current.expiresMs() != held.expiresMs()) {
         credentials.put(current);
       }
     } catch (MalformedException e) {
@@ -120,7 +123,7 @@ public final class TrustState {
 
   /** Drops the credentials that have expired. */
   public void expire(long nowMs) {
-    isAuthorizerStale |= credentials.removeIf(one -> one.expiresMs() <= nowMs);
+    isAuthorizerStale |= credentials.removeIf(one -> one.hasEnded(nowMs));
   }
 
   /** Verifies a credential, without checking revocations or storing it. */
@@ -134,7 +137,7 @@ public final class TrustState {
    */
   Credential verifyOf(PeerId peer, Bytes encoded, long nowMs) throws MalformedException {
     Credential known = credentials.get(peer);
-    if (known != null && known.encoded().equals(encoded) && known.expiresMs() > nowMs) {
+    if (known != null && known.encoded().equals(encoded) && !known.hasEnded(nowMs)) {
       return known;
     }
     Credential credential = verify(encoded, nowMs);
@@ -160,6 +163,14 @@ public final class TrustState {
    */
   public void acceptCredential(Bytes encoded, long nowMs) throws MalformedException {
     accept(verify(encoded, nowMs));
+  }
+
+  /** Does the same for a credential that a neighbour has {@linkplain Credential#passedOn passed on}. */
+  void acceptPassedOn(Bytes encoded, long remainingMs, long nowMs) throws MalformedException {
+    Credential credential = verify(encoded, nowMs).passedOn(remainingMs, nowMs);
+    if (!credential.hasEnded(nowMs)) {
+      accept(credential);
+    }
   }
 
   /**
@@ -204,7 +215,7 @@ public final class TrustState {
       return false;
     }
     // A version far in the future would block all later ones.
-    if (signed.version() > nowMs + Authorities.CLOCK_SKEW_MS) {
+    if (!signed.isTimeless() && signed.version() > nowMs + Authorities.CLOCK_SKEW_MS) {
       throw new MalformedException(
           "the policy was signed more than five minutes in the future; correct the clocks");
     }
