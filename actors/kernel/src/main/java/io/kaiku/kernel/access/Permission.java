@@ -9,14 +9,21 @@ import io.kaiku.kernel.text.Printable;
  *     is sufficient
  * @param subscription for {@link Right#CONSUME}, the name of a subscription or a queue group, or
  *     empty if a grant for any of them is sufficient
+ * @param destroys whether the subscription is to be reset or deleted, which a grant for all
+ *     subscriptions does not cover
  */
-public record Permission(Right right, String target, String subscription) {
+public record Permission(Right right, String target, String subscription, boolean destroys) {
   /** The target that only a grant for all names covers. */
   public static final String ALL = "*";
 
   /** Creates a permission that names no subscription. */
   public Permission(Right right, String target) {
     this(right, target, "");
+  }
+
+  /** Creates a permission that destroys nothing. */
+  public Permission(Right right, String target, String subscription) {
+    this(right, target, subscription, false);
   }
 
   /** Returns the permission to use a subscription or a queue group. */

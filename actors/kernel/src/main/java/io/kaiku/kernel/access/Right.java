@@ -15,7 +15,9 @@ public enum Right {
   CONSUME,
   /** To store a topic as one of its keepers. It includes {@link #SUBSCRIBE}. */
   KEEP,
-  /** To create, change and delete a topic and any of its subscriptions. */
+  /** To create a topic that does not exist. */
+  CREATE,
+  /** To change and delete a topic and any of its subscriptions. It includes {@link #CREATE}. */
   MANAGE,
   /** To call a request topic or an RPC service. */
   CALL,
@@ -40,6 +42,6 @@ public enum Right {
   }
 
   boolean includes(Right other) {
-    return this == other || (other == SUBSCRIBE && (this == CONSUME || this == KEEP));
+    return this == other || (other == SUBSCRIBE && (this == CONSUME || this == KEEP)) || (other == CREATE && this == MANAGE);
   }
 }

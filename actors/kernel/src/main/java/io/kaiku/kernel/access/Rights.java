@@ -24,7 +24,8 @@ final class Rights {
     boolean covers(Permission wanted) {
       return right.includes(wanted.right())
           && Rights.covers(rule.targets, wanted.target())
-          && (wanted.subscription().isEmpty() || subscriptions.test(wanted.subscription()));
+          && (wanted.subscription().isEmpty() || subscriptions.test(wanted.subscription()))
+          && !(wanted.destroys() && rule.subscriptions.isUniversal());
     }
   }
 

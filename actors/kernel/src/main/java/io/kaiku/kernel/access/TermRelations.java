@@ -108,7 +108,7 @@ final class TermRelations {
   private static Right oppositeOf(Right right) {
     return switch (right) {
       case PUBLISH -> Right.SUBSCRIBE;
-      case SUBSCRIBE, CONSUME, KEEP, MANAGE -> Right.PUBLISH;
+      case SUBSCRIBE, CONSUME, KEEP, CREATE, MANAGE -> Right.PUBLISH;
       case CALL -> Right.SERVE;
       case SERVE -> Right.CALL;
       case ACT_FOR -> Right.ACT_FOR;

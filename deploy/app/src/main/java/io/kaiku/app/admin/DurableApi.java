@@ -1,5 +1,6 @@
 package io.kaiku.app.admin;
 
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.app.admin.HttpRoute.Body;
 import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.ErrorReporter;
@@ -111,8 +112,8 @@ final class DurableApi {
             .forServices(DurableApi::consume),
         topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset)
             .withParameters("from")
-            .forServices(DurableApi::consume),
-        topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete).forServices(DurableApi::consume),
+            .forServices(DurableApi::destroy),
+        topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete).forServices(DurableApi::destroy),
         topicRoute("GET", SUBSCRIPTION + "/events", consumers::serve)
             .withParameters(
                 "from",
@@ -134,6 +135,10 @@ final class DurableApi {
 
   private static List<Permission> consume(HttpCall call) {
     return List.of(Permission.consume(LogFormat.topicOf(call.variable()), call.variable(1)));
+  }
+
+  private static List<Permission> destroy(HttpCall call) {
+    return List.of(Definition.toDestroy(LogFormat.topicOf(call.variable()), call.variable(1)));
   }
 
   /** A service needs no further right, because only its consumer knows a delivery's random ID. */

@@ -105,6 +105,9 @@ record PolicySample(Path directory) implements Samples.Sample {
   private static List<String> rightsOf(String service, Peer peer) {
     List<String> granted = new ArrayList<>();
     for (Right right : Right.values()) {
+      if (right.keyword().equals("create")) {
+        continue; // No release that has written a sample knows it.
+      }
       for (String target : List.of("orders", "orders.eu", "Inventory")) {
         for (String name : right == Right.CONSUME ? List.of("billing", "report-1") : List.of("")) {
           if (trustOf(peer)

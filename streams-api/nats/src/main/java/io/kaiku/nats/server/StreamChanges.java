@@ -79,7 +79,7 @@ final class StreamChanges {
             .orElse(name);
     TopicSpec.Options options =
         StreamConfig.optionsOf(name, topic, config, Instant.now().toString(), gateway.names);
-    requireManager(client, topic, options);
+    requireRights(client, Right.CREATE, topic, options);
     requireFreeSubjects(topic, config);
     TopicEntry entry =
         Gateway.await(
@@ -137,7 +137,7 @@ final class StreamChanges {
 
   private StreamConfig change(Client client, String name, StreamConfig stream, ObjectNode config) {
     TopicSpec.Options options = optionsOf(name, stream, config);
-    requireManager(client, stream.topic, options);
+    requireRights(client, Right.MANAGE, stream.topic, options);
     requireReplicas(config, streams.describe(client, name, stream));
     requireFreeSubjects(stream.topic, config);
     UnaryOperator<TopicEntry> change =
@@ -248,8 +248,8 @@ final class StreamChanges {
         gateway.names);
   }
 
-  private void requireManager(Client client, String topic, TopicSpec.Options options) {
-    streams.require(client, new Permission(Right.MANAGE, topic));
+  private void requireRights(Client client, Right right, String topic, TopicSpec.Options options) {
+    streams.require(client, new Permission(right, topic));
     options
         .sources()
         .forEach(source -> streams.require(client, new Permission(Right.MANAGE, source)));

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -33,6 +34,11 @@ final class KeeperRights {
   /** The subscriptions of a postbox are named by PeerId, and each peer can use only its own. */
   Permission consume(String subscription) {
     return Permission.consume(origin, Mailbox.isPostbox(origin) ? "" : subscription);
+  }
+
+  /** Returns the permission that is enough to reset or delete a subscription. */
+  Permission destroy(String subscription) {
+    return Mailbox.isPostbox(origin) ? consume(subscription) : Definition.toDestroy(origin, subscription);
   }
 
   /**
@@ -72,7 +78,7 @@ final class KeeperRights {
       case PUBLISH -> Refusal.NO_RIGHT_TO_PUBLISH;
       case SUBSCRIBE -> Refusal.NO_RIGHT_TO_READ;
       case CONSUME -> Refusal.NO_RIGHT_TO_CONSUME;
-      case MANAGE -> Refusal.NO_RIGHT_TO_MANAGE;
+      case CREATE, MANAGE -> Refusal.NO_RIGHT_TO_MANAGE;
       case KEEP -> Refusal.NO_RIGHT_TO_KEEP;
       case CALL, SERVE, ACT_FOR -> Refusal.DENIED;
     };

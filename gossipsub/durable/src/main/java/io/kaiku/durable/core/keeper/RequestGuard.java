@@ -43,10 +43,7 @@ final class RequestGuard {
     return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
   }
 
-  /**
-   * Returns why the peer lacks permission for a request, or null. The policy's right to consume a
-   * subscription also covers creating, resetting and deleting it.
-   */
+  /** Returns why the peer lacks permission for a request, or null. */
   private @Nullable Refusal denialOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
     Manifest.Access access = context.access;
@@ -81,6 +78,12 @@ final class RequestGuard {
               from, mayIntervene(from, request), rights.manage, rights.consume(request.name()));
       case Intervene request ->
           rights.check(from, mayIntervene(from, request), rights.read, rights.manage);
+      case Define request when destroys(request.definition()) ->
+          rights.check(
+              from,
+              mayDefine(from, request.definition()),
+              rights.manage,
+              rights.destroy(request.definition().name()));
       case Define request ->
           rights.check(
               from,
@@ -98,6 +101,13 @@ final class RequestGuard {
               rights.manage);
       default -> null;
     };
+  }
+
+  /** Consumers that create a subscription at the same time count the same number of changes. */
+  private boolean destroys(Definition next) {
+    Definition known = subscriptions.definitionOf(next.name());
+    return next.deleted()
+        || (known != null && !known.deleted() && next.generation().changes() > known.generation().changes());
   }
 
   /** In a postbox, each reader manages its own subscription, which must have a key. */

@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.rpc;
 
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.access.Permission;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
@@ -67,6 +69,11 @@ public record Definition(
     return (options.subjectsChangedMs == 0 || subjects.equals(other.subjects))
         ? options.replaces(other.options)
         : subjects.toString().compareTo(other.subjects.toString()) > 0;
+  }
+
+  /** Returns the permission to reset or delete a subscription. Any consumer has it for an ephemeral one. */
+  public static Permission toDestroy(String topic, String name) {
+    return new Permission(Right.CONSUME, topic, name, !name.startsWith(EPHEMERAL_PREFIX));
   }
 
   /** Returns a number other than 0 that changes with its subjects. */
