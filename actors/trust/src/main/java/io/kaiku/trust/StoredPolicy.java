@@ -1,18 +1,10 @@
 package io.kaiku.trust;
 
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
-import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.READ;
-import static java.nio.file.StandardOpenOption.SYNC;
-import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
-import static java.nio.file.StandardOpenOption.WRITE;
-
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.trust.core.SignedPolicy;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -69,10 +61,7 @@ final class StoredPolicy {
       return;
     }
     try {
-      Path temporary = directory.get().resolve(FILE + ".new");
-      Files.writeString(temporary, policy.toPem(), CREATE, TRUNCATE_EXISTING, WRITE, SYNC);
-      Files.move(temporary, directory.get().resolve(FILE), ATOMIC_MOVE);
-      syncDirectory(directory.get());
+      SafeFiles.replace(directory.get().resolve(FILE), policy.toPem(), false);
       savedVersion = policy.version();
     } catch (IOException e) {
       if (failedVersion != policy.version()) {
@@ -88,13 +77,5 @@ final class StoredPolicy {
   /** Returns the latest version that needs no further saving, or 0. Any thread may call it. */
   long version() {
     return savedVersion;
-  }
-
-  private static void syncDirectory(Path directory) {
-    try (FileChannel channel = FileChannel.open(directory, READ)) {
-      channel.force(true);
-    } catch (IOException unsupported) { // Windows cannot open a directory.
-      LOG.debug("cannot sync {}", directory, unsupported);
-    }
   }
 }

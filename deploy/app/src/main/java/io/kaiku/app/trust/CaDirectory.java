@@ -1,9 +1,5 @@
 package io.kaiku.app.trust;
 
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
-import static java.nio.file.StandardOpenOption.SYNC;
-import static java.nio.file.StandardOpenOption.WRITE;
-
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.access.ServiceNames;
@@ -14,6 +10,7 @@ import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.Chains;
 import io.kaiku.kernel.x509.TrustAnchors;
 import io.kaiku.trust.CertificateAuthority;
+import io.kaiku.trust.SafeFiles;
 import io.kaiku.trust.ServiceCertificate;
 import io.kaiku.trust.TrustFiles;
 import io.kaiku.trust.core.Authorities;
@@ -22,8 +19,6 @@ import io.kaiku.trust.core.Spiffe;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -202,18 +197,7 @@ public record CaDirectory(Path path) {
   /** Replaces a file atomically, because running peers read it. */
   static void write(Path file, String content, boolean isSecret) {
     try {
-      Path directory = Files.createDirectories(file.toAbsolutePath().resolve("..").normalize());
-      Path temporary = Files.createTempFile(directory, ".kaiku", null); // Only its owner may read.
-      try {
-        Files.writeString(temporary, content, WRITE, SYNC);
-        var permissions = Files.getFileAttributeView(temporary, PosixFileAttributeView.class);
-        if (permissions != null && !isSecret) {
-          permissions.setPermissions(PosixFilePermissions.fromString("rw-r--r--"));
-        }
-        Files.move(temporary, file, ATOMIC_MOVE);
-      } finally {
-        Files.deleteIfExists(temporary);
-      }
+      SafeFiles.replace(file, content, isSecret);
     } catch (IOException e) {
       throw new CommandException(
           ExitCode.FAILED, "cannot write " + file + ": " + Causes.reason(e), e);
