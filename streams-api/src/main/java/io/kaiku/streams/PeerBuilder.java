@@ -32,6 +32,7 @@ import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.peer.Startup;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.swarm.dial.DialPolicy;
+import io.kaiku.trust.Ticket;
 import io.kaiku.uplink.actor.UplinkSettings;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -263,6 +264,24 @@ public final class PeerBuilder {
    */
   public PeerBuilder membersFile(Path file) {
     return set("kaiku.node.members-file", file.toString());
+  }
+
+  /**
+   * Joins the closed network of a ticket from {@code kaiku ticket}, as the service that it names.
+   * The ticket's seeds are dialed unless the peer has {@linkplain #seeds its own}. By default, a
+   * peer takes the ticket in the environment variable {@code KAIKU_TICKET}, if that is set.
+   */
+  public PeerBuilder ticket(String text) {
+    if (text.isEmpty()) {
+      throw new KaikuException.Misconfigured(
+          "ticket", "it is empty", "pass the output of `kaiku ticket`");
+    }
+    return set(Ticket.SETTING, text);
+  }
+
+  /** Joins a network with the {@linkplain #ticket ticket} in a file. */
+  public PeerBuilder ticketFile(Path file) {
+    return set("kaiku.trust.ticket-file", file.toString());
   }
 
   /**
@@ -563,14 +582,15 @@ public final class PeerBuilder {
     if (listen != null) {
       node = node.withListen(listen);
     }
+    List<List<Multiaddr>> chosenSeeds = seeds.isEmpty() ? seedsOfTicket(kaiku) : List.copyOf(seeds);
     if (ProxySettings.proxy(all).isPresent()) {
-      ProxySettings.checkAddresses(all, node, seeds);
+      ProxySettings.checkAddresses(all, node, chosenSeeds);
     }
     StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
     Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();
     var options =
         new PeerRuntime.Options(
-            all,
+            ReloadableSettings.withoutTicket(all),
             node,
             streams,
             ServicesSettings.parse(kaiku.getConfig("services")),
@@ -588,7 +608,7 @@ public final class PeerBuilder {
             keyPair,
             identity == null && node.dataFolder().isEmpty(),
             dialPolicy,
-            List.copyOf(seeds),
+            chosenSeeds,
             system);
     List<PeerExtension<?>> extensions = new ArrayList<>();
     for (ProtocolModule<?> module : customProtocols.values()) {
@@ -606,6 +626,12 @@ public final class PeerBuilder {
           extensions.forEach(extension -> extension.started(peer));
           return peer;
         });
+  }
+
+  private static List<List<Multiaddr>> seedsOfTicket(Config kaiku) {
+    return Ticket.configured(kaiku.getConfig("trust")).map(Ticket::seeds).orElse(List.of()).stream()
+        .map(text -> AddressParser.dialAddresses("ticket", text))
+        .toList();
   }
 
   /**

@@ -19,6 +19,8 @@ public final class ChildProcess implements AutoCloseable {
 
   /** Starts a program. The caller must read or redirect both outputs, or the program may block. */
   public ChildProcess(ProcessBuilder program) throws IOException {
+    // The peers of a test, a lab or the demo must not join the network of the user's ticket.
+    program.environment().remove("KAIKU_TICKET", System.getenv("KAIKU_TICKET"));
     process = program.start();
   }
 

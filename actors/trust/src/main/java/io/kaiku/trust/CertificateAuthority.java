@@ -1,12 +1,12 @@
 package io.kaiku.trust;
 
-import io.kaiku.trust.core.Authorities;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.Chains;
+import io.kaiku.trust.core.Authorities;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;

@@ -141,7 +141,8 @@ final class OwnCredential {
 
   /** Issues a new credential if it is due, or if the clock has been set back. */
   boolean renewIfDue(long nowMs) {
-    boolean isDue = nowMs >= renewedMs + RENEWAL_MS || nowMs < renewedMs - Authorities.CLOCK_SKEW_MS;
+    boolean isDue =
+        nowMs >= renewedMs + RENEWAL_MS || nowMs < renewedMs - Authorities.CLOCK_SKEW_MS;
     if (isDue) {
       // Other peers refuse a time in the future, unless it only orders timeless credentials.
       issuedMs = validated.isTimeless() ? issuedMs : 0;

@@ -11,7 +11,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
-import io.kaiku.node.storage.WatchedFile;
+import io.kaiku.node.storage.ParsedSource;
 import io.kaiku.trust.core.Authorities;
 import io.kaiku.trust.core.Certified;
 import io.kaiku.trust.core.Credential;
@@ -248,7 +248,7 @@ public final class PeerTrust {
   }
 
   private @Nullable UnusableFileException applyPolicyFile(long nowMs) {
-    WatchedFile<SignedPolicy> file = files.policy().orElse(null);
+    ParsedSource<SignedPolicy> file = files.policy().orElse(null);
     try {
       if (file != null) {
         SignedPolicy signed = file.value();

@@ -8,6 +8,7 @@ import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.TrustAnchors;
 import io.kaiku.node.CertificateModule;
 import io.kaiku.node.storage.FileParser;
+import io.kaiku.node.storage.ParsedSource;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.trust.core.Authorities;
 import io.kaiku.trust.core.Certificates;
@@ -26,7 +27,9 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The settings below {@code kaiku.trust}, and the current content of the files that they name. */
+/**
+ * The settings below {@code kaiku.trust}, and the current content of their files or their ticket.
+ */
 public final class TrustFiles {
   /** The names that Kaiku's CA and cert-manager use. */
   public static final Layout STANDARD = new Layout("tls.crt", "tls.key", "ca.crt");
@@ -50,10 +53,10 @@ public final class TrustFiles {
   private static final String POLICY = "policy-file";
   private static final String REMEDY = "get the files from your CA, or from `kaiku ca issue`";
 
-  private final WatchedFile<List<X509Certificate>> chain;
-  private final WatchedFile<PrivateKey> key;
-  private final WatchedFile<TrustAnchors> authorities;
-  private final Optional<WatchedFile<SignedPolicy>> policy;
+  private final ParsedSource<List<X509Certificate>> chain;
+  private final ParsedSource<PrivateKey> key;
+  private final ParsedSource<TrustAnchors> authorities;
+  private final Optional<ParsedSource<SignedPolicy>> policy;
   private final List<String> administrators;
   private final boolean refusesExpiredSigners;
 
@@ -64,19 +67,26 @@ public final class TrustFiles {
   public record Layout(String certificate, String key, String authorities) {}
 
   private TrustFiles(Config trust) {
-    chain = watch(trust, CERTIFICATE, Layout::certificate, CertificateFiles::parse);
-    key = watch(trust, PRIVATE_KEY, Layout::key, CertificateFiles::parseKey);
-    authorities = watch(trust, AUTHORITIES, Layout::authorities, TrustAnchors::parse);
+    Ticket ticket = Ticket.configured(trust).orElse(null);
+    if (ticket == null) {
+      chain = watch(trust, CERTIFICATE, Layout::certificate, CertificateFiles::parse);
+      key = watch(trust, PRIVATE_KEY, Layout::key, CertificateFiles::parseKey);
+      authorities = watch(trust, AUTHORITIES, Layout::authorities, TrustAnchors::parse);
+    } else {
+      chain = ticket.chain();
+      key = ticket.key();
+      authorities = ticket.authorities();
+    }
+    String policyFile = trust.getString(POLICY);
     policy =
-        Optional.of(trust.getString(POLICY))
-            .filter(file -> !file.isEmpty())
-            .map(
-                file ->
-                    new WatchedFile<>(
-                        KEY + POLICY,
-                        Path.of(file),
-                        SignedPolicy::parsePem,
-                        "write it with `kaiku policy sign`"));
+        policyFile.isEmpty()
+            ? Optional.ofNullable(ticket).flatMap(Ticket::policy)
+            : Optional.of(
+                new WatchedFile<>(
+                    KEY + POLICY,
+                    Path.of(policyFile),
+                    SignedPolicy::parsePem,
+                    "write it with `kaiku policy sign`"));
     refusesExpiredSigners = trust.getBoolean("refuse-expired-signers");
     administrators = List.copyOf(trust.getStringList("administrators"));
     if (administrators.isEmpty() || !administrators.stream().allMatch(ServiceNames::isValid)) {
@@ -123,7 +133,9 @@ public final class TrustFiles {
 
   /** Returns the files, for the caller to poll. */
   public List<WatchedFile<?>> all() {
-    return Stream.<WatchedFile<?>>concat(Stream.of(chain, key, authorities), policy.stream())
+    return Stream.concat(Stream.of(chain, key, authorities), policy.stream())
+        .filter(WatchedFile.class::isInstance)
+        .<WatchedFile<?>>map(WatchedFile.class::cast)
         .toList();
   }
 
@@ -173,7 +185,7 @@ public final class TrustFiles {
     return chain.unusable(problem.getMessage(), problem);
   }
 
-  Optional<WatchedFile<SignedPolicy>> policy() {
+  Optional<ParsedSource<SignedPolicy>> policy() {
     return policy;
   }
 }

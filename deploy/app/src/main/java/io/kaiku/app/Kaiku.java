@@ -47,7 +47,11 @@ import io.kaiku.app.perf.TrainCommand;
 import io.kaiku.app.telemetry.TelemetryCommands;
 import io.kaiku.app.trust.CaCommand;
 import io.kaiku.app.trust.PolicyCommand;
+import io.kaiku.app.trust.TicketCommand;
+import io.kaiku.node.CertificateModule;
+import io.kaiku.trust.Ticket;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.Set;
@@ -116,6 +120,7 @@ public final class Kaiku {
     BUILT_IN.put("dht", DhtCommand.class);
     BUILT_IN.put("records", RecordsCommand.class);
     BUILT_IN.put("key", KeyCommand.class);
+    BUILT_IN.put("ticket", TicketCommand.class);
     BUILT_IN.put("ca", CaCommand.class);
     BUILT_IN.put("policy", PolicyCommand.class);
     BUILT_IN.put("completion", CompletionCommand.class);
@@ -134,6 +139,10 @@ public final class Kaiku {
       arguments = expand(typed);
     } catch (CommandException e) {
       return ErrorReporter.report(e, parser(typed), typed);
+    }
+    if (arguments.length > 0 && List.of("demo", "bench", "sim").contains(arguments[0])) {
+      // These commands run networks of their own, which must not join that of the user's ticket.
+      System.setProperty(Ticket.SETTING, CertificateModule.NO_TICKET);
     }
     return commandLine(arguments).execute(arguments);
   }

@@ -27,6 +27,7 @@ record PeerFactory(
       kaiku {
         node { name = "", data-folder = "" }
         trust { directory = "", certificate-file = "", key-file = "", ca-file = "", policy-file = "" }
+        trust { ticket = off, ticket-file = "" }
         durable { keep = [], catalogue.enabled = off }
         identify.share-addresses = off
         peers { enabled = off, data-centre = "" }

@@ -33,6 +33,7 @@ final class BusFactory {
     check("data-directory", properties.getDataDirectory(), "node.data-folder");
     check("network-key-file", properties.getNetworkKeyFile(), "node.network-key-file");
     check("members-file", properties.getMembersFile(), "node.members-file");
+    check("ticket-file", properties.getTicketFile(), "trust.ticket-file");
     check("service-certificates", properties.getServiceCertificates(), "trust.directory");
     check("proxy", properties.getProxy(), "proxy.url");
     check("durable.directory", properties.getDurable().getDirectory(), "durable.directory");

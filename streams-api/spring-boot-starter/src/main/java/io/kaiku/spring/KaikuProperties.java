@@ -45,6 +45,9 @@ public class KaikuProperties {
   /** File with the peer IDs that may connect. */
   private @Nullable String membersFile;
 
+  /** File with a ticket from "kaiku ticket". By default, the ticket is taken from KAIKU_TICKET. */
+  private @Nullable String ticketFile;
+
   /** Directory with the certificate of this service: tls.crt, tls.key and ca.crt. */
   private @Nullable String serviceCertificates;
 
@@ -119,6 +122,14 @@ public class KaikuProperties {
     return serviceCertificates;
   }
 
+  public @Nullable String getTicketFile() {
+    return ticketFile;
+  }
+
+  public void setTicketFile(@Nullable String ticketFile) {
+    this.ticketFile = ticketFile;
+  }
+
   public void setServiceCertificates(@Nullable String serviceCertificates) {
     this.serviceCertificates = serviceCertificates;
   }
@@ -163,6 +174,7 @@ public class KaikuProperties {
     given(dataDirectory).map(Path::of).ifPresent(builder::dataFolder);
     given(networkKeyFile).map(Path::of).ifPresent(builder::networkKeyFile);
     given(membersFile).map(Path::of).ifPresent(builder::membersFile);
+    given(ticketFile).map(Path::of).ifPresent(builder::ticketFile);
     given(serviceCertificates).map(Path::of).ifPresent(builder::serviceCertificates);
     given(proxy).ifPresent(builder::proxy);
     durable.applyTo(builder);

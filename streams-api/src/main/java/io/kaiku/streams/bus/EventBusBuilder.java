@@ -49,6 +49,21 @@ public final class EventBusBuilder {
   }
 
   /**
+   * Joins the closed network of a ticket from {@code kaiku ticket}, instead of that in the
+   * environment variable {@code KAIKU_TICKET}; see {@link PeerBuilder#ticket}.
+   */
+  public EventBusBuilder ticket(String text) {
+    peer.ticket(text);
+    return this;
+  }
+
+  /** Joins a network with the {@linkplain #ticket ticket} in a file. */
+  public EventBusBuilder ticketFile(Path file) {
+    peer.ticketFile(file);
+    return this;
+  }
+
+  /**
    * Names this service by its certificate, and limits all services to what the network's policy
    * grants them; see {@link PeerBuilder#serviceCertificates}.
    */

@@ -8,9 +8,11 @@ import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.nat.border.actor.BorderSettings;
+import io.kaiku.node.CertificateModule;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.trust.Ticket;
 import io.kaiku.trust.TrustFiles;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,10 +35,14 @@ public final class ReloadableSettings {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReloadableSettings.class);
 
+  private static final String NETWORK = "kaiku.node.network";
+
   private static final List<String> MEMBERSHIP_FILES =
       List.of(
           "kaiku.node.network-key-file",
           "kaiku.node.members-file",
+          "kaiku.trust.ticket",
+          "kaiku.trust.ticket-file",
           "kaiku.trust.directory",
           "kaiku.trust.certificate-file",
           "kaiku.trust.key-file",
@@ -89,6 +95,9 @@ public final class ReloadableSettings {
             all.put("kaiku." + key, value.render(ConfigRenderOptions.concise()));
           }
         });
+    all.put(
+        Ticket.SETTING,
+        withoutTicket(initial).getValue(Ticket.SETTING).render(ConfigRenderOptions.concise()));
     all.computeIfPresent(ProxyUrl.SETTING, (key, url) -> ProxyUrl.redact(url));
     for (var entry : DeprecatedSettings.table()) {
       if (entry.isAlias() && known.hasPath(entry.key())) {
@@ -142,7 +151,22 @@ public final class ReloadableSettings {
       }
       result = result.withValue(key, ConfigValueFactory.fromAnyRef(""));
     }
-    return result;
+    return result.withValue(
+        Ticket.SETTING, ConfigValueFactory.fromAnyRef(CertificateModule.NO_TICKET));
+  }
+
+  /** Returns settings that may be shown or logged. */
+  public static Config withoutTicket(Config all) {
+    return List.of("", CertificateModule.NO_TICKET).contains(all.getString(Ticket.SETTING))
+        ? all
+        : all.withValue(Ticket.SETTING, ConfigValueFactory.fromAnyRef("***"));
+  }
+
+  private static Config withNetworkOfTicket(Config all) {
+    return Ticket.configured(all.getConfig("kaiku.trust"))
+        .map(ticket -> ticket.network(all.getString(NETWORK)))
+        .map(name -> all.withValue(NETWORK, ConfigValueFactory.fromAnyRef(name)))
+        .orElse(all);
   }
 
   private static boolean isReloadable(String key) {
@@ -162,7 +186,7 @@ public final class ReloadableSettings {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());
       }
     }
-    Config current = DeprecatedSettings.translate(all, sources, LOG::warn);
+    Config current = withNetworkOfTicket(DeprecatedSettings.translate(all, sources, LOG::warn));
     RoundedSettings.check(current, reference);
     return ProxySettings.apply(
         BorderSettings.withDefaults(

@@ -67,6 +67,7 @@ public final class TestNetwork implements AutoCloseable {
       kaiku.mdns.enabled = off
       kaiku.gossipsub.publish.min-ack-timeout = 5s
       kaiku.streams.overlay = off
+      kaiku.trust { ticket = off, ticket-file = "" }
       kaiku.durable { keep = [], jdbc.url = "", topic.keepers = [], topic.delay-leases = off }
       kaiku.durable { topic.retired = [], topics = null, topics = {} }
       kaiku.durable.catalogue { enabled = off, managers = all, prefixes = [] }

@@ -42,6 +42,8 @@ public enum Right {
   }
 
   boolean includes(Right other) {
-    return this == other || (other == SUBSCRIBE && (this == CONSUME || this == KEEP)) || (other == CREATE && this == MANAGE);
+    return this == other
+        || (other == SUBSCRIBE && (this == CONSUME || this == KEEP))
+        || (other == CREATE && this == MANAGE);
   }
 }

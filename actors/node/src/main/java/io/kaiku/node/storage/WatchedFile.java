@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * A file and the value that was last parsed from it. Any thread may read the value, but only one at
  * a time may poll or reload.
  */
-public final class WatchedFile<V> {
+public final class WatchedFile<V> implements ParsedSource<V> {
   /** The logger under which release 1.0 has reported reloads. */
   private static final Logger LOG = LoggerFactory.getLogger("io.kaiku.node.Membership");
 
@@ -48,11 +48,12 @@ public final class WatchedFile<V> {
     this.value = parse(applied);
   }
 
-  /** Returns the key of the setting that names the file. */
+  @Override
   public String setting() {
     return setting;
   }
 
+  @Override
   public V value() {
     return value;
   }
@@ -113,7 +114,7 @@ public final class WatchedFile<V> {
     }
   }
 
-  /** Returns the exception for a problem with the file. */
+  @Override
   public UnusableFileException unusable(@Nullable String problem, Exception cause) {
     return new UnusableFileException(
         setting, "the file " + file + " cannot be used: " + problem, remedy, cause);

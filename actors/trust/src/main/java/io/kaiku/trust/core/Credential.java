@@ -27,7 +27,13 @@ import org.jspecify.annotations.Nullable;
  *     the credentials of a peer, and {@code expiresMs} is a time of the verifier's own clock
  */
 public record Credential(
-    PeerId peer, String service, BigInteger serial, long issuedMs, long expiresMs, boolean isTimeless, Bytes encoded) {
+    PeerId peer,
+    String service,
+    BigInteger serial,
+    long issuedMs,
+    long expiresMs,
+    boolean isTimeless,
+    Bytes encoded) {
 
   /** The size limit of an encoded credential. */
   public static final int MAX_BYTES = 13 << 10;
@@ -82,7 +88,9 @@ public record Credential(
         chain.service(),
         chain.leaf().getSerialNumber().abs(),
         statement.getIssuedMs(),
-        chain.isTimeless() ? nowMs + LIFETIME_MS : Math.min(statement.getExpiresMs(), chain.expiresMs()),
+        chain.isTimeless()
+            ? nowMs + LIFETIME_MS
+            : Math.min(statement.getExpiresMs(), chain.expiresMs()),
         chain.isTimeless(),
         encoded.compact());
   }

@@ -1,11 +1,11 @@
 package io.kaiku.trust.core;
 
-import io.kaiku.kernel.x509.Chains;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.text.Pem;
+import io.kaiku.kernel.x509.Chains;
 import io.kaiku.trust.proto.PolicyMessage;
 import java.security.cert.X509Certificate;
 import java.util.List;
@@ -83,7 +83,9 @@ public record SignedPolicy(
     return open(blocks.getFirst().content());
   }
 
-  /** Returns whether its signer's certificate never expires, so that no clock limits its version. */
+  /**
+   * Returns whether its signer's certificate never expires, so that no clock limits its version.
+   */
   boolean isTimeless() {
     return Chains.endMs(chain.getFirst()) >= Authorities.NEVER_MS;
   }

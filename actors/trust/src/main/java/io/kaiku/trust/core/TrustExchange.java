@@ -196,10 +196,7 @@ public final class TrustExchange
     }
     if (!message.wanted().isEmpty()) {
       List<Credential> held =
-          message.wanted().stream()
-              .map(state::credentialOf)
-              .filter(Objects::nonNull)
-              .toList();
+          message.wanted().stream().map(state::credentialOf).filter(Objects::nonNull).toList();
       out.send(from, message(Kind.RESPONSE).withHeld(held, timeMs));
     }
   }

@@ -70,33 +70,43 @@ public record TrustMessage(
 
   /** Returns a message that has only the version of the sender's policy. */
   static TrustMessage of(Kind kind, long policyVersion) {
-    return new TrustMessage(kind, policyVersion, Bytes.EMPTY, List.of(), List.of(), "", List.of(), List.of());
+    return new TrustMessage(
+        kind, policyVersion, Bytes.EMPTY, List.of(), List.of(), "", List.of(), List.of());
   }
 
   TrustMessage withPolicy(Bytes encoded) {
-    return new TrustMessage(kind, policyVersion, encoded, credentials, remainingMs, refusal, offers, wanted);
+    return new TrustMessage(
+        kind, policyVersion, encoded, credentials, remainingMs, refusal, offers, wanted);
   }
 
   TrustMessage withCredentials(List<Bytes> encoded) {
-    return new TrustMessage(kind, policyVersion, policy, encoded, List.of(), refusal, offers, wanted);
+    return new TrustMessage(
+        kind, policyVersion, policy, encoded, List.of(), refusal, offers, wanted);
   }
 
   TrustMessage withHeld(List<Credential> held, long nowMs) {
     List<Bytes> encoded = held.stream().map(Credential::encoded).toList();
-    List<Integer> remaining = held.stream().map(one -> Math.clamp(one.expiresMs() - nowMs, 0, Integer.MAX_VALUE)).toList();
-    return new TrustMessage(kind, policyVersion, policy, encoded, remaining, refusal, offers, wanted);
+    List<Integer> remaining =
+        held.stream()
+            .map(one -> Math.clamp(one.expiresMs() - nowMs, 0, Integer.MAX_VALUE))
+            .toList();
+    return new TrustMessage(
+        kind, policyVersion, policy, encoded, remaining, refusal, offers, wanted);
   }
 
   TrustMessage withRefusal(String reason) {
-    return new TrustMessage(kind, policyVersion, policy, credentials, remainingMs, reason, offers, wanted);
+    return new TrustMessage(
+        kind, policyVersion, policy, credentials, remainingMs, reason, offers, wanted);
   }
 
   TrustMessage withOffers(List<Offer> held) {
-    return new TrustMessage(kind, policyVersion, policy, credentials, remainingMs, refusal, held, wanted);
+    return new TrustMessage(
+        kind, policyVersion, policy, credentials, remainingMs, refusal, held, wanted);
   }
 
   TrustMessage withWanted(List<PeerId> peers) {
-    return new TrustMessage(kind, policyVersion, policy, credentials, remainingMs, refusal, offers, peers);
+    return new TrustMessage(
+        kind, policyVersion, policy, credentials, remainingMs, refusal, offers, peers);
   }
 
   /** Returns the protobuf form. */

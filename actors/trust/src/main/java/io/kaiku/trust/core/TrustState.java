@@ -165,7 +165,9 @@ public final class TrustState {
     accept(verify(encoded, nowMs));
   }
 
-  /** Does the same for a credential that a neighbour has {@linkplain Credential#passedOn passed on}. */
+  /**
+   * Does the same for a credential that a neighbour has {@linkplain Credential#passedOn passed on}.
+   */
   void acceptPassedOn(Bytes encoded, long remainingMs, long nowMs) throws MalformedException {
     Credential credential = verify(encoded, nowMs).passedOn(remainingMs, nowMs);
     if (!credential.hasEnded(nowMs)) {

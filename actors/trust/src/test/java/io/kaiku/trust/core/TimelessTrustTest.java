@@ -89,7 +89,8 @@ class TimelessTrustTest {
     var network =
         SimNetwork.<Command, TrustMessage, Timer, Event>seeded(
                 seed,
-                (self, random) -> new TrustExchange(self, states.get(self), nowMs -> clocks.get(self) + nowMs))
+                (self, random) ->
+                    new TrustExchange(self, states.get(self), nowMs -> clocks.get(self) + nowMs))
             .latency(Latency.uniform(30, 50));
     for (int i = 2; i < 10; i++) {
       PeerId peer = TestAuthority.identity(i).peerId();
@@ -100,7 +101,7 @@ class TimelessTrustTest {
     PeerId first = network.peer(0).id();
     long earlierMs = clocks.get(first) - Credential.LIFETIME_MS + 100_000;
     states.get(first).acceptCredential(credential(1, NOW), earlierMs);
-    network.wire(Topology.randomRegular(3));
+    network.wire(Topology.randomRegular(4));
 
     network.runForMs(5_000);
     assertThat(states.values()).allMatch(state -> state.authorizer().admits(PEER));

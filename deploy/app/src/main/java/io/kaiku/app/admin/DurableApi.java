@@ -1,11 +1,11 @@
 package io.kaiku.app.admin;
 
-import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.app.admin.HttpRoute.Body;
 import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.LogFormat;
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;

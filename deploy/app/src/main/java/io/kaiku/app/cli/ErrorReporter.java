@@ -208,6 +208,7 @@ public final class ErrorReporter {
         case "kaiku.node.members-file" -> "--members";
         case "kaiku.netty.websocket.certificate-file" -> "--certificate";
         case "kaiku.netty.websocket.key-file" -> "--certificate-key";
+        case "kaiku.trust.ticket-file" -> "--ticket-file";
         case "kaiku.trust.directory" -> "--service-certificates";
         case "kaiku.trust.policy-file" -> "--policy-file";
         case "kaiku.dht.mode" -> "--dht";

@@ -10,9 +10,12 @@ import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
 import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.node.CertificateModule;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
+import io.kaiku.trust.Ticket;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -263,7 +266,9 @@ public final class PeerOptions {
     var addresses = new ArrayList<String>();
     for (var host : List.of("/ip4/0.0.0.0", "/ip6/::")) {
       addresses.add(host + "/tcp/" + port);
-      if (networkKey == null || members != null || trust.hasDirectory()) {
+      if (networkKey == null
+          || members != null
+          || CertificateModule.isConfigured(trustSettings())) {
         addresses.add(host + "/udp/" + port + "/quic-v1");
       }
     }
@@ -401,8 +406,17 @@ public final class PeerOptions {
     return "client".equalsIgnoreCase(dht);
   }
 
+  /** Returns whether {@code --seed} or a ticket gives the peer a seed. */
   public boolean hasSeeds() {
-    return !seeds.isEmpty();
+    try {
+      return !seeds.isEmpty() || Ticket.configured(trustSettings()).isPresent();
+    } catch (UnusableFileException e) {
+      return true; // The start reports it.
+    }
+  }
+
+  private Config trustSettings() {
+    return trust.settings().withFallback(ConfigFactory.load()).getConfig("kaiku.trust");
   }
 
   /** Throws the failure of the seeds if all have failed, which explains other failures best. */
@@ -439,6 +453,6 @@ public final class PeerOptions {
 
   /** Returns whether the peer can dial, discover or accept any other peer. */
   public boolean canFindPeers() {
-    return mdns || !rendezvousPoints.isEmpty() || !seeds.isEmpty() || !listen.isEmpty();
+    return mdns || !rendezvousPoints.isEmpty() || hasSeeds() || !listen.isEmpty();
   }
 }

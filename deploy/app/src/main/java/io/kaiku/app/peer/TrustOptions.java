@@ -13,6 +13,14 @@ import picocli.CommandLine.Option;
 /** The options that name a service's certificate, and the services that may sign the policy. */
 public final class TrustOptions {
   @Option(
+      names = "--ticket-file",
+      paramLabel = "FILE",
+      description =
+          "Join the closed network of the ticket in this file, from `kaiku ticket` (default: the"
+              + " ticket in KAIKU_TICKET, if that is set).")
+  private @Nullable Path ticketFile;
+
+  @Option(
       names = "--service-certificates",
       paramLabel = "DIR",
       description =
@@ -26,13 +34,12 @@ public final class TrustOptions {
       description = "A service that may sign the policy. It can be repeated (default: admin).")
   private List<String> administrators = new ArrayList<>();
 
-  boolean hasDirectory() {
-    return directory != null;
-  }
-
   /** Returns the settings that the options stand for. */
   public Config settings() {
     Map<String, Object> settings = new HashMap<>();
+    if (ticketFile != null) {
+      settings.put("kaiku.trust.ticket-file", ticketFile.toAbsolutePath().toString());
+    }
     if (directory != null) {
       settings.put("kaiku.trust.directory", directory.toAbsolutePath().toString());
     }

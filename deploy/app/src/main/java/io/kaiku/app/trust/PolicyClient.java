@@ -8,10 +8,15 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.internal.spi.PeerAccess;
+import io.kaiku.trust.NetworkDirectory;
 import io.kaiku.trust.TrustModule;
 import io.kaiku.trust.core.SignedPolicy;
 import io.kaiku.trust.core.TrustExchange;
+import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -35,8 +40,12 @@ final class PolicyClient implements AutoCloseable {
       throw new CommandException(
           ExitCode.USAGE, "specify a peer of the network, such as --seed 127.0.0.1:4001");
     }
+    return join(options.builder());
+  }
+
+  static PolicyClient join(PeerBuilder builder) {
     Logging.setLevel("io.kaiku.access", "error"); // The commands report a missing policy.
-    CommandPeer live = CommandPeer.start(options.builder());
+    CommandPeer live = CommandPeer.start(builder);
     try {
       TrustModule module =
           PeerAccess.trustOf(live.peer()).orElseThrow(PolicyClient::missingCertificate);
@@ -52,7 +61,9 @@ final class PolicyClient implements AutoCloseable {
 
   static CommandException missingCertificate() {
     return new CommandException(
-        ExitCode.USAGE, "this needs a certificate, such as --service-certificates pki/admin");
+        ExitCode.USAGE,
+        "this needs a certificate, such as --service-certificates pki/admin, or a ticket of `kaiku"
+            + " ticket admin`");
   }
 
   Optional<SignedPolicy> policy() {
@@ -79,6 +90,7 @@ final class PolicyClient implements AutoCloseable {
       while (true) {
         switch (events.poll(endNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
           case TrustExchange.Reported reported when reported.version() == signed.version() -> {
+            rememberForTickets(signed);
             return signed;
           }
           case TrustExchange.Reported reported when reported.version() > signed.version() ->
@@ -95,6 +107,22 @@ final class PolicyClient implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CommandException(ExitCode.FAILED, "the command was interrupted", e);
+    }
+  }
+
+  private static void rememberForTickets(SignedPolicy policy) {
+    NetworkDirectory own =
+        NetworkDirectory.find(NetworkDirectory.userHome(), policy.network()).orElse(null);
+    try {
+      if (own != null) {
+        own.remember(policy);
+      }
+    } catch (IOException | UnusableFileException e) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          "the policy is in effect, but new tickets will have the previous one: "
+              + Causes.describe(e),
+          e);
     }
   }
 

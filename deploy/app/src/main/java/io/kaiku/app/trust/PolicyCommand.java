@@ -9,16 +9,15 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.ParentCommand;
+import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TrustOptions;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.trust.Ticket;
 import io.kaiku.trust.TrustFiles;
 import io.kaiku.trust.core.SignedPolicy;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -41,29 +40,43 @@ import picocli.CommandLine.Parameters;
 public final class PolicyCommand extends ParentCommand {
   private static final String FILE = "The policy, with lines such as: billing may consume orders";
 
+  /** The option that ends revocations. */
+  @TypedOnly
+  static final class Withdrawal {
+    @Option(
+        names = "--withdraw-revocations",
+        description = "Admit again what the network's policy revokes and the file does not.")
+    private boolean isWanted;
+  }
+
   @Command(
       name = "apply",
       description = "Sign a policy as an administrator, and replace the network's policy with it.")
   int apply(
       @Parameters(paramLabel = "FILE", description = FILE) Path file,
+      @Mixin Withdrawal withdrawal,
       @Mixin PeerOptions options,
       @Mixin OutputOptions outputOptions) {
     Policy policy = readForSigning(file);
     Output output = outputOptions.output();
     try (var network = PolicyClient.join(options)) {
-      List<String> withdrawn =
+      List<String> missing =
           network.policy().map(old -> old.policy().revocationsMissingIn(policy)).orElse(List.of());
-      SignedPolicy signed = network.apply(policy);
+      List<String> withdrawn = withdrawal.isWanted ? missing : List.of();
+      SignedPolicy signed =
+          network.apply(withdrawal.isWanted ? policy : PolicyText.revoking(policy, missing));
+      String note =
+          withdrawal.isWanted
+              ? "it no longer revokes "
+              : "without --withdraw-revocations, it still revokes ";
       output.event(
           fields("applied", signed).put("noLongerRevoked", withdrawn),
           () ->
               "applied "
                   + summary(signed)
-                  + (withdrawn.isEmpty()
+                  + (missing.isEmpty()
                       ? ""
-                      : System.lineSeparator()
-                          + "warning: it no longer revokes "
-                          + String.join(", ", withdrawn)));
+                      : System.lineSeparator() + note + String.join(", ", missing)));
     }
     return ExitCode.OK;
   }
@@ -84,8 +97,12 @@ public final class PolicyCommand extends ParentCommand {
       var unused = InputFile.read(target, SignedPolicy::parsePem);
     }
     Config settings = options.settings().withFallback(ConfigFactory.load());
-    String name = network != null ? network : settings.getString("kaiku.node.network");
     try {
+      String given = network != null ? network : settings.getString("kaiku.node.network");
+      String name =
+          Ticket.configured(settings.getConfig("kaiku.trust"))
+              .map(ticket -> ticket.network(given))
+              .orElse(given);
       TrustFiles files =
           TrustFiles.read(
                   settings
@@ -123,7 +140,7 @@ public final class PolicyCommand extends ParentCommand {
         signed = network.requirePolicy();
       }
     }
-    String text = textOf(signed.policy());
+    String text = PolicyText.of(signed.policy());
     printWarnings(signed.policy());
     Output output = outputOptions.output();
     if (!output.isJson()) {
@@ -147,17 +164,6 @@ public final class PolicyCommand extends ParentCommand {
 
   static void printWarnings(Policy policy) {
     policy.warnings().forEach(warning -> System.err.println("kaiku: warning: " + warning));
-  }
-
-  /** Decodes the file as the parser has, and converts its line ends to LF. */
-  private static String textOf(Policy policy) {
-    try (TextReader reader = TextReader.of(policy.text())) {
-      return new String(policy.text().toArray(), reader.charset())
-          .replace("\uFEFF", "")
-          .replaceAll("\r\n?", "\n");
-    } catch (IOException e) {
-      throw new UncheckedIOException("the text of a parsed policy cannot be read again", e);
-    }
   }
 
   private static JsonFields fields(String event, SignedPolicy signed) {

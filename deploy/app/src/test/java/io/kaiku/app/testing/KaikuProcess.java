@@ -47,7 +47,7 @@ public final class KaikuProcess implements AutoCloseable {
 
   /**
    * Starts a command and captures its output as lines. Arguments of the form {@code -Dname=value}
-   * go to the JVM.
+   * go to the JVM, and those of the form {@code -Ename=value} into its environment.
    */
   public static KaikuProcess start(String... arguments) {
     var started = launch(Redirect.PIPE, arguments);
@@ -86,7 +86,16 @@ public final class KaikuProcess implements AutoCloseable {
         LAUNCHER.isEmpty()
             ? new ProcessBuilder(Jvm.command(options, Main.class))
             : fromLauncher(options);
-    builder.command().addAll(Arrays.stream(arguments).filter(word -> !isSetting(word)).toList());
+    builder
+        .command()
+        .addAll(
+            Arrays.stream(arguments)
+                .filter(word -> !isSetting(word) && !isVariable(word))
+                .toList());
+    Arrays.stream(arguments)
+        .filter(KaikuProcess::isVariable)
+        .map(word -> word.substring(2).split("=", 2))
+        .forEach(parts -> builder.environment().put(parts[0], parts[1]));
     try {
       return new KaikuProcess(List.of(arguments), new ChildProcess(builder.redirectOutput(stdout)));
     } catch (IOException e) {
@@ -98,6 +107,10 @@ public final class KaikuProcess implements AutoCloseable {
     var builder = new ProcessBuilder(LAUNCHER);
     builder.environment().put("KAIKU_JAVA_OPTS", String.join(" ", options));
     return builder;
+  }
+
+  private static boolean isVariable(String argument) {
+    return argument.matches("-E[A-Z_]+=.*");
   }
 
   private static boolean isSetting(String argument) {

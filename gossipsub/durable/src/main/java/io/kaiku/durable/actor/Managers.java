@@ -100,7 +100,9 @@ final class Managers {
             || (isAutomatic() && isOnThisHost(peer, context.swarm()));
     boolean creates = request.kind() == CatalogueRequest.Kind.DECLARE && !isOpenToAll(request);
     var wanted =
-        new Permission(creates ? Right.CREATE : Right.MANAGE, namesTopic(request) ? request.name() : Permission.ALL);
+        new Permission(
+            creates ? Right.CREATE : Right.MANAGE,
+            namesTopic(request) ? request.name() : Permission.ALL);
     return isOpenToAll(request)
         ? (isListed && authorizer.allows(peer, wanted))
         : authorizer.check(peer, wanted, same -> isListed) == null;

@@ -245,7 +245,8 @@ final class ConsumerApi {
     var key = new Consumers.Key(topic, name, client.service());
     if (!gateway.call(() -> gateway.jetStream.consumers.onDeleted(key::equals))) {
       Consumers.Key found = load(client, stream, name).key();
-      streams.require(client, Definition.toDestroy(topic, found.name()), new Permission(Right.MANAGE, topic));
+      streams.require(
+          client, Definition.toDestroy(topic, found.name()), new Permission(Right.MANAGE, topic));
       delete(found);
       gateway.links.announce(topic, found.name());
     }

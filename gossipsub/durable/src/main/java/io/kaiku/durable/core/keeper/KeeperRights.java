@@ -1,7 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
-import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.access.Authorizer;
@@ -38,7 +38,9 @@ final class KeeperRights {
 
   /** Returns the permission that is enough to reset or delete a subscription. */
   Permission destroy(String subscription) {
-    return Mailbox.isPostbox(origin) ? consume(subscription) : Definition.toDestroy(origin, subscription);
+    return Mailbox.isPostbox(origin)
+        ? consume(subscription)
+        : Definition.toDestroy(origin, subscription);
   }
 
   /**

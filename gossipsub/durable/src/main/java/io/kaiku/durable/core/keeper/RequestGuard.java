@@ -107,7 +107,9 @@ final class RequestGuard {
   private boolean destroys(Definition next) {
     Definition known = subscriptions.definitionOf(next.name());
     return next.deleted()
-        || (known != null && !known.deleted() && next.generation().changes() > known.generation().changes());
+        || (known != null
+            && !known.deleted()
+            && next.generation().changes() > known.generation().changes());
   }
 
   /** In a postbox, each reader manages its own subscription, which must have a key. */

@@ -1,8 +1,8 @@
 package io.kaiku.durable.core.rpc;
 
-import io.kaiku.kernel.access.Right;
-import io.kaiku.kernel.access.Permission;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import java.util.Collections;
@@ -71,7 +71,10 @@ public record Definition(
         : subjects.toString().compareTo(other.subjects.toString()) > 0;
   }
 
-  /** Returns the permission to reset or delete a subscription. Any consumer has it for an ephemeral one. */
+  /**
+   * Returns the permission to reset or delete a subscription. Any consumer has it for an ephemeral
+   * one.
+   */
   public static Permission toDestroy(String topic, String name) {
     return new Permission(Right.CONSUME, topic, name, !name.startsWith(EPHEMERAL_PREFIX));
   }

@@ -1,0 +1,79 @@
+package io.kaiku.app.trust;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.trust.NetworkDirectory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("system")
+class TicketCommandTest {
+  @TempDir private Path home;
+
+  private String[] with(String variable, String command) {
+    return Stream.concat(
+            Stream.of("-E" + variable, "-EHOME=" + home), Stream.of(command.split(" ", -1)))
+        .toArray(String[]::new);
+  }
+
+  private KaikuProcess succeed(String variable, String command) {
+    KaikuProcess process = KaikuProcess.run(with(variable, command));
+    assertThat(process.exitCode()).as("%s", process).isZero();
+    return process;
+  }
+
+  private String ticket(String service, String seed) throws IOException {
+    return "KAIKU_TICKET="
+        + NetworkDirectory.find(home, "").orElseThrow().issue(service, List.of(seed));
+  }
+
+  @Test
+  void aTicketIsAllThatAServiceNeedsUntilItIsRevoked() throws IOException {
+    String own =
+        "KAIKU_TICKET=" + succeed("KAIKU_SEED=127.0.0.1:1", "ticket keeper").lines().getFirst();
+    String node =
+        "node --json --keep orders --listen "
+            + KaikuProcess.LOOPBACK
+            + " --data-dir "
+            + home.resolve("data");
+    String billing;
+    try (var keeper = KaikuProcess.start(with(own, node))) {
+      billing = ticket("billing", keeper.address());
+      assertThat(succeed(billing, "pub orders tea").lines())
+          .anyMatch(line -> line.contains("stored"));
+
+      assertThat(succeed(own, "ticket revoke billing --seed " + keeper.address()).lines())
+          .singleElement()
+          .asString()
+          .endsWith("billing  revoked");
+      Path policy = Files.writeString(home.resolve("policy"), "keeper may keep *\n* may publish *");
+      assertThat(succeed(ticket("admin", keeper.address()), "policy apply " + policy).lines())
+          .anyMatch(line -> line.contains("still revokes certificate"));
+    }
+
+    try (var keeper = KaikuProcess.start(with(own, node))) {
+      KaikuProcess refused =
+          KaikuProcess.run(with(billing, "pub orders tea --seed " + keeper.address()));
+      assertThat(refused.exitCode()).isNotZero();
+      assertThat(refused.stderr())
+          .contains("has revoked this certificate of billing")
+          .doesNotContain("kaikuticket");
+    }
+  }
+
+  @Test
+  void aTicketThatFailedToLoadDoesNotLeaveAPeerOpen() {
+    KaikuProcess node =
+        KaikuProcess.run(with("KAIKU_TICKET=", "node --listen " + KaikuProcess.LOOPBACK));
+
+    assertThat(node.exitCode()).isNotZero();
+    assertThat(node.stderr()).contains("KAIKU_TICKET", "it is empty");
+  }
+}

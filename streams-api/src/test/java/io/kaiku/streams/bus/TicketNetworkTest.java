@@ -1,0 +1,91 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.trust.NetworkDirectory;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the holders of tickets can do under the founding policy. */
+class TicketNetworkTest {
+  @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
+
+  @TempDir private Path home;
+  private NetworkDirectory network;
+  private EventBus keeper;
+
+  @BeforeEach
+  void startKeeper() throws IOException {
+    network = NetworkDirectory.findOrFound(home, "shop");
+    var builder =
+        EventBus.builder().ticket(network.issue("keeper", List.of())).listen("127.0.0.1:0");
+    builder.peer().dataFolder(home.resolve("data")).keepOrdered();
+    keeper = BUSES.start(builder.config("kaiku.durable.topic.delay-leases = off"));
+  }
+
+  private EventBus join(NetworkDirectory issuer, String service) throws IOException {
+    String ticket = issuer.issue(service, List.of(TestBuses.hostAndPort(keeper)));
+    return BUSES.start(EventBus.builder().ticket(ticket).listen("127.0.0.1:0"));
+  }
+
+  private static DurableTopic<String> orders(EventBus bus) {
+    return bus.topic("orders", Codec.utf8()).durable();
+  }
+
+  @Test
+  void aMemberCreatesAndUsesWhatOnlyAnAdministratorDestroys() throws IOException {
+    EventBus member = join(network, "member");
+    Wait.value(member.catalogue().declare(TopicDefinition.of("orders")));
+    Wait.value(orders(member).createSubscription("billing", Start.beginning()));
+    Wait.value(orders(member).publish("tea"));
+    var sender = new CompletableFuture<String>();
+    try (var consumer =
+        orders(member).consumer("billing").start(message -> sender.complete(message.service()))) {
+      assertThat(Wait.value(sender)).isEqualTo("member");
+    }
+
+    assertThat(
+            List.of(
+                Wait.failure(orders(member).resetSubscription("billing", Start.now())),
+                Wait.failure(orders(member).deleteSubscription("billing")),
+                Wait.failure(member.catalogue().change("orders", old -> old.withMaxBytes(1 << 26))),
+                Wait.failure(member.catalogue().delete("orders"))))
+        .allSatisfy(failure -> assertThat(failure).hasMessageContaining("manage"));
+
+    EventBus admin = join(network, "admin");
+    Wait.value(orders(admin).resetSubscription("billing", Start.now()));
+    Wait.value(orders(admin).deleteSubscription("billing"));
+    assertThat(Wait.value(admin.catalogue().delete("orders"))).isTrue();
+  }
+
+  @Test
+  void neitherAStrangerNorAnotherNetworkOfTheSameNameConnects(@TempDir Path elsewhere)
+      throws IOException {
+    EventBus stranger = BUSES.start(EventBus.builder().listen("127.0.0.1:0"));
+    String foreign = NetworkDirectory.findOrFound(elsewhere, "shop").issue("admin", List.of());
+    EventBus other = BUSES.start(EventBus.builder().ticket(foreign).listen("127.0.0.1:0"));
+
+    assertThat(Wait.failure(keeper.peer().connect(stranger.peer().addresses().getFirst())))
+        .hasMessageContaining("has no certificate");
+    assertThat(Wait.failure(other.peer().connect(keeper.peer().addresses().getFirst())))
+        .hasMessageContaining("not signed by a trusted CA");
+  }
+
+  @Test
+  void theSettingsHaveTheNetworkOfTheTicketButNotItsText() {
+    assertThat(keeper.peer().settings())
+        .containsEntry("kaiku.node.network", "\"shop\"")
+        .containsEntry("kaiku.trust.ticket", "\"***\"");
+    assertThat(keeper.peer().reload()).isEmpty();
+  }
+}
