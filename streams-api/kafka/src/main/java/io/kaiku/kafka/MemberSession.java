@@ -144,7 +144,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     committer.step(isAwaited, false);
     boolean mayRead =
         (member.options.subjects().isEmpty() || member.nowMs() < filterValidUntilMs)
-            && (rolesAgree || member.name.role().isEmpty());
+            && (rolesAgree || member.options.role().isEmpty());
     boolean isFlowing = reader.resumeWithRoom(mayRead) && !isAwaited && !host.isStopping();
     var unused = attempt(() -> reader.poll(isFlowing ? POLL : SHORT_POLL));
   }
@@ -232,7 +232,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
 
   /** Compares the roles of the group's members after each assignment, and once a second. */
   private void followRoles() {
-    String own = member.name.role();
+    String own = member.options.role();
     if (own.isEmpty() || member.nowMs() < rolesMs || consumer.assignment().isEmpty()) {
       return;
     }
@@ -241,7 +241,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     Optional<String> other =
         Objects.requireNonNull(Cluster.await(described.all()).get(group)).members().stream()
             .map(each -> MemberName.parse(each.clientId()).role())
-            .filter(role -> !role.equals(own))
+            .filter(role -> role != null && !role.equals(own))
             .findAny();
     rolesAgree = other.isEmpty();
     rolesMs = member.nowMs() + ROLES_INTERVAL_MS;
