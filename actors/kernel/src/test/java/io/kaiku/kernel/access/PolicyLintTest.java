@@ -22,7 +22,7 @@ class PolicyLintTest {
   private static final List<String> EVERY_KIND_OF_LINE =
       List.of(
           "billing , spiffe://shop/stock , eu-* may consume , publish orders , eu.* as one , b-*",
-          "@members , " + PEER + " may subscribe , keep , manage orders",
+          "@members , " + PEER + " may subscribe , keep , create , manage orders",
           "billing may call , serve Inventory",
           "gateway may act-for billing , eu-*",
           "revoke service gateway , spiffe://shop/stock",

@@ -38,7 +38,7 @@ final class ExplainCommand implements Callable<Integer> {
   @Parameters(
       index = "1",
       paramLabel = "RIGHT",
-      description = "publish, subscribe, consume, keep, manage, call, serve or act-for.")
+      description = "publish, subscribe, consume, keep, create, manage, call, serve or act-for.")
   private String right = "";
 
   @Parameters(index = "2", paramLabel = "TARGET", description = "A topic or a service.")

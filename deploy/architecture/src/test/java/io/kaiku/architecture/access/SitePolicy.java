@@ -40,7 +40,7 @@ final class SitePolicy {
     var text = new StringBuilder("admin may keep *\n@members may subscribe marker-*\n");
     text.append("admin, ")
         .append(String.join(", ", site.listed))
-        .append(" may publish, consume, call, serve * as *\n");
+        .append(" may publish, consume, manage, call, serve * as *\n");
     for (Route route : Route.values()) {
       String others =
           switch (route.role) {
