@@ -81,6 +81,13 @@ public final class Ticket {
       return CertificateModule.ticketInEnvironment(trust)
           .map(value -> parse(CertificateModule.TICKET_VARIABLE, value));
     }
+    if (TicketText.occursIn(file)) {
+      throw new UnusableFileException(
+          FILE_SETTING,
+          "it has the text of a ticket instead of the name of a file",
+          "put the text into " + CertificateModule.TICKET_VARIABLE,
+          null);
+    }
     if ((hasText && !file.isEmpty()) || CertificateModule.namesCertificates(trust)) {
       throw new UnusableFileException(
           hasText ? SETTING : FILE_SETTING,

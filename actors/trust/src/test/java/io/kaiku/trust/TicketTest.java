@@ -114,6 +114,10 @@ class TicketTest {
         .hasMessageContaining("is for the network shop");
     assertThatThrownBy(() -> TrustFiles.read(trust(Map.of("ticket", ticket, "directory", "pki"))))
         .hasMessageContaining("also certificates");
+    assertThatThrownBy(() -> TrustFiles.read(trust(Map.of("ticket-file", "/tmp/" + ticket))))
+        .hasMessageContaining("instead of the name of a file")
+        .hasMessageNotContaining("kaikuticket")
+        .hasNoCause();
   }
 
   @Test

@@ -53,11 +53,13 @@ final class BusFactory {
     if (!properties.getSettings().isEmpty()
         || StringUtils.hasText(properties.getMembersFile())
         || StringUtils.hasText(properties.getNetworkKeyFile())
+        || StringUtils.hasText(properties.getTicketFile())
         || StringUtils.hasText(properties.getServiceCertificates())
         || StringUtils.hasText(properties.getProxy())) {
       LOG.warn(
-          "the settings, members, certificates, network key and proxy below kaiku.bus do not apply"
-              + " to the application's own EventBus bean; use an EventBusCustomizer instead");
+          "the settings, members, ticket, certificates, network key and proxy below kaiku.bus do"
+              + " not apply to the application's own EventBus bean; use an EventBusCustomizer"
+              + " instead");
     }
   }
 

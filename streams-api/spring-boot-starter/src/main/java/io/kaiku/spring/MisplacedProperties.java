@@ -41,6 +41,10 @@ final class MisplacedProperties {
       if (source instanceof IterableConfigurationPropertySource names) {
         boolean variables = source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
         for (ConfigurationPropertyName name : names.filter(KAIKU::isAncestorOf)) {
+          if (variables && name.toString().equals("kaiku.ticket")) {
+            continue; // The library reads this variable itself.
+          }
+          rejectTicket(name);
           String correct = correctNameOf(name);
           if (correct != null && strict.apply(source)) {
             throw new KaikuException.Misconfigured(
@@ -62,6 +66,17 @@ final class MisplacedProperties {
                 + ignored.stream().distinct().sorted().toList()
                 + "; check the spelling, and that properties are below kaiku.bus and settings below"
                 + " kaiku.bus.settings");
+  }
+
+  /** The bus would start open, although it was meant to be closed. */
+  private static void rejectTicket(ConfigurationPropertyName name) {
+    if (name.toString().matches("kaiku\\.(bus\\.)?ticket")) {
+      throw new KaikuException.Misconfigured(
+          name.toString(),
+          "the property " + name + " has no effect",
+          "give the ticket in the variable KAIKU_TICKET, or name its file in"
+              + " kaiku.bus.ticket-file");
+    }
   }
 
   private static @Nullable String correctNameOf(ConfigurationPropertyName name) {

@@ -24,6 +24,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,6 +59,7 @@ public final class ReloadableSettings {
   /** The deprecated keys that the user has set, by successor. Changes are reported under them. */
   private final Map<String, String> aliasesInUse = new HashMap<>();
 
+  private @Nullable Ticket ticket;
   private final Config initial;
 
   /** The values in effect, by key without the {@code kaiku.} prefix. */
@@ -162,11 +164,15 @@ public final class ReloadableSettings {
         : all.withValue(Ticket.SETTING, ConfigValueFactory.fromAnyRef("***"));
   }
 
-  private static Config withNetworkOfTicket(Config all) {
-    return Ticket.configured(all.getConfig("kaiku.trust"))
-        .map(ticket -> ticket.network(all.getString(NETWORK)))
-        .map(name -> all.withValue(NETWORK, ConfigValueFactory.fromAnyRef(name)))
-        .orElse(all);
+  /** A reload does not read the ticket again, so that a file that has gone does not block it. */
+  private Config withNetworkOfTicket(Config all) {
+    String configured = all.getString(NETWORK);
+    if (ticket == null) {
+      ticket = Ticket.configured(all.getConfig("kaiku.trust")).orElse(null);
+    }
+    return ticket == null
+        ? all
+        : all.withValue(NETWORK, ConfigValueFactory.fromAnyRef(ticket.network(configured)));
   }
 
   private static boolean isReloadable(String key) {

@@ -43,6 +43,11 @@ public final class TicketText {
     return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(all.array());
   }
 
+  /** Returns whether a text contains a ticket, and so must not be shown. */
+  public static boolean occursIn(String text) {
+    return text.contains(PREFIX);
+  }
+
   /** Parses a ticket, which may be wrapped over lines, quoted, or assigned to its variable. */
   public static TicketMessage parse(String pasted) throws MalformedException {
     String text = ASSIGNMENT.matcher(NOISE.matcher(pasted).replaceAll("")).replaceFirst("");

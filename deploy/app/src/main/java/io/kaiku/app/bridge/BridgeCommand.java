@@ -98,7 +98,8 @@ public final class BridgeCommand implements Callable<Integer> {
     try (admin;
         var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       Peer peer = live.peer();
-      admin.start(live, () -> !options.seeds().isEmpty(), TreeMap::new, () -> settingsOf(peer));
+      boolean hasSeeds = options.hasSeeds();
+      admin.start(live, () -> hasSeeds, TreeMap::new, () -> settingsOf(peer));
       KafkaBridgeBuilder builder =
           KafkaBridge.builder(EventBus.of(peer), name, topic)
               .kafkaTopic(kafkaTopic == null ? topic : kafkaTopic)

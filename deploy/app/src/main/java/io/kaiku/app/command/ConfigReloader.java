@@ -10,6 +10,7 @@ import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
 import java.util.List;
@@ -118,9 +119,13 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     return all.entrySet().stream().map(entry -> entry.getKey() + " = " + entry.getValue()).toList();
   }
 
-  /** Returns whether any seed is configured, including by the latest reload. */
+  /**
+   * Returns whether any seed is configured, including by the latest reload. Those of a ticket count
+   * only if one is another peer, because the first node of a network is its own seed.
+   */
   synchronized boolean hasSeeds() {
-    return effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty();
+    return (effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty())
+        || PeerAccess.isIsolated(peer);
   }
 
   private void recordOldNames(CommandSpec command) {

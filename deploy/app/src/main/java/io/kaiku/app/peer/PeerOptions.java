@@ -391,9 +391,11 @@ public final class PeerOptions {
     return !listen.isEmpty();
   }
 
-  /** Returns the addresses given by {@code --seed}. */
+  /** Returns the addresses given by {@code --seed}, or else those of the ticket. */
   public List<String> seeds() {
-    return seeds;
+    return seeds.isEmpty()
+        ? Ticket.configured(trustSettings()).map(Ticket::seeds).orElse(seeds)
+        : seeds;
   }
 
   /** Returns whether {@code --dht} is given. */
@@ -409,14 +411,18 @@ public final class PeerOptions {
   /** Returns whether {@code --seed} or a ticket gives the peer a seed. */
   public boolean hasSeeds() {
     try {
-      return !seeds.isEmpty() || Ticket.configured(trustSettings()).isPresent();
+      return !seeds().isEmpty();
     } catch (UnusableFileException e) {
       return true; // The start reports it.
     }
   }
 
   private Config trustSettings() {
-    return trust.settings().withFallback(ConfigFactory.load()).getConfig("kaiku.trust");
+    return trust
+        .settings()
+        .withFallback(settingsInFile())
+        .withFallback(ConfigFactory.load())
+        .getConfig("kaiku.trust");
   }
 
   /** Throws the failure of the seeds if all have failed, which explains other failures best. */

@@ -130,6 +130,11 @@ public final class PeerAccess {
     return runtimeOf(peer).drainHandlers(true);
   }
 
+  /** Returns whether another peer is a seed of this one, and no peer has accepted it. */
+  public static boolean isIsolated(Peer peer) {
+    return runtimeOf(peer).seeds().isIsolated();
+  }
+
   /** Returns the certificate and the policy of a peer, if it is a service. */
   public static Optional<TrustModule> trustOf(Peer peer) {
     return runtimeOf(peer).protocols().trust();
