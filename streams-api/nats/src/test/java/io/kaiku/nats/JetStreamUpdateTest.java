@@ -140,6 +140,15 @@ class JetStreamUpdateTest extends StreamFixture {
   }
 
   @Test
+  void aStreamMayAllowAtomicBatchesButGetsNone() throws Exception {
+    call("STREAM.UPDATE.t", "{'allow_atomic': true, 'allow_batched': true}");
+
+    client.publish("t", new Headers().add("Nats-Batch-Id", "1"), bytes("half"));
+
+    assertThat(nextError()).contains("Nats-Batch-Id");
+  }
+
+  @Test
   void aStreamWithoutAnAgeKeepsItsMessagesForever() throws Exception {
     assertThat(current().maxAge().toDays()).isGreaterThan(100_000);
     assertThat(configOf("STREAM.INFO.t").path("max_age").asLong(-1)).isZero();
