@@ -52,7 +52,7 @@ class DurableMetricsTest {
       await(telemetry, 1, "kaiku_keeper_acknowledged_total", "topic=\"a%22b.dead\"");
       await(telemetry, 1, "kaiku_keeper_refusing", "topic=\"small\"", "reason=\"size_limit\"");
       await(telemetry, 40, "kaiku_keeper_limit_used", TOPIC, "limit=\"subscriptions\"");
-      await(telemetry, 8_192, "kaiku_keeper_limit_max", TOPIC, "limit=\"streams\"");
+      await(telemetry, 1_024, "kaiku_keeper_limit_max", TOPIC, "limit=\"subscriptions\"");
       await(telemetry, 0, "kaiku_keeper_clock_lead_seconds", TOPIC);
       await(telemetry, 1, "kaiku_subscription_consumers", "subscription=\"s01\"");
       await(telemetry, 0, "kaiku_subscription_lag", "subscription=\"s01\"");

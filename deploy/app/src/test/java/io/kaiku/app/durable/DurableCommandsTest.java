@@ -303,12 +303,12 @@ class DurableCommandsTest {
     keeper.handle().destroy();
     assertThat(keeper.exitCode()).isEqualTo(143);
     try (var files = Files.walk(directory)) {
-      Path segment =
-          files.filter(file -> file.toString().endsWith(".segment")).findFirst().orElseThrow();
-      Files.writeString(
-          segment,
-          Files.readString(segment, StandardCharsets.ISO_8859_1).replace("doomed", "zoomed"),
-          StandardCharsets.ISO_8859_1);
+      for (Path segment : files.filter(file -> file.toString().endsWith(".segment")).toList()) {
+        Files.writeString(
+            segment,
+            Files.readString(segment, StandardCharsets.ISO_8859_1).replace("doomed", "zoomed"),
+            StandardCharsets.ISO_8859_1);
+      }
     }
 
     var verify = KaikuProcess.run("store", "verify", path("data"), "--json");
