@@ -113,7 +113,8 @@ class KeeperGroupPeersTest {
   void aTopicIsConvertedWhileItIsInUse(int size) {
     EventBus shop = BUSES.start("eu", "");
     List<PeerId> ids = identities(size);
-    ids.forEach(id -> start(id, listing(ids) + "durable.keep = [orders]", shop));
+    ids.forEach(
+        id -> start(id, listing(ids) + Orders.BY_PUBLISHER + "durable.keep = [orders]", shop));
     var traffic = new Traffic(shop);
     if (size > 1) {
       Wait.value(catalogueOf(shop).found(ids.getFirst(), planOf(ids), text -> {}));
@@ -132,7 +133,9 @@ class KeeperGroupPeersTest {
     List<PeerId> ids = identities(2);
     start(ids.getFirst(), listing(ids), shop);
     start(
-        ids.getLast(), listing(ids) + "durable { keep = [orders], catalogue.enabled = off }", shop);
+        ids.getLast(),
+        listing(ids) + Orders.BY_PUBLISHER + "durable { keep = [orders], catalogue.enabled = off }",
+        shop);
     List<String> progress = new CopyOnWriteArrayList<>();
 
     var founding = catalogueOf(shop).found(ids.getFirst(), planOf(ids), progress::add);

@@ -84,7 +84,7 @@ class LoneCatalogueTest {
 
   @Test
   void aKeeperWithoutACatalogueHasNoManager() {
-    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
+    EventBus keeper = BUSES.start("eu", Orders.BY_PUBLISHER + Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "durable.topic.keepers = " + idsOf(keeper), keeper);
 
     assertThat(Wait.value(declare(shop, "orders"))).isEmpty();

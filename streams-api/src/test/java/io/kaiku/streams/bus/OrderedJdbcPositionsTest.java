@@ -35,7 +35,10 @@ class OrderedJdbcPositionsTest extends JdbcPositionsTest {
   void rowsAndDeadLettersStayValidAcrossAConversion() {
     keeper =
         buses.start(
-            "eu", Orders.keptIn(directory.resolve("old")) + "durable.catalogue.enabled = on");
+            "eu",
+            Orders.BY_PUBLISHER
+                + Orders.keptIn(directory.resolve("old"))
+                + "durable.catalogue.enabled = on");
     DurableTopic<Integer> orders = Orders.of(keeper);
     var isFixed = new AtomicBoolean();
     consume(
