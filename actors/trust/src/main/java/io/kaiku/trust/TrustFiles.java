@@ -106,6 +106,11 @@ public final class TrustFiles {
         : Optional.empty();
   }
 
+  /** Returns whether {@link #read} would find a certificate. It reads no file. */
+  public static boolean isConfigured(Config trust) {
+    return CertificateModule.isConfigured(trust);
+  }
+
   /** Returns the layout of the files in a directory. */
   public static Layout layoutOf(Path directory) {
     return LAYOUTS.stream()

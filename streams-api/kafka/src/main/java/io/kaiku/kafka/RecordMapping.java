@@ -7,7 +7,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
-import io.kaiku.streams.internal.Headers;
+import io.kaiku.streams.internal.spi.RepeatHeaders;
 import java.net.URLEncoder;
 import java.time.Instant;
 import java.util.LinkedHashMap;
@@ -29,7 +29,7 @@ final class RecordMapping {
   private static final String TIMESTAMP = "kafka-timestamp";
 
   /** Lists the bridges that a copy has crossed, each as {@code name:topic:kafkaTopic}. */
-  private static final String VIA = Headers.VIA;
+  private static final String VIA = RepeatHeaders.VIA;
 
   private final String topic;
   private final String kafkaTopic;
@@ -94,7 +94,7 @@ final class RecordMapping {
     headers.put(TIMESTAMP, Long.toString(record.timestamp()));
     meta = meta.headers(headers);
     for (Map.Entry<String, String> header : headers.entrySet()) {
-      if (Headers.identifiesEvent(header.getKey())) {
+      if (RepeatHeaders.contains(header.getKey())) {
         meta = meta.header(header.getKey(), header.getValue());
       }
     }

@@ -6,6 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.text.Surrogates;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Headers;
+import io.kaiku.streams.internal.spi.RepeatHeaders;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -112,7 +113,7 @@ public final class Meta {
    */
   public Meta headers(Map<String, String> headers) {
     Map<String, String> added = new LinkedHashMap<>(headers);
-    added.keySet().removeIf(Headers::identifiesEvent);
+    added.keySet().removeIf(RepeatHeaders::contains);
     return withHeaders(Headers.merge(headers(), added));
   }
 

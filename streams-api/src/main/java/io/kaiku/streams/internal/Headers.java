@@ -1,6 +1,5 @@
 package io.kaiku.streams.internal;
 
-import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
@@ -9,7 +8,6 @@ import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.regex.Pattern;
 
 /** Checks the headers of events and calls. */
@@ -17,21 +15,7 @@ public final class Headers {
   /** The characters of an HTTP field name (RFC 9110, "Tokens"). */
   private static final Pattern NAME = Pattern.compile("[-!#$%&'*+.^_`|~0-9A-Za-z]{1,128}");
 
-  /** The header that lists the Kafka bridges which an event has crossed. */
-  public static final String VIA = "kaiku-via";
-
-  /** The header that names the NATS gateway which has given an event to its own clients. */
-  public static final String GATEWAY = "kaiku-gateway";
-
-  private static final Set<String> IDENTIFYING =
-      Set.of(DeviceEvents.ID_HEADER, DeviceEvents.REPUBLISHED_HEADER, VIA, GATEWAY);
-
   private Headers() {}
-
-  /** Returns whether a header decides if its event is dropped as a repeat of another one. */
-  public static boolean identifiesEvent(String name) {
-    return IDENTIFYING.contains(name.toLowerCase(Locale.ROOT));
-  }
 
   /** Returns some headers with others added, whose names are converted to lower case. */
   public static Map<String, String> merge(Map<String, String> headers, Map<String, String> added) {

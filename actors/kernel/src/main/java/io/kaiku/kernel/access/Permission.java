@@ -16,6 +16,9 @@ public record Permission(Right right, String target, String subscription, boolea
   /** The target that only a grant for all names covers. */
   public static final String ALL = "*";
 
+  /** Begins the name of a subscription that each of its consumers may delete. */
+  public static final String EPHEMERAL_PREFIX = "ephemeral.";
+
   /** Creates a permission that names no subscription. */
   public Permission(Right right, String target) {
     this(right, target, "");
@@ -29,6 +32,12 @@ public record Permission(Right right, String target, String subscription, boolea
   /** Returns the permission to use a subscription or a queue group. */
   public static Permission consume(String topic, String subscription) {
     return new Permission(Right.CONSUME, topic, subscription);
+  }
+
+  /** Returns the permission to reset or delete a subscription. */
+  public static Permission destroy(String topic, String subscription) {
+    return new Permission(
+        Right.CONSUME, topic, subscription, !subscription.startsWith(EPHEMERAL_PREFIX));
   }
 
   /**

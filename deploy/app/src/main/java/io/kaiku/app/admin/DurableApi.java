@@ -5,7 +5,6 @@ import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.LogFormat;
-import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
@@ -138,7 +137,7 @@ final class DurableApi {
   }
 
   private static List<Permission> destroy(HttpCall call) {
-    return List.of(Definition.toDestroy(LogFormat.topicOf(call.variable()), call.variable(1)));
+    return List.of(Permission.destroy(LogFormat.topicOf(call.variable()), call.variable(1)));
   }
 
   /** A service needs no further right, because only its consumer knows a delivery's random ID. */

@@ -11,11 +11,11 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
-import io.kaiku.node.CertificateModule;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.trust.Ticket;
+import io.kaiku.trust.TrustFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -266,9 +266,7 @@ public final class PeerOptions {
     var addresses = new ArrayList<String>();
     for (var host : List.of("/ip4/0.0.0.0", "/ip6/::")) {
       addresses.add(host + "/tcp/" + port);
-      if (networkKey == null
-          || members != null
-          || CertificateModule.isConfigured(trustSettings())) {
+      if (networkKey == null || members != null || TrustFiles.isConfigured(trustSettings())) {
         addresses.add(host + "/udp/" + port + "/quic-v1");
       }
     }

@@ -246,7 +246,7 @@ final class ConsumerApi {
     if (!gateway.call(() -> gateway.jetStream.consumers.onDeleted(key::equals))) {
       Consumers.Key found = load(client, stream, name).key();
       streams.require(
-          client, Definition.toDestroy(topic, found.name()), new Permission(Right.MANAGE, topic));
+          client, Permission.destroy(topic, found.name()), new Permission(Right.MANAGE, topic));
       delete(found);
       gateway.links.announce(topic, found.name());
     }

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.internal.spi.RepeatHeaders;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,7 +27,7 @@ record HeaderMapping(String key, Map<String, String> headers) {
   static final HeaderMapping NONE = new HeaderMapping("", Map.of());
 
   /** Marks an event that its gateway has already delivered to its own clients. */
-  static final String GATEWAY = io.kaiku.streams.internal.Headers.GATEWAY;
+  static final String GATEWAY = RepeatHeaders.GATEWAY;
 
   private static final String LAYOUT = "kaiku-nats-headers";
   private static final String KEY = "Kaiku-Key";

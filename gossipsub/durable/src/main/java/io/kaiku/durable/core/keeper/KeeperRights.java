@@ -1,7 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.access.Authorizer;
@@ -40,7 +39,7 @@ final class KeeperRights {
   Permission destroy(String subscription) {
     return Mailbox.isPostbox(origin)
         ? consume(subscription)
-        : Definition.toDestroy(origin, subscription);
+        : Permission.destroy(origin, subscription);
   }
 
   /**

@@ -2,7 +2,6 @@ package io.kaiku.durable.core.rpc;
 
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Permission;
-import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import java.util.Collections;
@@ -36,7 +35,7 @@ public record Definition(
    * Begins the name of a subscription that its gateways delete when it is idle. No harm is done if
    * a stale keeper brings it back, so keepers may forget its deletion.
    */
-  public static final String EPHEMERAL_PREFIX = "ephemeral.";
+  public static final String EPHEMERAL_PREFIX = Permission.EPHEMERAL_PREFIX;
 
   /**
    * What can change within a generation, beside the subjects.
@@ -69,14 +68,6 @@ public record Definition(
     return (options.subjectsChangedMs == 0 || subjects.equals(other.subjects))
         ? options.replaces(other.options)
         : subjects.toString().compareTo(other.subjects.toString()) > 0;
-  }
-
-  /**
-   * Returns the permission to reset or delete a subscription. Any consumer has it for an ephemeral
-   * one.
-   */
-  public static Permission toDestroy(String topic, String name) {
-    return new Permission(Right.CONSUME, topic, name, !name.startsWith(EPHEMERAL_PREFIX));
   }
 
   /** Returns a number other than 0 that changes with its subjects. */

@@ -1,0 +1,24 @@
+package io.kaiku.streams.internal.spi;
+
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
+import java.util.Locale;
+import java.util.Set;
+
+/** The headers that decide whether an event is dropped as a repeat of another one. */
+public final class RepeatHeaders {
+  /** Lists the Kafka bridges that an event has crossed. */
+  public static final String VIA = "kaiku-via";
+
+  /** Names the NATS gateway that has given an event to its own clients. */
+  public static final String GATEWAY = "kaiku-gateway";
+
+  private static final Set<String> ALL =
+      Set.of(DeviceEvents.ID_HEADER, DeviceEvents.REPUBLISHED_HEADER, VIA, GATEWAY);
+
+  private RepeatHeaders() {}
+
+  /** Returns whether a header is one of them. */
+  public static boolean contains(String name) {
+    return ALL.contains(name.toLowerCase(Locale.ROOT));
+  }
+}
