@@ -146,6 +146,11 @@ public final class TestNetwork implements AutoCloseable {
         .identity(member.identity)
         .portMapping(false)
         .system(system);
+    // The successor of a killed bus dials at once, and the later connection would share the
+    // refusal.
+    running().stream()
+        .filter(other -> other.side == member.side)
+        .forEach(other -> gate(other, member, true));
     EventBus bus = builder.startBlocking();
     try {
       bus.rpc().addressBook().put(name, bus.id());
