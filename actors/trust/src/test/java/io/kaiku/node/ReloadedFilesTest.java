@@ -49,6 +49,7 @@ class ReloadedFilesTest {
     return ConfigFactory.defaultReference().getConfig("kaiku").entrySet().stream()
         .map(Map.Entry::getKey)
         .filter(key -> key.matches("(node|trust)\\..*-file"))
+        .filter(key -> !key.equals("trust.ticket-file")) // It is read only at the start.
         .sorted()
         .toList();
   }
