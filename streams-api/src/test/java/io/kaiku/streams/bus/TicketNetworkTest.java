@@ -49,10 +49,10 @@ class TicketNetworkTest {
     Wait.value(orders(member).createSubscription("billing", Start.beginning()));
     Wait.value(orders(member).publish("tea"));
     var sender = new CompletableFuture<String>();
-    try (var consumer =
-        orders(member).consumer("billing").start(message -> sender.complete(message.service()))) {
-      assertThat(Wait.value(sender)).isEqualTo("member");
-    }
+    DurableConsumer consumer =
+        orders(member).consumer("billing").start(message -> sender.complete(message.service()));
+    assertThat(Wait.value(sender)).isEqualTo("member");
+    consumer.close();
 
     assertThat(
             List.of(
