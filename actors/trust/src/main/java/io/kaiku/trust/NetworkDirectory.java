@@ -90,7 +90,7 @@ public final class NetworkDirectory {
    * Returns the directory of a network, which it founds if necessary. It writes all files elsewhere
    * and renames their directory, so of several founders exactly one succeeds.
    */
-  public static NetworkDirectory findOrFound(Path home, String network) throws IOException {
+  public static NetworkDirectory findOrCreate(Path home, String network) throws IOException {
     var directory = new NetworkDirectory(home, network);
     if (Files.exists(directory.path.resolve(KEY))) {
       return directory;

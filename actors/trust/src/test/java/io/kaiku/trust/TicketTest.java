@@ -36,7 +36,7 @@ class TicketTest {
 
   @BeforeEach
   void found() throws IOException {
-    directory = NetworkDirectory.findOrFound(home, "shop");
+    directory = NetworkDirectory.findOrCreate(home, "shop");
     ticket = directory.issue("billing", SEEDS);
   }
 
@@ -144,7 +144,7 @@ class TicketTest {
   @Test
   void foundersThatStartTogetherEndWithOneCa() throws Exception {
     Callable<TicketMessage> founder =
-        () -> TicketText.parse(NetworkDirectory.findOrFound(home, "").issue("member", SEEDS));
+        () -> TicketText.parse(NetworkDirectory.findOrCreate(home, "").issue("member", SEEDS));
     try (var threads = Executors.newFixedThreadPool(10)) {
       assertThat(
               threads.invokeAll(Collections.nCopies(10, founder)).stream()
@@ -161,7 +161,7 @@ class TicketTest {
   void eachNameHasADirectoryOfItsOwnThatOnlyItsOwnerCanEnter() throws IOException {
     for (String name : List.of("", "default", "Shop", "../shop")) {
       assertThat(NetworkDirectory.find(home, name)).isEmpty();
-      Path path = NetworkDirectory.findOrFound(home, name).path();
+      Path path = NetworkDirectory.findOrCreate(home, name).path();
       assertThat(path).hasParent(home.resolve(".kaiku"));
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rwx------");
@@ -174,7 +174,7 @@ class TicketTest {
   void thePolicyOfAnotherCaIsNotRemembered(@TempDir Path elsewhere) throws IOException {
     var own = directory.policy();
 
-    directory.remember(NetworkDirectory.findOrFound(elsewhere, "shop").policy());
+    directory.remember(NetworkDirectory.findOrCreate(elsewhere, "shop").policy());
 
     assertThat(directory.policy().encoded()).isEqualTo(own.encoded());
   }

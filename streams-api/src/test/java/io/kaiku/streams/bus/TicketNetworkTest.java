@@ -26,7 +26,7 @@ class TicketNetworkTest {
 
   @BeforeEach
   void startKeeper() throws IOException {
-    network = NetworkDirectory.findOrFound(home, "shop");
+    network = NetworkDirectory.findOrCreate(home, "shop");
     var builder =
         EventBus.builder().ticket(network.issue("keeper", List.of())).listen("127.0.0.1:0");
     builder.peer().dataFolder(home.resolve("data")).keepOrdered();
@@ -72,7 +72,7 @@ class TicketNetworkTest {
   void neitherAStrangerNorAnotherNetworkOfTheSameNameConnects(@TempDir Path elsewhere)
       throws IOException {
     EventBus stranger = BUSES.start(EventBus.builder().listen("127.0.0.1:0"));
-    String foreign = NetworkDirectory.findOrFound(elsewhere, "shop").issue("admin", List.of());
+    String foreign = NetworkDirectory.findOrCreate(elsewhere, "shop").issue("admin", List.of());
     EventBus other = BUSES.start(EventBus.builder().ticket(foreign).listen("127.0.0.1:0"));
 
     assertThat(Wait.failure(keeper.peer().connect(stranger.peer().addresses().getFirst())))

@@ -99,7 +99,7 @@ public final class TicketCommand implements Callable<Integer> {
 
   private void issue() throws IOException {
     boolean isNew = NetworkDirectory.find(NetworkDirectory.userHome(), network).isEmpty();
-    var directory = NetworkDirectory.findOrFound(NetworkDirectory.userHome(), network);
+    var directory = NetworkDirectory.findOrCreate(NetworkDirectory.userHome(), network);
     List<String> chosen = seedsOf(directory);
     String ticket = directory.issue(service, chosen);
     if (!seeds.isEmpty()) {
