@@ -61,7 +61,7 @@ final class StoredPolicy {
       return;
     }
     try {
-      SafeFiles.replace(directory.get().resolve(FILE), policy.toPem(), false);
+      SafeFiles.replace(directory.get().resolve(FILE), policy.toPem(), true);
       savedVersion = policy.version();
     } catch (IOException e) {
       if (failedVersion != policy.version()) {

@@ -7,7 +7,9 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.trust.NetworkDirectory;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
@@ -79,6 +81,12 @@ class TicketNetworkTest {
         .hasMessageContaining("has no certificate");
     assertThat(Wait.failure(other.peer().connect(keeper.peer().addresses().getFirst())))
         .hasMessageContaining("not signed by a trusted CA");
+  }
+
+  @Test
+  void onlyItsOwnerCanReadTheStoredPolicy() throws IOException {
+    assertThat(Files.getPosixFilePermissions(home.resolve("data/policy.pem")))
+        .isEqualTo(PosixFilePermissions.fromString("rw-------"));
   }
 
   @Test
