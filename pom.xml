@@ -217,6 +217,11 @@
               <pekko.actor.testkit.typed.default-timeout>60s</pekko.actor.testkit.typed.default-timeout>
               <pekko.actor.testkit.typed.system-shutdown-default>60s</pekko.actor.testkit.typed.system-shutdown-default>
             </systemPropertyVariables>
+            <!-- Peers without a ticket, also those in child processes, stay out of the developer's own network. -->
+            <environmentVariables>
+              <KAIKU_TRUST_HOME>${project.build.directory}/home</KAIKU_TRUST_HOME>
+            </environmentVariables>
+            <excludedEnvironmentVariables>KAIKU_TICKET,KAIKU_OPEN</excludedEnvironmentVariables>
             <!-- Every class that has tests runs, whatever it is called. -->
             <includes>
               <include>**/*.java</include>

@@ -363,6 +363,19 @@ tests:
           - {labels: '{alertname="KaikuCertificateExpiring", instance="a"}', value: 1}
           - {labels: '{alertname="KaikuPolicyOutdated", instance="c"}', value: 1}
 
+  - name: a network that admits anyone raises one alert until it is closed
+    interval: 1m
+    input_series:
+      - {series: 'kaiku_policy_admits_anyone{job="kaiku", instance="a"}', values: 1x9 0x10}
+      - {series: 'kaiku_policy_admits_anyone{job="kaiku", instance="b"}', values: 1x9 0x10}
+    alert_rule_test:
+      - alertname: KaikuNetworkOpen
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: kaiku, severity: warning}
+            exp_annotations: {summary: 2 peers admit hosts without a ticket}
+      - {alertname: KaikuNetworkOpen, eval_time: 15m}
+
   - name: an expired signer raises one alert until the policy is applied again, and a missing policy does not
     interval: 1m
     input_series:

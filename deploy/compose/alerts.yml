@@ -330,6 +330,13 @@ groups:
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
 
+      - alert: KaikuNetworkOpen
+        expr: count by (job) (kaiku_policy_admits_anyone == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} peers admit hosts without a ticket"
+
       - alert: KaikuPolicySignerExpired
         expr: count by (job) (kaiku_policy_signer_remaining_seconds == 0 and kaiku_policy_version > 0)
         for: 2m

@@ -116,12 +116,13 @@ check_tarball() {
 
 # Runs the image's default command, and publishes to it from a second container. The two share a network without a route out.
 check_image() {
-  local docker=${DOCKER:-docker} image=kaiku:$kaiku_version node end=$((SECONDS + 240))
+  local docker=${DOCKER:-docker} image=kaiku:$kaiku_version node ticket end=$((SECONDS + 240))
   logged "$docker" load -i "$dist-image.tar.gz" && printed "Loaded image: $image" || return
-  node=$("$docker" run -d --network none -e KAIKU_TOPIC=orders "$image") || report "the node did not start" || return
+  node=$("$docker" run -d --network none -e KAIKU_TOPIC=orders -e KAIKU_PRINT_EVENTS=true "$image") || report "the node did not start" || return
   # shellcheck disable=SC2064 # the variables are local
   trap "'$docker' rm -fv $node > /dev/null" EXIT
-  logged "$docker" run --rm --network "container:$node" "$image" pub orders 'order 42' --wait 120 --seed 127.0.0.1:4001 || return
+  ticket=$("$docker" exec "$node" kaiku ticket --seed 127.0.0.1:4001 2> run.log) || report "the node has issued no ticket" || return
+  KAIKU_TICKET=$ticket logged "$docker" run --rm --network "container:$node" -e KAIKU_TICKET "$image" pub orders 'order 42' --wait 120 || return
   until "$docker" logs "$node" > run.log 2>&1 && grep -Fq 'order 42' run.log; do
     ((SECONDS < end)) || report "the node did not receive the event" || return
     sleep 0.2

@@ -29,6 +29,7 @@ COPY --from=release --chown=65532:65532 /var/lib/kaiku /run/kaiku-keepers
 ENV PATH=/opt/kaiku/bin:/usr/local/bin:/usr/bin:/bin \
     KAIKU_JAVA_OPTS="-XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError" \
     KAIKU_CONFIG=/etc/kaiku/node.conf \
+    KAIKU_TRUST_HOME=/var/lib/kaiku \
     KAIKU_ADMIN=127.0.0.1:9464
 USER 65532:65532
 # the data directory; the node creates its key here on the first start

@@ -18,7 +18,6 @@ x-environment: &environment
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
   KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
-  KAIKU_BUS_SETTINGS_TRUST_REFUSEEXPIREDSIGNERS: "true"
 
 x-eu: &eu {KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "border-eu:4001"}
 x-us: &us {KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "border-us:4001"}

@@ -19,7 +19,6 @@ x-environment: &environment
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
   KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
-  KAIKU_BUS_SETTINGS_TRUST_REFUSEEXPIREDSIGNERS: "true"
 
 # A service needs only the label of its data centre, and a seed there.
 x-eu: &eu {KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "border-eu:4001"}
@@ -27,7 +26,7 @@ x-us: &us {KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "border-us:4001"}
 x-ap: &ap {KAIKU_BUS_DATA_CENTRE: ap, KAIKU_BUS_SEEDS: "border-ap:4001"}
 
 x-node-environment: &node-environment
-  KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1 -Dkaiku.trust.refuse-expired-signers=true
+  KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
   KAIKU_NETWORK: shop
   KAIKU_SERVICE_CERTIFICATES: /certificates
   KAIKU_POLICY_FILE: /policy/policy.pem

@@ -64,7 +64,7 @@ python_with() {
 start_node() {
   rm -f "$work/$1.log"
   KAIKU_JAVA_OPTS="${java_options-$short_lived} -Dkaiku.durable.topic.delay-leases=off" \
-    "$kaiku" node --json --listen 127.0.0.1:0 --nats "${port:-0}" "${@:2}" > "$work/$1.log" 2>&1 &
+    "$kaiku" node --open --json --listen 127.0.0.1:0 --nats "${port:-0}" "${@:2}" > "$work/$1.log" 2>&1 &
   url=$(field "$1" nats .url)
 }
 

@@ -11,7 +11,6 @@ data:
   KAIKU_BUS_SEEDS: kaiku:4001,orders:4001
   KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
-  KAIKU_BUS_SETTINGS_TRUST_REFUSEEXPIREDSIGNERS: "true"
 ---
 apiVersion: v1
 kind: Service

@@ -11,7 +11,7 @@ nodes:
   resources: &resources
     requests: {cpu: 10m}
   env: &env
-    KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError -XX:TieredStopAtLevel=1 -Dkaiku.trust.refuse-expired-signers=true
+    KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError -XX:TieredStopAtLevel=1
 
 keepers:
   topologyKey: ""

@@ -22,6 +22,7 @@ import io.kaiku.shaping.TrafficControl;
 import io.kaiku.shaping.TrafficSettings;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.BuilderConfig;
+import io.kaiku.streams.internal.HomeSettings;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
@@ -32,6 +33,7 @@ import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.peer.Startup;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.swarm.dial.DialPolicy;
+import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
 import io.kaiku.uplink.actor.UplinkSettings;
 import java.nio.file.Path;
@@ -241,11 +243,20 @@ public final class PeerBuilder {
 
   /**
    * Sets the network name. Peers with different network names reject each other, but a peer without
-   * one is always accepted. The name prevents mistakes; for access control use {@link
-   * #networkKeyFile} or {@link #membersFile}.
+   * one is always accepted. A peer without a {@linkplain #ticket ticket} has other credentials for
+   * each name.
    */
   public PeerBuilder network(String name) {
     return set("kaiku.node.network", name);
+  }
+
+  /**
+   * Lets every host connect, as a program needs that talks to public libp2p peers or browsers. By
+   * default, only this user's processes on this machine and the holders of a {@linkplain #ticket
+   * ticket} can. A ticket, a certificate, a network key or a member list still applies.
+   */
+  public PeerBuilder open() {
+    return set(HomeNetwork.ACCESS_SETTING, "open");
   }
 
   /**
@@ -586,6 +597,11 @@ public final class PeerBuilder {
     if (ProxySettings.proxy(all).isPresent()) {
       ProxySettings.checkAddresses(all, node, chosenSeeds);
     }
+    if (settings.home().isPresent()) {
+      HomeSettings.check(settings.home().get(), all, node, chosenSeeds);
+    } else if (Ticket.configured(kaiku.getConfig("trust")).isPresent()) {
+      HomeSettings.checkDht(all);
+    }
     StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
     Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();
     var options =
@@ -597,6 +613,7 @@ public final class PeerBuilder {
             ResumeSettings.parse(kaiku.getConfig("resume")),
             PeerProtocols.create(
                 kaiku,
+                settings.home(),
                 keyPair.peerId(),
                 node,
                 streams,

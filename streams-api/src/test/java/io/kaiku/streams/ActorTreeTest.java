@@ -85,9 +85,10 @@ class ActorTreeTest {
     CompletableFuture<Void> lookupStarted = new CompletableFuture<>();
     CompletableFuture<Void> listed = new CompletableFuture<>();
     // Port mapping sends no request for a peer that listens only on loopback.
-    try (Peer remote = Peer.builder().listen("127.0.0.1:0").dhtServer().startBlocking();
+    try (Peer remote = Peer.builder().open().listen("127.0.0.1:0").dhtServer().startBlocking();
         Peer peer =
             Peer.builder()
+                .open()
                 .listen("127.0.0.1:0", "/ip4/127.0.0.1/udp/0/quic-v1")
                 .config("reach.stun-service.enabled = on")
                 .seeds(remote.addresses().getFirst().toString())

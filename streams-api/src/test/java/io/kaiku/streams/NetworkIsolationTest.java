@@ -65,10 +65,10 @@ class NetworkIsolationTest {
   }
 
   @Test
-  void peerWithoutANetworkNameIsAlwaysAccepted() {
-    try (Peer production = peer("127.0.0.1:0").network("production").startBlocking();
-        Peer member = peer("127.0.0.1:0").network("production").startBlocking();
-        Peer nameless = peer("127.0.0.1:0").startBlocking()) {
+  void anOpenNetworkAcceptsAPeerWithoutANetworkName() {
+    try (Peer production = peer("127.0.0.1:0").network("production").open().startBlocking();
+        Peer member = peer("127.0.0.1:0").network("production").open().startBlocking();
+        Peer nameless = peer("127.0.0.1:0").open().startBlocking()) {
       var address = production.addresses().getFirst();
       assertThat(Wait.value(member.connect(address))).isNotNull();
       assertThat(Wait.value(nameless.connect(address))).isNotNull();

@@ -114,15 +114,6 @@ class PrivateBusTest {
   }
 
   @Test
-  void openNetworkIsLoggedAtTheStart() {
-    try (CapturedLog logged = new CapturedLog();
-        Peer open = Peer.builder().system(system).listen("0.0.0.0:0").startBlocking()) {
-      logged.awaitLine("may join", "kaiku.node.network-key-file", "kaiku.node.members-file");
-      assertThat(open.addresses()).isNotEmpty();
-    }
-  }
-
-  @Test
   void missingNetworkKeyFileFailsTheStart() {
     PeerBuilder builder = peer().networkKeyFile(directory.resolve("none"));
     assertThatThrownBy(builder::startBlocking)

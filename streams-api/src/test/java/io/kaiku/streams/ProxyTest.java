@@ -295,7 +295,8 @@ class ProxyTest {
   }
 
   private Peer start(PeerBuilder builder) {
-    Peer peer = builder.system(KIT.system()).config("netty.timeouts.connect = 60s").startBlocking();
+    Peer peer =
+        builder.open().system(KIT.system()).config("netty.timeouts.connect = 60s").startBlocking();
     peers.add(peer);
     return peer;
   }

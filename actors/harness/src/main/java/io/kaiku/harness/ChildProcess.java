@@ -21,6 +21,10 @@ public final class ChildProcess implements AutoCloseable {
   public ChildProcess(ProcessBuilder program) throws IOException {
     // The peers of a test, a lab or the demo must not join the network of the user's ticket.
     program.environment().remove("KAIKU_TICKET", System.getenv("KAIKU_TICKET"));
+    String home = System.getProperty("kaiku.trust.home");
+    if (home != null) {
+      program.environment().put("KAIKU_TRUST_HOME", home);
+    }
     process = program.start();
   }
 

@@ -10,6 +10,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.text.Printable;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.storage.FileParser;
@@ -118,8 +119,14 @@ public final class Membership {
    *     protected only by a pre-shared key, which these do not support
    */
   public void check(Multiaddr address) throws RefusedException {
+    if (!identifiesPeers()) {
+      checkKeyCovers(address);
+    }
+  }
+
+  private void checkKeyCovers(Multiaddr address) throws RefusedException {
     boolean webRtc = address.has(Protocol.WEBRTC_DIRECT);
-    if (keys.isPresent() && !identifiesPeers() && (webRtc || address.has(Protocol.QUIC_V1))) {
+    if (keys.isPresent() && (webRtc || address.has(Protocol.QUIC_V1))) {
       String detail =
           (webRtc ? "WebRTC" : "QUIC")
               + " cannot be protected by "
@@ -137,7 +144,28 @@ public final class Membership {
    * @throws RefusedException if only a member list can admit the peer, and it is not on it
    */
   public void check(PeerId peer) throws RefusedException {
-    if (!usesCertificates && members.isPresent() && !members.get().value().contains(peer)) {
+    if (!usesCertificates) {
+      checkListed(peer);
+    }
+  }
+
+  /**
+   * Applies the rules that held before the network had certificates, while its policy admits
+   * anyone. A peer with a certificate needs the key too, or it would let in those that lack both.
+   *
+   * @throws RefusedException if the peer is not on the member list, or has not shown the key
+   */
+  void checkWhileOpen(Connection connection, boolean hasCertificate) throws RefusedException {
+    if (!hasCertificate) {
+      checkListed(connection.remotePeer());
+    }
+    if (members.isEmpty() && !connection.relayed()) {
+      checkKeyCovers(connection.remoteAddress());
+    }
+  }
+
+  private void checkListed(PeerId peer) throws RefusedException {
+    if (members.isPresent() && !members.get().value().contains(peer)) {
       String setting = members.get().setting();
       String detail = "the peer " + peer + " is not in the file of " + setting;
       throw new RefusedException(setting, new Reason(ErrorCode.GATED, detail));

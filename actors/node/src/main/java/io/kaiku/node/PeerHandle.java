@@ -185,6 +185,11 @@ public final class PeerHandle {
     return settings.config().dataFolder();
   }
 
+  /** Returns whether the peer admits any host, because it has no credentials and no list. */
+  public boolean isOpen() {
+    return settings.config().swarm().access().isOpen();
+  }
+
   /** Returns the peerstore. */
   public Peerbook peerstore() {
     return swarmState.peerstore();

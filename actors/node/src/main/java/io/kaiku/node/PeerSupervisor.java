@@ -67,11 +67,6 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
    */
   private static final String INBOUND_SUBSTREAMS = "inbound substreams";
 
-  private static final String OPEN_NETWORK_WARNING =
-      "any host that can reach {} may join, read and publish: give all members a network key"
-          + " (kaiku.node.network-key-file; create one with `kaiku key network FILE`), list them"
-          + " (kaiku.node.members-file), or give them certificates (kaiku.trust.directory)";
-
   private static final String UNDIALABLE_WARNING =
       "other hosts cannot dial this peer: its listen addresses {} yield only loopback addresses."
           + " On an IPv6-only host, listen on /ip6/:: instead of /ip4/0.0.0.0 (kaiku.node.listen);"
@@ -271,11 +266,6 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     boolean wildcard =
         config.listen().stream().anyMatch(at -> at.scope() == AddressScope.UNSPECIFIED);
     log().info("peer {} listens on {}", peer.id(), addresses);
-    // An onion service forwards connections from anywhere to a loopback listener.
-    boolean hidden = config.announce().stream().anyMatch(at -> at.scope() == AddressScope.OVERLAY);
-    if ((external || hidden) && config.swarm().access().isOpen()) {
-      log().warn(OPEN_NETWORK_WARNING, external ? addresses : config.announce());
-    }
     if (!external && wildcard && config.announce().isEmpty()) {
       log().warn(UNDIALABLE_WARNING, config.listen());
     }

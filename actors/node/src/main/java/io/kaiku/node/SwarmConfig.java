@@ -57,6 +57,13 @@ public record SwarmConfig(
       return membership.isOpen() && allowPeers.isEmpty();
     }
 
+    /** Returns whether peers are restricted by something other than certificates. */
+    public boolean hasKeyOrList() {
+      return !membership.keys().isEmpty()
+          || !membership.listed().isEmpty()
+          || !allowPeers.isEmpty();
+    }
+
     /** Adds the entries of the allow and deny lists to a gater. */
     public void teach(Gater gater) {
       denyPeers.forEach(gater::deny);

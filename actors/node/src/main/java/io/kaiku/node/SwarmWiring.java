@@ -2,6 +2,7 @@ package io.kaiku.node;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.swarm.AccessPolicy;
 import io.kaiku.node.swarm.SwarmSettings;
 import io.kaiku.swarm.limits.Gater;
@@ -68,6 +69,12 @@ public final class SwarmWiring {
       @Override
       public void check(PeerId peer) throws RefusedException {
         access.membership().check(peer);
+      }
+
+      @Override
+      public void checkWhileOpen(Connection connection, boolean hasCertificate)
+          throws RefusedException {
+        access.membership().checkWhileOpen(connection, hasCertificate);
       }
     };
   }

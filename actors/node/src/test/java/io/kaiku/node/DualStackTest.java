@@ -3,7 +3,6 @@ package io.kaiku.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.spi.ILoggingEvent;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
@@ -68,15 +67,6 @@ class DualStackTest {
 
     start("kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/0\"]", LOOPBACK_4, GLOBAL_6);
     assertThat(log.events()).anyMatch(line -> line.getFormattedMessage().contains(WARNING));
-  }
-
-  @Test
-  void openPeerWarningNamesAGlobalIp6Address() {
-    start("", LOOPBACK_4, GLOBAL_6);
-
-    assertThat(log.events())
-        .extracting(ILoggingEvent::getFormattedMessage)
-        .anyMatch(line -> line.contains("may join, read and publish") && line.contains(GLOBAL_6));
   }
 
   private PeerHandle start(String settings, String... interfaces) {

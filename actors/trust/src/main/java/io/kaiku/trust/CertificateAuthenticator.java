@@ -1,6 +1,7 @@
 package io.kaiku.trust;
 
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
@@ -25,21 +26,30 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs the {@link Handshake} on new connections. It verifies on virtual threads. */
 public final class CertificateAuthenticator implements Authenticator {
-  private static final long TIMEOUT_MS = 10_000;
   private static final Executor THREADS =
       task -> Thread.ofVirtual().name("kaiku-admission").start(task);
-  private static final String NO_CERTIFICATE =
-      "it has no certificate; give it one (kaiku.trust, --service-certificates), or list it in"
-          + " kaiku.node.members-file";
 
   private static final List<ErrorCode> ORDINARY_ENDS =
       List.of(ErrorCode.SUPPLANTED, ErrorCode.GARBAGE_COLLECTED, ErrorCode.SHUTDOWN);
 
   private final PeerTrust trust;
+  private final Optional<HomeNetwork> home;
 
-  /** Creates the authenticator of a peer. */
-  public CertificateAuthenticator(PeerTrust trust) {
+  /**
+   * Creates the authenticator of a peer.
+   *
+   * @param home the network that has made the peer's ticket, if it was given none
+   */
+  public CertificateAuthenticator(PeerTrust trust, Optional<HomeNetwork> home) {
     this.trust = trust;
+    this.home = home;
+  }
+
+  @Override
+  public Optional<String> rulesOut(Multiaddr address) {
+    return home.flatMap(network -> address.ip().filter(ip -> !network.includes(ip)))
+        .map(
+            ip -> "a peer without a ticket connects only with this machine; " + HomeNetwork.REMEDY);
   }
 
   @Override
@@ -60,15 +70,10 @@ public final class CertificateAuthenticator implements Authenticator {
   @Override
   public CompletionStage<Optional<String>> authenticate(Connection connection) {
     PeerId peer = connection.remotePeer();
-    boolean isListed = authorizer().isMember(peer);
+    boolean isListed = authorizer().isMember(peer) || authorizer().admitsAnyone();
     var result = new CompletableFuture<Optional<String>>();
     Registration timer =
-        trust
-            .tools
-            .alarms()
-            .in(
-                TIMEOUT_MS,
-                () -> result.complete(Optional.of("it has shown no certificate in time")));
+        trust.tools.alarms().in(TIMEOUT_MS, () -> result.complete(Optional.of(TOO_LATE)));
     // Other implementations may not tolerate a request before protocol negotiation has finished.
     CompletionStage<Substream> opened =
         isListed
@@ -129,6 +134,12 @@ public final class CertificateAuthenticator implements Authenticator {
               new TransportException.ConnectionClosed(reset.end());
           default -> null;
         };
+    if (closed != null && closed.code().equals(ErrorCode.GATED)) {
+      return CompletableFuture.completedFuture(
+          Optional.of(
+              "the connection was closed by the remote peer with GATED, and its log names the"
+                  + " rule"));
+    }
     if (closed == null || !ORDINARY_ENDS.contains(closed.code())) {
       return CompletableFuture.completedFuture(refusalAfter(cause, isListed));
     }
@@ -149,19 +160,27 @@ public final class CertificateAuthenticator implements Authenticator {
   }
 
   @Override
-  public void respond(Substream substream) {
+  public CompletionStage<Optional<String>> respond(Substream substream) {
     PeerId peer = substream.connection().remotePeer();
     var stream = new FramedStream(substream, Handshake.MAX_REQUEST_BYTES);
     var unusedDeadline = stream.deadline(trust.tools.alarms(), TIMEOUT_MS);
+    var refusal = new CompletableFuture<Optional<String>>();
     var unused =
         stream
             .read()
             .whenCompleteAsync(
                 (request, failure) -> {
-                  stream.write(responseTo(peer, request, failure).encode());
+                  TrustMessage response = responseTo(peer, request, failure);
+                  // The remote peer opens other substreams as soon as it has the response.
+                  if (request != null) {
+                    refusal.complete(
+                        Optional.of(response.refusal()).filter(text -> !text.isEmpty()));
+                  }
+                  stream.write(response.encode());
                   finish(stream);
                 },
                 THREADS);
+    return refusal;
   }
 
   private TrustMessage responseTo(PeerId peer, @Nullable Bytes encoded, Throwable failure) {

@@ -37,19 +37,14 @@ final class ExpiryWarnings {
    * Warns if the signer of the policy in effect has expired.
    *
    * @param expiresMs as {@link io.kaiku.trust.core.TrustState#signerExpiresMs} returns it
-   * @param hasReplaced whether the policy has just replaced another, which is always reported
    */
-  void checkSigner(SignedPolicy policy, long expiresMs, boolean hasReplaced, long nowMs) {
-    if (expiresMs > 0
-        && expiresMs <= nowMs
-        && (hasReplaced || nowMs - signerWarnedMs >= INTERVAL_MS)) {
+  void checkSigner(SignedPolicy policy, long expiresMs, long nowMs) {
+    if (expiresMs > 0 && expiresMs <= nowMs && nowMs - signerWarnedMs >= INTERVAL_MS) {
       signerWarnedMs = nowMs;
       LOG.warn(
-          "{} {}, but its signer's certificate {} expired at {}. That key can still sign a policy"
-              + " with a false date; check the policy with `kaiku policy show`, and apply it again"
-              + " with a current certificate",
+          "{} is in effect, but its signer's certificate {} expired at {}, so peers with an older"
+              + " policy refuse it; apply it again with a current certificate",
           policy,
-          hasReplaced ? "has replaced the previous one" : "is in effect",
           Certificates.serialOf(policy.chain().getFirst()),
           Authorities.format(expiresMs));
     }

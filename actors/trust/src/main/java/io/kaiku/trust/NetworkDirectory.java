@@ -5,9 +5,9 @@ import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.SYNC;
 
-import io.kaiku.kernel.access.Policy;
-import io.kaiku.kernel.bytes.Bytes;
+import com.typesafe.config.Config;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.TrustAnchors;
@@ -16,14 +16,19 @@ import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.trust.core.Authorities;
 import io.kaiku.trust.core.Certificates;
 import io.kaiku.trust.core.SignedPolicy;
+import io.kaiku.trust.core.TicketText;
 import io.kaiku.trust.core.TrustRules;
 import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -39,21 +44,17 @@ public final class NetworkDirectory {
   /** The service whose ticket may change the policy. */
   public static final String ADMINISTRATOR = "admin";
 
-  private static final String FOUNDING_POLICY =
-      """
-      * may publish, create, call, serve *
-      * may consume * as *
-      keeper may keep, manage *
-      keeper, border may serve kaiku.border
-      admin may manage *
-      """;
+  /** The directory in a user's home that has the networks. */
+  public static final String NAME = ".kaiku";
 
+  private static final int DEFAULT_PORT = 4_001;
   private static final String UNNAMED = "default";
   private static final String KEY = "ca.key";
   private static final String AUTHORITIES = TrustFiles.STANDARD.authorities();
   private static final String POLICY = "policy.pem";
   private static final String SEEDS = "seeds";
   private static final String TICKETS = "tickets";
+  private static final String OPEN_UNTIL = "open-until";
   private static final String SUBJECT = "the network's directory";
 
   private final Path path;
@@ -70,14 +71,23 @@ public final class NetworkDirectory {
     // Other names are escaped, because a file system may ignore case or forbid their characters.
     boolean isPlain = network.matches("[a-z0-9][a-z0-9_-]*") && !network.equals(UNNAMED);
     String name = isPlain ? network : "%" + HexFormat.of().formatHex(network.getBytes(UTF_8));
-    this.path = home.resolve(".kaiku").resolve(network.isEmpty() ? UNNAMED : name);
+    this.path = home.resolve(NAME).resolve(network.isEmpty() ? UNNAMED : name);
     this.network = network;
   }
 
-  /** Returns the home directory of the user. */
-  public static Path userHome() {
+  /**
+   * Returns the home directory that the section {@code kaiku.trust} selects. A user of a container
+   * may have none.
+   */
+  public static Optional<Path> home(Config trust) {
+    String stated = trust.getString("home");
+    stated = stated.isEmpty() ? System.getenv().getOrDefault("KAIKU_TRUST_HOME", "") : stated;
+    if (!stated.isEmpty()) {
+      return stated.equals("off") ? Optional.empty() : Optional.of(Path.of(stated));
+    }
     String home = System.getenv().getOrDefault("HOME", "");
-    return Path.of(home.isEmpty() ? System.getProperty("user.home") : home);
+    return Optional.of(Path.of(home.isEmpty() ? System.getProperty("user.home") : home))
+        .filter(Path::isAbsolute);
   }
 
   /** Returns the directory of a network, if it has been founded below this home directory. */
@@ -95,7 +105,7 @@ public final class NetworkDirectory {
     if (Files.exists(directory.path.resolve(KEY))) {
       return directory;
     }
-    Path parent = Files.createDirectories(home.resolve(".kaiku"));
+    Path parent = Files.createDirectories(home.resolve(NAME));
     Path draft = Files.createTempDirectory(parent, ".founding"); // Only its owner may enter.
     try {
       writeFoundation(draft, network);
@@ -116,19 +126,10 @@ public final class NetworkDirectory {
   }
 
   private static void writeFoundation(Path draft, String network) throws IOException {
-    CertificateAuthority ca = CertificateAuthority.createTimeless();
-    try {
-      Policy policy = Policy.parse(Bytes.utf8(FOUNDING_POLICY));
-      Bytes signed =
-          SignedPolicy.sign(
-              policy, ca.issueTimeless(ADMINISTRATOR), network, Math.max(1, PeerTrust.timeMs()));
-      SafeFiles.replace(draft.resolve(POLICY), SignedPolicy.open(signed).toPem(), true);
-    } catch (MalformedException e) {
-      throw new IllegalArgumentException("no network can be founded: " + e.getMessage(), e);
-    }
-    SafeFiles.replace(draft.resolve(KEY), ca.root().keyPem(), true);
-    SafeFiles.replace(
-        draft.resolve(AUTHORITIES), ServiceCertificate.toPem(ca.root().chain()), true);
+    Issuer issuer = Issuer.found(network);
+    SafeFiles.replace(draft.resolve(POLICY), issuer.policy().toPem(), true);
+    SafeFiles.replace(draft.resolve(KEY), issuer.authority().root().keyPem(), true);
+    SafeFiles.replace(draft.resolve(AUTHORITIES), ServiceCertificate.toPem(issuer.trusted()), true);
     SafeFiles.replace(draft.resolve(TICKETS), "", true);
   }
 
@@ -138,7 +139,11 @@ public final class NetworkDirectory {
 
   /** Returns the newest policy that the directory has been given. */
   public SignedPolicy policy() {
-    return read(POLICY, SignedPolicy::parsePem);
+    return policyFile().value();
+  }
+
+  WatchedFile<SignedPolicy> policyFile() {
+    return watch(POLICY, SignedPolicy::parsePem);
   }
 
   /** Stores a policy for further tickets, unless it is older or belongs to another network. */
@@ -154,10 +159,30 @@ public final class NetworkDirectory {
     }
   }
 
-  /** Returns the seeds of the last ticket that was given any. */
-  public List<String> seeds() throws IOException {
+  /** Returns the seeds of the last ticket that was given any, or else port 4001 of this machine. */
+  public List<String> seeds() {
     Path file = path.resolve(SEEDS);
-    return Files.exists(file) ? Files.readAllLines(file) : List.of();
+    try {
+      return Files.exists(file) ? Files.readAllLines(file) : addressesOfThisMachine();
+    } catch (IOException e) {
+      throw new UnusableFileException(
+          SUBJECT, "cannot read " + file + ": " + Causes.reason(e), "give seeds with --seed", e);
+    }
+  }
+
+  private static List<String> addressesOfThisMachine() throws SocketException {
+    List<String> own =
+        NetworkInterface.networkInterfaces()
+            .flatMap(NetworkInterface::inetAddresses)
+            .filter(
+                ip ->
+                    ip instanceof Inet4Address
+                        && !ip.isLoopbackAddress()
+                        && !ip.isLinkLocalAddress())
+            .map(ip -> ip.getHostAddress() + ":" + DEFAULT_PORT)
+            .limit(TicketText.MAX_SEEDS)
+            .toList();
+    return own.isEmpty() ? List.of("127.0.0.1:" + DEFAULT_PORT) : own;
   }
 
   /** Sets the seeds of further tickets. */
@@ -171,21 +196,55 @@ public final class NetworkDirectory {
    * @throws IllegalArgumentException if the name is not a service name, or the policy revokes it
    */
   public String issue(String service, List<String> seeds) throws IOException {
-    if (policy().policy().revokes(service)) {
+    Issuer issuer = issuer();
+    if (issuer.policy().policy().revokes(service)) {
       throw new IllegalArgumentException("the policy has revoked the service " + service);
     }
-    ServiceCertificate certificate = authority().issueTimeless(service);
+    ServiceCertificate certificate = issuer.certify(service);
     String serial = Certificates.serialOf(certificate.chain().getFirst());
     String time = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
     Files.writeString(
         path.resolve(TICKETS), serial + " " + service + " " + time + "\n", APPEND, SYNC);
-    return Ticket.format(network, seeds, certificate, authorities(), policy());
+    return issuer.ticket(certificate, seeds, openUntilMs());
   }
 
-  /** Returns an administrator's ticket that is not recorded, and must not leave this process. */
-  public String ownTicket(List<String> seeds) throws IOException {
-    return Ticket.format(
-        network, seeds, authority().issueTimeless(ADMINISTRATOR), authorities(), policy());
+  /** Returns a ticket without seeds that is not recorded, and must not leave this process. */
+  public String ownTicket(String service) throws IOException {
+    Issuer issuer = issuer();
+    // The founder's other programs are not part of the network that is being closed.
+    return issuer.ticket(
+        issuer.certify(service), List.of(), service.equals(ADMINISTRATOR) ? openUntilMs() : 0);
+  }
+
+  /**
+   * Lets the policy admit anyone, for the upgrade of a network without certificates. That lasts
+   * until a later policy ends it, but new tickets begin it only until a time.
+   *
+   * @throws IllegalArgumentException if it would open a network that has been closed
+   */
+  public void openUntil(Instant end) throws IOException {
+    if (!policy().policy().admitsAnyone()) {
+      if (hasIssuedTickets()) {
+        throw new IllegalArgumentException(
+            "the network in " + path + " is closed, and only its first ticket can open it");
+      }
+      remember(issuer().opened());
+    }
+    SafeFiles.replace(path.resolve(OPEN_UNTIL), end + "\n", true);
+  }
+
+  private long openUntilMs() throws IOException {
+    Path file = path.resolve(OPEN_UNTIL);
+    try {
+      return Files.exists(file) ? Instant.parse(Files.readString(file).strip()).toEpochMilli() : 0;
+    } catch (DateTimeParseException e) {
+      throw new IOException("its file " + OPEN_UNTIL + " has no time", e);
+    }
+  }
+
+  /** Returns whether any ticket has left this directory. */
+  public boolean hasIssuedTickets() {
+    return path.resolve(TICKETS).toFile().length() > 0;
   }
 
   /** Returns the tickets in the order of their issue. */
@@ -207,7 +266,7 @@ public final class NetworkDirectory {
     return read(AUTHORITIES, TrustAnchors::parse).trusted();
   }
 
-  private CertificateAuthority authority() throws IOException {
+  private Issuer issuer() throws IOException {
     var view = Files.getFileAttributeView(path, PosixFileAttributeView.class);
     if (view != null
         && !PosixFilePermissions.toString(view.readAttributes().permissions()).endsWith("------")) {
@@ -218,16 +277,21 @@ public final class NetworkDirectory {
           null);
     }
     List<X509Certificate> trusted = authorities();
-    return read(
-        KEY,
-        content ->
-            CertificateAuthority.of(
-                ServiceCertificate.of(trusted, CertificateFiles.parseKey(content))));
+    CertificateAuthority authority =
+        read(
+            KEY,
+            content ->
+                CertificateAuthority.of(
+                    ServiceCertificate.of(trusted, CertificateFiles.parseKey(content))));
+    return new Issuer(authority, trusted, policy());
   }
 
   private <V> V read(String name, FileParser<V> parser) {
+    return watch(name, parser).value();
+  }
+
+  private <V> WatchedFile<V> watch(String name, FileParser<V> parser) {
     return new WatchedFile<>(
-            SUBJECT, path.resolve(name), parser, "restore the directory from its backup")
-        .value();
+        SUBJECT, path.resolve(name), parser, "restore the directory from its backup");
   }
 }

@@ -68,6 +68,7 @@ public final class PeerTrust {
   private enum Source {
     CERTIFICATE_FILES,
     POLICY_FILE,
+    HOME,
     CREDENTIAL,
     SIGNER
   }
@@ -181,6 +182,19 @@ public final class PeerTrust {
           SignedPolicy.open(SignedPolicy.sign(next, own.certificate(), network, version));
       var unused = state.acceptPolicy(signed, timeMs());
       return signed;
+    } finally {
+      publishAndUnlock();
+    }
+  }
+
+  /** Puts a policy into effect if it is newer and belongs to this network. */
+  void offer(SignedPolicy signed) {
+    lock.lock();
+    try {
+      var unused = state.acceptPolicy(signed, timeMs());
+      report(Source.HOME, null);
+    } catch (MalformedException e) {
+      report(Source.HOME, "the policy in the home directory is refused: " + e.getMessage());
     } finally {
       publishAndUnlock();
     }
@@ -322,12 +336,14 @@ public final class PeerTrust {
       stored.save(latest);
       if (latest != policy && latest != null) {
         LOG.info("{} is in effect{}", latest, latest.policy().isAudit() ? ", in audit mode" : "");
+        if (latest.policy().admitsAnyone()) {
+          LOG.warn("peers without a ticket may join, read and publish until `kaiku close` has run");
+        }
         latest.policy().warnings().forEach(warning -> LOG.warn("{}: {}", latest, warning));
       }
       signerExpiresMs = state.signerExpiresMs();
       if (latest != null) {
-        expiryWarnings.checkSigner(
-            latest, signerExpiresMs, policy != null && latest != policy, timeMs());
+        expiryWarnings.checkSigner(latest, signerExpiresMs, timeMs());
       }
       policy = latest;
       hasChanged = authorizer != state.authorizer();

@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.SYNC;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kaiku.node.storage.OwnerOnly;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -39,6 +40,11 @@ public final class SafeFiles {
       Files.deleteIfExists(temporary);
     }
     sync(directory);
+  }
+
+  /** Takes the access to a file with a secret from other users. */
+  public static void restrict(Path file) throws IOException {
+    OwnerOnly.restrict(file);
   }
 
   static void sync(Path directory) {

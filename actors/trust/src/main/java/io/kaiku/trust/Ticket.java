@@ -44,24 +44,35 @@ public final class Ticket {
     this.message = message;
   }
 
-  /** Returns the text of a new ticket. It leaves out a policy that is too large. */
+  /**
+   * Returns the text of a new ticket. It leaves out a policy that is too large.
+   *
+   * @param open the policy that a peer takes instead if it starts before a time
+   */
   static String format(
-      String network,
       List<String> seeds,
       ServiceCertificate service,
       List<X509Certificate> authorities,
-      SignedPolicy policy) {
-    var message =
+      SignedPolicy policy,
+      @Nullable SignedPolicy open,
+      long openUntilMs) {
+    return TicketText.format(
         TicketMessage.newBuilder()
-            .setNetwork(network)
+            .setNetwork(policy.network())
             .addAllSeeds(seeds)
             .setKey(ByteString.copyFrom(service.key().getEncoded()))
             .setCertificate(encode(service.chain().getFirst()))
-            .addAllAuthorities(authorities.stream().map(Ticket::encode).toList());
-    if (policy.encoded().size() <= TicketText.MAX_POLICY_BYTES) {
-      message.setPolicy(ProtoBytes.toByteString(policy.encoded()));
-    }
-    return TicketText.format(message.build());
+            .addAllAuthorities(authorities.stream().map(Ticket::encode).toList())
+            .setPolicy(encode(policy))
+            .setOpenPolicy(open == null ? ByteString.EMPTY : encode(open))
+            .setOpenUntilMs(openUntilMs)
+            .build());
+  }
+
+  private static ByteString encode(SignedPolicy policy) {
+    return policy.encoded().size() <= TicketText.MAX_POLICY_BYTES
+        ? ProtoBytes.toByteString(policy.encoded())
+        : ByteString.EMPTY;
   }
 
   private static ByteString encode(X509Certificate certificate) {
@@ -164,10 +175,13 @@ public final class Ticket {
   }
 
   Optional<ParsedSource<SignedPolicy>> policy() {
-    return message.getPolicy().isEmpty()
+    ByteString policy =
+        PeerTrust.timeMs() < message.getOpenUntilMs()
+            ? message.getOpenPolicy()
+            : message.getPolicy();
+    return policy.isEmpty()
         ? Optional.empty()
-        : Optional.of(
-            part(() -> SignedPolicy.open(ProtoBytes.fromByteString(message.getPolicy()))));
+        : Optional.of(part(() -> SignedPolicy.open(ProtoBytes.fromByteString(policy))));
   }
 
   private static List<X509Certificate> decode(List<ByteString> encoded) throws MalformedException {

@@ -58,7 +58,7 @@ public final class TrustFiles {
   private final ParsedSource<TrustAnchors> authorities;
   private final Optional<ParsedSource<SignedPolicy>> policy;
   private final List<String> administrators;
-  private final boolean refusesExpiredSigners;
+  private final boolean hasTicket;
 
   /** The warnings that were last logged. */
   private volatile List<String> warnings = List.of();
@@ -87,7 +87,7 @@ public final class TrustFiles {
                     Path.of(policyFile),
                     SignedPolicy::parsePem,
                     "write it with `kaiku policy sign`"));
-    refusesExpiredSigners = trust.getBoolean("refuse-expired-signers");
+    hasTicket = ticket != null;
     administrators = List.copyOf(trust.getStringList("administrators"));
     if (administrators.isEmpty() || !administrators.stream().allMatch(ServiceNames::isValid)) {
       throw new IllegalArgumentException(
@@ -136,6 +136,10 @@ public final class TrustFiles {
         KEY + DIRECTORY, directory.resolve(name.apply(layoutOf(directory))), parser, REMEDY);
   }
 
+  boolean hasTicket() {
+    return hasTicket;
+  }
+
   /** Returns the files, for the caller to poll. */
   public List<WatchedFile<?>> all() {
     return Stream.concat(Stream.of(chain, key, authorities), policy.stream())
@@ -146,8 +150,7 @@ public final class TrustFiles {
 
   /** Returns the current rules for a network. */
   public TrustRules rules(String network) {
-    return new TrustRules(
-        new Authorities(authorities.value()), network, administrators, refusesExpiredSigners);
+    return new TrustRules(new Authorities(authorities.value()), network, administrators);
   }
 
   /** Returns a value that equals an earlier one unless the certificate, key or CAs have changed. */

@@ -35,6 +35,11 @@ public final class TrustMetrics {
             MetricNames.POLICY_SIGNER_REMAINING,
             Map.of("peer", peerTag),
             () -> Math.max(0, trust.signerExpiresMs() - PeerTrust.timeMs()) / 1_000));
+    removers.add(
+        Metrics.gauge(
+            MetricNames.POLICY_ADMITS_ANYONE,
+            Map.of("peer", peerTag),
+            () -> trust.authorizer().admitsAnyone() ? 1 : 0));
     return removers;
   }
 

@@ -1,8 +1,12 @@
 package io.kaiku.trust;
 
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Machine;
@@ -25,10 +29,12 @@ import io.kaiku.trust.core.TrustExchange.Timer;
 import io.kaiku.trust.core.TrustMessage;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the {@link TrustExchange} of one peer as an actor. */
@@ -38,15 +44,34 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
   private static final long MESSAGE_TTL_MS = 30_000;
 
   private final TrustFiles files;
+  private final Optional<HomeNetwork> home;
+  private final List<Permission> roles;
   private final AtomicBoolean isWakePending = new AtomicBoolean();
   private final List<Consumer<Event>> listeners = new CopyOnWriteArrayList<>();
   private volatile @Nullable PeerTrust started;
   private volatile List<Runnable> metricRemovers = List.of();
 
-  /** Creates the module. */
+  /** Creates the module of a peer that has been given its certificate, and has no role. */
   public TrustModule(TrustFiles files) {
+    this(files, Optional.empty(), List.of());
+  }
+
+  /**
+   * Creates the module.
+   *
+   * @param home the network that has made the peer's ticket, if it was given none
+   * @param roles what a ticket must allow for the peer to start
+   */
+  public TrustModule(TrustFiles files, Optional<HomeNetwork> home, List<Permission> roles) {
     super("service_trust", Command.class, PROTOCOLS);
     this.files = files;
+    this.home = home;
+    this.roles = List.copyOf(roles);
+  }
+
+  /** Returns whether the peer has started with the founder's own policy. */
+  public boolean isAtHome() {
+    return home.isPresent();
   }
 
   /** Returns the certificate and the policy of the peer, which must have started. */
@@ -56,7 +81,8 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
 
   @Override
   public List<WatchedFile<?>> files() {
-    return files.all();
+    return Stream.concat(files.all().stream(), home.flatMap(own -> own.policyFile).stream())
+        .toList();
   }
 
   @Override
@@ -64,13 +90,42 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
       Identity identity, PeerConfig config, Set<PeerId> members, Tools tools) {
     var trust =
         new PeerTrust(files, identity, config.network(), config.dataFolder(), members, tools);
+    if (files.hasTicket()) {
+      roles.forEach(role -> requireRole(trust, role));
+    }
     started = trust;
     metricRemovers = TrustMetrics.register(trust, Metrics.peerTag(identity.peerId()));
-    return new CertificateAuthenticator(trust);
+    return new CertificateAuthenticator(trust, home);
+  }
+
+  /** While the policy admits anyone, the lack would otherwise show only when the network closes. */
+  private static void requireRole(PeerTrust trust, Permission role) {
+    Authorizer authorizer = trust.authorizer();
+    Policy policy = authorizer.policy();
+    String service = authorizer.serviceOf(trust.self);
+    boolean isGranted =
+        role.target().isEmpty()
+            ? authorizer.grants(trust.self, role)
+            : authorizer.grantsByName(trust.self, role);
+    if (policy != null && service != null && !policy.isAudit() && !isGranted) {
+      throw new UnusableFileException(
+          Ticket.SETTING,
+          "this peer's role needs the right to "
+              + role
+              + ", which the ticket of "
+              + service
+              + " lacks",
+          "use one of `kaiku ticket keeper`, or grant the right and then issue a new ticket",
+          null);
+    }
   }
 
   @Override
   public void refresh(Set<PeerId> members, boolean throwsProblems) {
+    home.flatMap(own -> own.policyFile)
+        .map(WatchedFile::value)
+        .filter(signed -> !signed.policy().admitsAnyone())
+        .ifPresent(trust()::offer);
     trust().refresh(members, throwsProblems);
   }
 

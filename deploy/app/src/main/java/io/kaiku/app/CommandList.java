@@ -27,7 +27,7 @@ final class CommandList {
               "Manage durable topics",
               List.of(
                   "topic", "subscription", "dead-letters", "replay", "group", "store", "bridge")),
-          new Task("Secure a network", List.of("ticket", "ca", "policy", "key")),
+          new Task("Secure a network", List.of("ticket", "close", "ca", "policy", "key")),
           new Task(
               "Use libp2p directly",
               List.of("stream", "listen", "identify", "discover", "dht", "records", "relay")),

@@ -41,15 +41,15 @@ import io.kaiku.app.durable.ReplayCommand;
 import io.kaiku.app.durable.StoreCommand;
 import io.kaiku.app.durable.SubscriptionCommand;
 import io.kaiku.app.durable.TopicCommand;
+import io.kaiku.app.peer.OwnNetwork;
 import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.app.perf.PerfCommand;
 import io.kaiku.app.perf.TrainCommand;
 import io.kaiku.app.telemetry.TelemetryCommands;
 import io.kaiku.app.trust.CaCommand;
+import io.kaiku.app.trust.CloseCommand;
 import io.kaiku.app.trust.PolicyCommand;
 import io.kaiku.app.trust.TicketCommand;
-import io.kaiku.node.CertificateModule;
-import io.kaiku.trust.Ticket;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -121,6 +121,7 @@ public final class Kaiku {
     BUILT_IN.put("records", RecordsCommand.class);
     BUILT_IN.put("key", KeyCommand.class);
     BUILT_IN.put("ticket", TicketCommand.class);
+    BUILT_IN.put("close", CloseCommand.class);
     BUILT_IN.put("ca", CaCommand.class);
     BUILT_IN.put("policy", PolicyCommand.class);
     BUILT_IN.put("completion", CompletionCommand.class);
@@ -140,9 +141,8 @@ public final class Kaiku {
     } catch (CommandException e) {
       return ErrorReporter.report(e, parser(typed), typed);
     }
-    if (arguments.length > 0 && List.of("demo", "bench", "sim").contains(arguments[0])) {
-      // These commands run networks of their own, which must not join that of the user's ticket.
-      System.setProperty(Ticket.SETTING, CertificateModule.NO_TICKET);
+    if (arguments.length > 0 && List.of("demo", "bench", "sim", "train").contains(arguments[0])) {
+      OwnNetwork.select();
     }
     return commandLine(arguments).execute(arguments);
   }

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /** Validates HOCON with the parsers that a starting peer uses, but does not start a peer. */
@@ -48,6 +49,7 @@ final class SnippetSettings {
     var unused =
         PeerProtocols.create(
             kaiku,
+            Optional.empty(),
             Identity.generate(KeyType.ED25519, new SecureRandom()).peerId(),
             node,
             streams,

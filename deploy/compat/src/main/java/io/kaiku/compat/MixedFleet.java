@@ -1,10 +1,15 @@
 package io.kaiku.compat;
 
 import io.kaiku.compat.probe.FleetMember;
+import io.kaiku.trust.NetworkDirectory;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.locks.LockSupport;
@@ -14,6 +19,7 @@ import java.util.stream.IntStream;
  * Runs three {@link FleetMember}s of a release and of the current build side by side, and restarts
  * them on their data directories: one is upgraded, and another is rolled back. Each version has the
  * majority of the keepers at some time. No event may be lost, and every replica must do its share.
+ * An open network is then closed.
  */
 final class MixedFleet {
   private static final List<String> CONSUMERS = List.of("durable", "group");
@@ -53,7 +59,51 @@ final class MixedFleet {
       fleet.check("upgraded");
       replicas.start("c", release);
       fleet.check("rolled-back");
+      if (!hasPolicy) {
+        fleet.close(replicas, current, work.path());
+      }
       return fleet.faults;
+    }
+  }
+
+  /** Gives each replica a ticket in one rolling restart, and then closes the network. */
+  private void close(Replicas restarted, Build current, Path home) throws Exception {
+    NetworkDirectory network = NetworkDirectory.findOrCreate(home, "");
+    network.openUntil(Instant.now().plus(Duration.ofDays(30)));
+    String ticket = "kaiku.trust.ticket = " + network.issue("keeper", List.of());
+    restarted.start("b", current, ticket);
+    check("closing");
+    if (runClose(current, home).stream().noneMatch(line -> line.contains(idOfOldReplica()))) {
+      faults.add("closing: `kaiku close` has not named a replica of the release");
+    }
+    restarted.start("a", current, ticket).await("address");
+    restarted.start("c", current, ticket).await("ready");
+    List<String> output = runClose(current, home);
+    if (network.policy().policy().admitsAnyone()) {
+      faults.add("closing: the network is still open: " + output);
+    }
+    check("closed");
+  }
+
+  private String idOfOldReplica() {
+    String address = Objects.requireNonNull(replicas.get("a")).printed("address").getFirst();
+    return address.substring(address.lastIndexOf('/') + 1);
+  }
+
+  private List<String> runClose(Build current, Path home) throws Exception {
+    String seed = Objects.requireNonNull(replicas.get("b")).await("address");
+    try (var command =
+        new ProbeProcess(
+            "kaiku close",
+            Map.of("KAIKU_TRUST_HOME", home.toString(), "KAIKU_OPEN", "false"),
+            List.of(
+                "-cp",
+                current.classPathArgument(),
+                "io.kaiku.app.Main",
+                "close",
+                "--seed",
+                seed))) {
+      return command.awaitOutput();
     }
   }
 

@@ -120,6 +120,14 @@ final class ProbeProcess implements AutoCloseable {
     }
   }
 
+  /** Waits until the process has exited with any code, and returns its output. */
+  List<String> awaitOutput() {
+    if (!child.awaitExit(TIMEOUT) || !lines.awaitEnd(TIMEOUT)) {
+      throw failure("did not exit");
+    }
+    return lines.entries();
+  }
+
   private IllegalStateException failure(String what) {
     return new IllegalStateException(name + " " + what + ":\n" + String.join("\n", lines.last(40)));
   }

@@ -13,6 +13,7 @@ final class ThermostatService {
   static Peer start(String listen, Path data, Consumer<String> onReading) {
     Peer server =
         Peer.builder()
+            .open() // A leaf has no ticket. In production, name a member list instead.
             .listen(listen)
             .dataFolder(data)
             .uplinkRelay(true)

@@ -54,6 +54,7 @@ public final class WebShop {
   static EventBus start() {
     EventBus bus =
         EventBus.builder()
+            .open() // A page has no ticket.
             .listen(listenAddresses())
             .config("kaiku.streams.overlay = off") // Otherwise every page could watch the network.
             .startBlocking();

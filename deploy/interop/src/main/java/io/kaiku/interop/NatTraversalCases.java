@@ -102,12 +102,13 @@ public final class NatTraversalCases {
           startKaiku(
               3,
               "port-restricted",
+              "--print-events",
               "--topic",
               "news",
               "--seed",
               via + "/p2p-circuit/p2p/" + foreign.peerId());
     } else {
-      kaiku = startKaiku(3, "port-restricted", "--topic", "news", "--seed", via);
+      kaiku = startKaiku(3, "port-restricted", "--print-events", "--topic", "news", "--seed", via);
       var unused = kaiku.awaitLog("is reached through the relay");
       foreign.command("dial " + via + "/p2p-circuit/p2p/" + kaiku.peerId());
     }

@@ -67,7 +67,11 @@ public final class PeerProcess implements AutoCloseable {
    * --listen}.
    */
   static PeerProcess kaikuNode(String... arguments) {
-    return kaiku(join(List.of("node", "--json"), listening(arguments)));
+    List<String> node =
+        List.of(arguments).contains("--topic")
+            ? List.of("node", "--json", "--print-events")
+            : List.of("node", "--json");
+    return kaiku(join(node, listening(arguments)));
   }
 
   /**
@@ -240,6 +244,14 @@ public final class PeerProcess implements AutoCloseable {
     awaitExit();
     if (child.process().exitValue() != 0) {
       throw failed("exited with code " + child.process().exitValue());
+    }
+  }
+
+  /** Waits for the process to exit, and fails if the exit code is 0. */
+  public void awaitFailure() {
+    awaitExit();
+    if (child.process().exitValue() == 0) {
+      throw failed("has succeeded");
     }
   }
 

@@ -181,7 +181,9 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
     for (DurableNode node : nodes) {
       String namespace = hostsOf(List.of(node)).getFirst().namespace();
       List<String> java = new ArrayList<>(List.of(wrapper));
-      java.addAll(Lab.javaCommand(namespace, JVM_OPTIONS, DurableProcess.class));
+      List<String> options = new ArrayList<>(JVM_OPTIONS);
+      options.add("-Dkaiku.trust.home-service=keeper"); // Clients also act as the operator.
+      java.addAll(Lab.javaCommand(namespace, options, DurableProcess.class));
       var bus =
           new BusSetup(
               node.dataCentre(), "0.0.0.0:4001", List.of(), dataOf(node), settingsOf(node));

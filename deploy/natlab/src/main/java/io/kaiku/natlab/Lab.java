@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.harness.Jvm;
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.trust.NetworkDirectory;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -36,6 +37,7 @@ import picocli.CommandLine.Command;
     mixinStandardHelpOptions = true,
     scope = CommandLine.ScopeType.INHERIT,
     subcommands = {
+      ClosedCase.class,
       HolePunchMatrix.class,
       CallMatrix.class,
       PersonaDemo.class,
@@ -70,7 +72,10 @@ public final class Lab {
   private Lab() {}
 
   /** Exits with 0 if the case passes. Its processes are stopped with the lab. */
-  public static void main(String[] arguments) {
+  public static void main(String[] arguments) throws IOException {
+    // All hosts share one home directory, whose network admits other hosts once it has a ticket.
+    Path home = Path.of(System.getenv("KAIKU_TRUST_HOME"));
+    var unused = NetworkDirectory.findOrCreate(home, "").issue("member", List.of());
     System.exit(
         new CommandLine(new Lab())
             .setExecutionExceptionHandler(

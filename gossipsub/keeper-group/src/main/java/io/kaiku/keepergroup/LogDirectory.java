@@ -1,6 +1,7 @@
 package io.kaiku.keepergroup;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.storage.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,6 +56,12 @@ record LogDirectory(Path root, LogVolume volume) {
   /** Returns the directory in which Ratis collects the chunks of a snapshot. */
   Path incoming(ReplicaIdentity identity) {
     return storage(identity).resolve("tmp");
+  }
+
+  /** Creates the directory if necessary, and closes it to other users, because it holds events. */
+  void restrict() throws IOException {
+    OwnerOnly.createDirectories(root);
+    OwnerOnly.restrict(root);
   }
 
   /** Returns the identity of the log, or null if there is no log. */

@@ -153,6 +153,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   private LogRecovery.Result recover() throws IOException {
     long appliedIndex = Math.max(options.appliedIndex, events.polledIndex());
     try {
+      directory.restrict();
       ReplicaIdentity found = directory.identity();
       if (found != null && !found.group().equals(options.group)) {
         setAside("it belongs to another group");

@@ -1,6 +1,10 @@
 package io.kaiku.overlay;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -125,6 +129,22 @@ public final class OverlayService {
     return operations;
   }
 
+  /**
+   * Returns why a peer may not watch, or null. The reports name the topics and services of all
+   * members, so it must be allowed to subscribe to the overlay topic, or to manage everything.
+   */
+  private @Nullable Denial denialOf(PeerId watcher) {
+    Authorizer authorizer = pubSub.authorizer();
+    return authorizer.allows(watcher, new Permission(Right.MANAGE, Permission.ALL))
+        ? null
+        : authorizer.check(watcher, new Permission(Right.SUBSCRIBE, PubSub.OVERLAY_TOPIC));
+  }
+
+  /** Returns why this peer may not watch, or null. */
+  public @Nullable Denial ownDenial() {
+    return denialOf(peer.id());
+  }
+
   /** Passes a new view to the consumer every second, on a virtual thread. */
   public Registration watch(Consumer<OverlayView> consumer) {
     Watcher watcher = new Watcher(consumer);
@@ -148,7 +168,9 @@ public final class OverlayService {
   public synchronized void onMessage(PeerId author, Bytes message) {
     long nowMs = nowMs();
     if (message.equals(WATCHING)) {
-      onWatched(author, nowMs);
+      if (denialOf(author) == null) {
+        onWatched(author, nowMs);
+      }
     } else if (message.equals(LEAVING)) {
       peer.protocol(router).tell(new ReportRouter.Left(author));
       if (aggregator != null) {
@@ -223,7 +245,7 @@ public final class OverlayService {
       if (nowMs - announcedMs >= ANNOUNCE_INTERVAL_MS) {
         announcedMs = nowMs;
         publish(WATCHING);
-        onWatched(peer.id(), nowMs);
+        onMessage(peer.id(), WATCHING);
       }
       aggregator.onReport(createReport(/* forRemotePeers= */ false), 0, nowMs);
       aggregator.setPeerstoreEntries(silentNeighbours);

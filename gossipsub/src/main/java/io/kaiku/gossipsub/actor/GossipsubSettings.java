@@ -286,7 +286,7 @@ public record GossipsubSettings(
     require(
         privateNetwork || topicConfig.policy() != SignaturePolicy.HOP_BY_HOP,
         "topic.signature-policy hop-by-hop trusts every connected peer, but the network is public:"
-            + " set kaiku.node.network-key-file or members-file, or sign messages");
+            + " close it, or sign messages");
   }
 
   private static ScoreParams score(Config score, Config topic, boolean privateNetwork) {

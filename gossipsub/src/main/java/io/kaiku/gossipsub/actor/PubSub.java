@@ -19,6 +19,8 @@ import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -264,7 +266,9 @@ public final class PubSub {
               + " kaiku.gossipsub.limits");
     }
     GossipsubSettings.requireSafePolicy(config, settings.privateNetwork());
-    requireSigned(config, authorizer().needsPolicy());
+    if (!config.hasKnownAuthors(authorizer(), topic)) {
+      throw new IllegalArgumentException(TopicConfig.NEEDS_SIGNATURES);
+    }
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {
       LOG.info(
           "events of {} are not signed: any member can publish in the name of any other", topic);
@@ -273,19 +277,6 @@ public final class PubSub {
       hasCustomIds = true;
     }
     topics.configure(checkName(topic), config);
-  }
-
-  /**
-   * Checks that a policy could decide on the authors of a topic.
-   *
-   * @throws IllegalArgumentException if there is a policy and the topic is not signed
-   */
-  public static void requireSigned(TopicConfig config, boolean needsPolicy) {
-    if (needsPolicy && config.policy() != SignaturePolicy.STRICT_SIGN) {
-      throw new IllegalArgumentException(
-          "with kaiku.trust, only a signature shows which service has published an event: use the"
-              + " signature-policy strict-sign");
-    }
   }
 
   /** Releases the configuration of a topic; the defaults apply to its next use. */
@@ -716,7 +707,7 @@ public final class PubSub {
 
   /** A trace shows the key and the subject of an event to every peer. */
   boolean mayTrace(String topic) {
-    return isPublic(topic) && !authorizer().needsPolicy();
+    return isPublic(topic) && authorizer().allowsEveryone(new Permission(Right.SUBSCRIBE, topic));
   }
 
   boolean shouldTrace(String topic, boolean requested) {

@@ -8,6 +8,7 @@ import io.kaiku.gossipsub.core.ordering.CachedBatch;
 import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
@@ -82,7 +83,11 @@ final class RouterContext {
     if (self.bytes().equals(message.from())) {
       return DropReason.OUR_OWN;
     }
-    if (topic.access().publishers() != null || authorizer.needsPolicy()) {
+    if (!topic.hasKnownAuthors(authorizer, message.topic())) {
+      return DropReason.NOT_GRANTED;
+    }
+    if (topic.access().publishers() != null
+        || (authorizer.needsPolicy() && topic.policy() == SignaturePolicy.STRICT_SIGN)) {
       DropReason denial = checkAuthor(topic, message);
       if (denial != null) {
         return denial;

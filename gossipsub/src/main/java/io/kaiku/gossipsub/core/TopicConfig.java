@@ -5,6 +5,8 @@ import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +37,11 @@ public record TopicConfig(
     boolean partial,
     boolean ordered,
     boolean compressed) {
+
+  /** Why an unsigned topic is refused. */
+  public static final String NEEDS_SIGNATURES =
+      "the policy does not let every service publish on the topic, and only a signature shows which"
+          + " one has: use the signature-policy strict-sign";
 
   /**
    * The default payload limit. It leaves room for the other fields in an RPC of 1 MiB, the limit of
@@ -269,11 +276,17 @@ public record TopicConfig(
     }
     Denial denial = access.checkPublisher(authorizer, topic, publisher);
     if (denial == null) {
-      return null;
+      return hasKnownAuthors(authorizer, topic) ? null : NEEDS_SIGNATURES;
     }
     return denial.kind() == Denial.Kind.UNLISTED
         ? "this peer is not among the publishers of the topic: add " + publisher + " at all peers"
         : denial.text();
+  }
+
+  /** Returns whether a signature shows the author of an event, or the policy need not know it. */
+  public boolean hasKnownAuthors(Authorizer authorizer, String topic) {
+    return policy == SignaturePolicy.STRICT_SIGN
+        || authorizer.allowsEveryone(new Permission(Right.PUBLISH, topic));
   }
 
   /** Returns the id of a message, or null if the id function fails or returns an invalid id. */

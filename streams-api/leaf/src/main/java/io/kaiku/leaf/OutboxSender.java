@@ -169,7 +169,9 @@ final class OutboxSender {
         case LeafSession.Frame frame -> onFrame(frame.content());
         case LeafSession.Reset reset -> command(new UplinkClient.Ended(0, false, reset.reason()));
         case LeafSession.Unsupported unsupported ->
-            throw new IOException("it does not serve uplinks; start it with --uplink-service");
+            throw new IOException(
+                "it does not serve uplinks to this leaf; start it with --uplink-service, and with"
+                    + " the leaf in --members or with --open");
       }
     }
   }

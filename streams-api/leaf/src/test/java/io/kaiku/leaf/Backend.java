@@ -27,6 +27,7 @@ final class Backend implements AutoCloseable {
 
   static PeerBuilder peer() {
     return Peer.builder()
+        .open()
         .system(SYSTEM)
         .listen("127.0.0.1:0")
         .config("gossipsub.publish.min-ack-timeout = 15s, streams.overlay = off");

@@ -167,7 +167,8 @@ public final class NatsGatewayBuilder {
    * bus to join its network, so that its first clients find the keepers.
    *
    * @throws KaikuException.Misconfigured if the gateway has no address, cannot listen, or would
-   *     accept unauthenticated clients beyond loopback without {@link #allowAnonymous}
+   *     accept unauthenticated clients beyond loopback, or in a closed network, without {@link
+   *     #allowAnonymous}
    */
   public NatsGateway start() {
     boolean checksCertificates = tls != null && PeerAccess.trustOf(bus.peer()).isPresent();
@@ -227,7 +228,12 @@ public final class NatsGatewayBuilder {
             "any host that reaches "
                 + address.getHostString()
                 + " could use the bus through the NATS gateway",
-            "give it tokens, listen on loopback, or allow anonymous clients");
+            "give it tokens, or allow anonymous clients");
+      } else if (!authenticates && !allowsAnonymous && !PeerAccess.isOpen(bus.peer())) {
+        throw new KaikuException.Misconfigured(
+            "tokens",
+            "any user of this machine could use the closed network through the NATS gateway",
+            "give it tokens, or allow anonymous clients");
       } else if (isExposed && tls == null) {
         LoggerFactory.getLogger(NatsGateway.class)
             .warn(

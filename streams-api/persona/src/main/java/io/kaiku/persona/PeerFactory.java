@@ -25,7 +25,7 @@ record PeerFactory(
   private static final String PRIVATE =
       """
       kaiku {
-        node { name = "", data-folder = "" }
+        node { name = "", data-folder = "", access = open }
         trust { directory = "", certificate-file = "", key-file = "", ca-file = "", policy-file = "" }
         trust { ticket = off, ticket-file = "" }
         durable { keep = [], catalogue.enabled = off }

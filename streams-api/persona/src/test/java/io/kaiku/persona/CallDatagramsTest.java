@@ -68,7 +68,7 @@ class CallDatagramsTest {
     Persona bob = fixture.start(fixture.onTopic(), Disclose.DIRECT);
     var handled = new CompletableFuture<Call>();
     var unused = bob.acceptDatagrams((call, flow) -> handled.complete(call), VOICE);
-    Peer outsider = fixture.start(Peer.builder());
+    Peer outsider = fixture.start(Peer.builder().open());
     PeerId transport = done(outsider.connect(bob.transport().addresses().getFirst()));
 
     assertThatThrownBy(() -> fixture.read(done(outsider.open(transport, CallDatagrams.PROTOCOL))))

@@ -31,7 +31,8 @@ class DurableChannelTest {
   @TempDir private Path directory;
 
   private Peer keeper(String name) {
-    return fixture.start(Peer.builder().dataFolder(directory.resolve(name)).keepOrdered(TOPIC));
+    return fixture.start(
+        Peer.builder().open().dataFolder(directory.resolve(name)).keepOrdered(TOPIC));
   }
 
   private PersonaBuilder on(Peer keeper) {

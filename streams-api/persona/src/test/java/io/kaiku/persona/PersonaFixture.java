@@ -28,6 +28,7 @@ final class PersonaFixture implements AutoCloseable {
 
   final Peer server =
       Peer.builder()
+          .open()
           .listen(LOOPBACK)
           .relay(true)
           .config("kaiku.relay.serve.max-reservations-per-ip = 64")

@@ -57,7 +57,7 @@ class PersonaTest {
     done(call.open("/ring/1")).subscriber().onComplete();
     assertThat(fixture.who(done(inbound))).isEqualTo(bob.id() + " weather");
 
-    Peer outsider = fixture.start(Peer.builder());
+    Peer outsider = fixture.start(Peer.builder().open());
     PeerId transport = done(outsider.connect(bob.transport().addresses().getFirst()));
     assertThatThrownBy(() -> fixture.read(done(outsider.open(transport, "/kaiku/persona/1.0.0"))))
         .hasMessageContaining("GATED");
@@ -230,7 +230,7 @@ class PersonaTest {
     try (Peer door = factory.door().system(fixture.server.system()).startBlocking()) {
       var endpoint = new Endpoint(door);
       assertThat(Endpoints.awaitReservation(endpoint)).isTrue();
-      Peer visitor = fixture.start(Peer.builder());
+      Peer visitor = fixture.start(Peer.builder().open());
       Identification shown =
           done(visitor.connect(door.addresses().getFirst()).thenCompose(visitor::identify));
       assertThat(shown.addresses()).isEmpty();
@@ -238,7 +238,7 @@ class PersonaTest {
           .noneMatch(
               id -> id.contains("dcutr") || id.contains("autonat") || id.contains("/peers/"));
 
-      Peer lure = fixture.start(Peer.builder());
+      Peer lure = fixture.start(Peer.builder().open());
       var key = PeerAccess.handleOf(lure).self().identity().publicKey();
       assertThatThrownBy(
               () -> done(endpoint.dial(new Disclosure(key, Bytes.EMPTY, lure.addresses()))))

@@ -28,7 +28,7 @@ class TransportPrivacyTest {
       Peer transport = fixture.start(fixture.onTopic(), Disclose.NOTHING).transport();
       PersonaFixture.awaitConnection(seed, transport.id(), true);
       done(seed.identify(transport.id()));
-      Peer watcher = fixture.start(Peer.builder());
+      Peer watcher = fixture.start(Peer.builder().open());
       done(watcher.connect(seed.addresses().getFirst()));
 
       var reported = new CompletableFuture<Overlay>();

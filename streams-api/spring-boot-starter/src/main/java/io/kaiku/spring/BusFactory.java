@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
@@ -48,18 +49,23 @@ final class BusFactory {
     }
   }
 
-  /** Warns if properties that restrict the bus are set, although the application creates it. */
-  static void warnOfUnapplied(KaikuProperties properties) {
-    if (!properties.getSettings().isEmpty()
-        || StringUtils.hasText(properties.getMembersFile())
-        || StringUtils.hasText(properties.getNetworkKeyFile())
-        || StringUtils.hasText(properties.getTicketFile())
-        || StringUtils.hasText(properties.getServiceCertificates())
-        || StringUtils.hasText(properties.getProxy())) {
-      LOG.warn(
+  /** Fails if properties that restrict the bus are set, although the application creates it. */
+  static void rejectUnapplied(KaikuProperties properties, EventBus bus) {
+    boolean isInMemory =
+        !bus.peer().addresses().isEmpty()
+            && bus.peer().addresses().stream().allMatch(address -> address.has(Protocol.MEMORY));
+    if (!isInMemory // The test kit's bus replaces that of the properties on purpose.
+        && (!properties.getSettings().isEmpty()
+            || StringUtils.hasText(properties.getMembersFile())
+            || StringUtils.hasText(properties.getNetworkKeyFile())
+            || StringUtils.hasText(properties.getTicketFile())
+            || StringUtils.hasText(properties.getServiceCertificates())
+            || StringUtils.hasText(properties.getProxy()))) {
+      throw new KaikuException.Misconfigured(
+          "kaiku.bus",
           "the settings, members, ticket, certificates, network key and proxy below kaiku.bus do"
-              + " not apply to the application's own EventBus bean; use an EventBusCustomizer"
-              + " instead");
+              + " not apply to the application's own EventBus bean",
+          "replace the bean with an EventBusCustomizer, or remove those properties");
     }
   }
 

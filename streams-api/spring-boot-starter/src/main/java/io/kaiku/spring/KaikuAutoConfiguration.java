@@ -78,7 +78,7 @@ public class KaikuAutoConfiguration {
       DurableConsumers consumers,
       KaikuProperties properties) {
     if (!context.containsBean("kaikuEventBus")) {
-      BusFactory.warnOfUnapplied(properties);
+      BusFactory.rejectUnapplied(properties, bus);
     }
     return new KaikuLifecycle(context, bus, codecs, consumers);
   }

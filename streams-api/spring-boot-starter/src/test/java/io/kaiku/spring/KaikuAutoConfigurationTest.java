@@ -14,6 +14,7 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.testkit.Inbox;
 import io.kaiku.testkit.KaikuExtension;
+import io.kaiku.trust.NetworkDirectory;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.observation.DefaultMeterObservationHandler;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -22,10 +23,14 @@ import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.ReceiverContext;
 import io.micrometer.observation.transport.SenderContext;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
@@ -166,12 +171,37 @@ class KaikuAutoConfigurationTest {
   }
 
   @Test
+  void aTicketFileNamesTheService(@TempDir Path home) throws IOException {
+    String ticket = NetworkDirectory.findOrCreate(home, "shop").issue("billing", List.of());
+
+    runner
+        .withPropertyValues(
+            "kaiku.bus.listen=/memory/0",
+            "kaiku.bus.ticket-file=" + Files.writeString(home.resolve("ticket"), ticket))
+        .run(
+            context -> {
+              Peer peer = context.getBean(EventBus.class).peer();
+              assertThat(peer.service(peer.id())).isEqualTo("billing");
+            });
+  }
+
+  @Test
+  void aRestrictionThatAnOwnBusWouldIgnoreFailsTheStart() {
+    runner
+        .withBean(EventBus.class, () -> EventBus.builder().listen("127.0.0.1:0").startBlocking())
+        .withPropertyValues("kaiku.bus.members-file=members")
+        .run(
+            context -> assertThat(context).getFailure().hasMessageContaining("EventBusCustomizer"));
+  }
+
+  @Test
   void thePropertiesConfigureABusThatIsReadyOnceItHasJoined(EventBus seed) {
     runner
         .withPropertyValues(
             "kaiku.bus.listen=/memory/0",
             "kaiku.bus.seeds=/memory/999999",
             "kaiku.bus.data-centre=eu",
+            "kaiku.bus.settings.node.access=open",
             "kaiku.bus.settings.services.timeout=3s")
         .run(
             context -> {

@@ -19,12 +19,15 @@ public final class EventBusBuilder {
 
   EventBusBuilder() {}
 
-  /**
-   * Sets the network name. Services with different network names reject each other. The name
-   * prevents mistakes; for access control use {@link #networkKeyFile} or {@link #membersFile}.
-   */
+  /** Sets the network name. Services with different network names reject each other. */
   public EventBusBuilder network(String name) {
     peer.network(name);
+    return this;
+  }
+
+  /** Lets every host connect, read and publish; see {@link PeerBuilder#open}. */
+  public EventBusBuilder open() {
+    peer.open();
     return this;
   }
 

@@ -1,8 +1,10 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -42,6 +44,7 @@ final class EventDecoder<T> {
   private final Codec<T> codec;
   private final Peer peer;
   private final Swarm swarm;
+  private final PubSub pubSub;
   private final Counters counters;
   private final String contentType;
   private final KryoLayout kryo;
@@ -80,6 +83,7 @@ final class EventDecoder<T> {
     this.codec = codec;
     this.peer = peer;
     this.swarm = PeerAccess.runtimeOf(peer).handle().swarm();
+    this.pubSub = PeerAccess.runtimeOf(peer).durable().pubSub();
     this.counters = counters;
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     this.kryo = KryoLayout.of(codec);
@@ -197,15 +201,20 @@ final class EventDecoder<T> {
   /** Returns the {@link Message#service} of a live event. */
   String serviceOf(@Nullable PeerId author, String from, EventAttributes attributes) {
     Authorizer authorizer = Authorizers.of(swarm);
-    return author == null || !authorizer.needsPolicy()
+    return author == null || !authorizer.needsPolicy() || !isSigned()
         ? ""
         : attribute(authorizer, authorizer.serviceOf(author), from, attributes);
+  }
+
+  /** Any member can name another as the author of an unsigned event. */
+  private boolean isSigned() {
+    return pubSub.publishConfig(topic).policy() == SignaturePolicy.STRICT_SIGN;
   }
 
   /** Returns that of a stored event. Only keepers with certificates verify the name in a batch. */
   String serviceOfStored(String claimed, String from, EventAttributes attributes) {
     Authorizer authorizer = Authorizers.of(swarm);
-    return authorizer.needsPolicy() && !claimed.isEmpty()
+    return authorizer.needsPolicy() && !authorizer.admitsAnyone() && !claimed.isEmpty()
         ? attribute(authorizer, claimed, from, attributes)
         : "";
   }

@@ -12,6 +12,7 @@ import io.kaiku.node.CertificateModule;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
 import io.kaiku.trust.TrustFiles;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -37,6 +39,7 @@ public final class ReloadableSettings {
   private static final Logger LOG = LoggerFactory.getLogger(ReloadableSettings.class);
 
   private static final String NETWORK = "kaiku.node.network";
+  private static final String ALLOWED = "kaiku.swarm.gater.allow-peers";
 
   private static final List<String> MEMBERSHIP_FILES =
       List.of(
@@ -60,6 +63,8 @@ public final class ReloadableSettings {
   private final Map<String, String> aliasesInUse = new HashMap<>();
 
   private @Nullable Ticket ticket;
+  private Optional<HomeNetwork> home = Optional.empty();
+  private boolean hasStarted;
   private final Config initial;
 
   /** The values in effect, by key without the {@code kaiku.} prefix. */
@@ -76,11 +81,17 @@ public final class ReloadableSettings {
     this.overrides = List.copyOf(overrides);
     this.initial = read();
     this.effective = values(initial);
+    this.hasStarted = true;
   }
 
   /** Returns the whole configuration as it was when the peer started. */
   public Config initial() {
     return initial;
+  }
+
+  /** Returns the network of a peer that has no credentials and is not open. */
+  public Optional<HomeNetwork> home() {
+    return home;
   }
 
   /**
@@ -175,6 +186,21 @@ public final class ReloadableSettings {
         : all.withValue(NETWORK, ConfigValueFactory.fromAnyRef(ticket.network(configured)));
   }
 
+  /** A peer stays in the network in which it has started. */
+  private Config withHomeTicket(Config all) {
+    if (!hasStarted) {
+      home = HomeSettings.join(all);
+    } else if (home.isEmpty()
+        && all.getList(ALLOWED).isEmpty()
+        && HomeNetwork.isSelectedBy(initial.withValue(ALLOWED, all.getValue(ALLOWED)))) {
+      throw new IllegalArgumentException(
+          "without " + ALLOWED + ", any host could connect; restart the peer to remove that list");
+    }
+    return home.isEmpty() || CertificateModule.isConfigured(all.getConfig("kaiku.trust"))
+        ? all
+        : all.withValue(Ticket.SETTING, ConfigValueFactory.fromAnyRef(home.get().ticket()));
+  }
+
   private static boolean isReloadable(String key) {
     return (key.startsWith("swarm.limits.") && !key.equals("swarm.limits.prefix.exempt"))
         || key.startsWith("swarm.gater.");
@@ -194,9 +220,10 @@ public final class ReloadableSettings {
     }
     Config current = withNetworkOfTicket(DeprecatedSettings.translate(all, sources, LOG::warn));
     RoundedSettings.check(current, reference);
-    return ProxySettings.apply(
-        BorderSettings.withDefaults(
-            SettingsProfile.apply(DurationSettings.normalize(current, reference))));
+    return withHomeTicket(
+        ProxySettings.apply(
+            BorderSettings.withDefaults(
+                SettingsProfile.apply(DurationSettings.normalize(current, reference)))));
   }
 
   /** Restores the first key of a properties file, to which the parser adds a byte order mark. */

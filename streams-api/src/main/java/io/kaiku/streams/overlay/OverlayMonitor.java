@@ -1,6 +1,7 @@
 package io.kaiku.streams.overlay;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
@@ -27,8 +28,9 @@ import java.util.function.Consumer;
  *     peer.overlay().watch(overlay -> System.out.println(overlay.peers().size() + " peers"));
  * }</pre>
  *
- * <p>Every member of the network can watch. With {@code kaiku.streams.overlay = off}, a peer
- * neither reports nor watches. This class is thread-safe.
+ * <p>Under a policy, a peer can watch if it may subscribe to {@code kaiku.overlay} or manage all
+ * topics. With {@code kaiku.streams.overlay = off}, a peer neither reports nor watches. This class
+ * is thread-safe.
  */
 public final class OverlayMonitor {
   private static final Buffer INBOX =
@@ -77,7 +79,7 @@ public final class OverlayMonitor {
    * @throws KaikuException.Misconfigured if {@code kaiku.streams.overlay} is off
    */
   public Registration watchWithReportTimes(BiConsumer<Overlay, Map<String, Long>> watcher) {
-    requireEnabled();
+    requireWatchable();
     return service.watch(view -> watcher.accept(Overlay.of(view), view.reportTimes()))::close;
   }
 
@@ -88,7 +90,7 @@ public final class OverlayMonitor {
    * @throws KaikuException.Misconfigured if {@code kaiku.streams.overlay} is off
    */
   public Registration watchWithDetails(BiConsumer<Overlay, OverlayDetails> watcher) {
-    requireEnabled();
+    requireWatchable();
     return service.watch(view -> watcher.accept(Overlay.of(view), new OverlayDetails(view)))::close;
   }
 
@@ -119,6 +121,15 @@ public final class OverlayMonitor {
    */
   public synchronized void stop() {
     service.stop();
+  }
+
+  private void requireWatchable() {
+    requireEnabled();
+    Denial denial = service.ownDenial();
+    if (denial != null && !denial.isTemporary()) {
+      throw new KaikuException.Misconfigured(
+          "overlay", "this peer may not watch the network", denial.text());
+    }
   }
 
   private void requireEnabled() {

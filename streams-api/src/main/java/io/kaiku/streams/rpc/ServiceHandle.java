@@ -258,7 +258,11 @@ final class ServiceHandle {
   }
 
   private boolean isServer(PeerId provider) {
-    return services.authorizer().selects(provider, serving, servers);
+    Authorizer authorizer = services.authorizer();
+    // A target that has yet to be dialed has shown no certificate so far.
+    return authorizer.allowsEveryone(serving)
+        ? servers.test(provider)
+        : authorizer.selects(provider, serving, servers);
   }
 
   /** Returns the service to which a call is attributed, or an empty string. */

@@ -48,7 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests sites that are connected by border nodes, over TCP on the loopback interface. */
 class BorderNodesTest {
   @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
-  private static final String BORDER = "kaiku.border { enabled = on, allow-open-network = on }\n";
+  private static final String BORDER = "kaiku.border.enabled = on\n";
   private static final String ECHO = "/echo/1.0.0";
 
   private final Map<PeerId, String> sites = new ConcurrentHashMap<>();
@@ -319,7 +319,7 @@ class BorderNodesTest {
   @Test
   void settingsThatCannotWorkAreRefused() {
     Map.of(
-            "kaiku.border.enabled = on",
+            TestBuses.OPEN + "kaiku.border.enabled = on",
             "kaiku.border.allow-open-network",
             BORDER + "kaiku.border.use = off",
             "kaiku.border.use",

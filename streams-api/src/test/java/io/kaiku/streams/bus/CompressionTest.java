@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class CompressionTest {
   @AutoClose private static final TestBuses BUSES = new TestBuses();
 
+  private static final String COMPRESSED = "gossipsub.topic.compression = on\n";
   private static final String EVENT = "{\"status\":\"paid\"}".repeat(20_000);
 
   private static long bytesSent(EventBus from, EventBus to) {
@@ -54,10 +55,10 @@ class CompressionTest {
   }
 
   @Test
-  void liveEventsAreCompressedBetweenDataCentresUnlessThatIsTurnedOff() {
-    EventBus eu = BUSES.start("eu", "streams.topics.secrets.compression = off");
+  void liveEventsAreCompressedBetweenDataCentresOnlyIfThatIsTurnedOn() {
+    EventBus eu = BUSES.start("eu", COMPRESSED + "streams.topics.secrets.compression = off");
     EventBus near = BUSES.start("eu", "", eu);
-    EventBus us = BUSES.start("us", "gossipsub.topic.compression = off", eu);
+    EventBus us = BUSES.start("us", "", eu);
     TopicRules usual = TopicRules.signed();
 
     assertThat(bytesOfALiveEvent(eu, us, "orders", usual)).isLessThan(EVENT.length() / 10);
@@ -72,8 +73,8 @@ class CompressionTest {
 
   @Test
   void durableEventsAreCompressedToAndFromAKeeper(@TempDir Path directory) {
-    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
-    EventBus client = BUSES.start("us", "", keeper);
+    EventBus keeper = BUSES.start("eu", COMPRESSED + Orders.keptIn(directory));
+    EventBus client = BUSES.start("us", COMPRESSED, keeper);
     DurableTopic<String> orders = client.topic("orders", Codec.utf8()).durable();
     List<String> received = new CopyOnWriteArrayList<>();
     Wait.value(orders.consumer("billing").start(message -> received.add(message.value())).ready());

@@ -162,7 +162,10 @@ class EventBusCloseTest {
   @Test
   void aPublishCallbackThatWaitedForPeerMetadataRunsOnAVirtualThreadAndMayClose() {
     EventBus bus =
-        builder().config("kaiku.streams.publish.data-centre-timeout = 200ms").startBlocking();
+        builder()
+            .open()
+            .config("kaiku.streams.publish.data-centre-timeout = 200ms")
+            .startBlocking();
     NodeTransports transports = NodeTransports.start(ConfigFactory.empty());
     PeerHandle silent = startSubscriberThatSendsNoMetadata(transports);
     try {

@@ -287,8 +287,9 @@ class EventBusTest {
     EventBus shortLived =
         bus(
             "eu",
-            "kaiku.streams.publish.data-centre-timeout = 1h, kaiku.node.shutdown.flush-timeout ="
-                + " 100ms");
+            TestBuses.OPEN
+                + "kaiku.streams.publish.data-centre-timeout = 1h,"
+                + " kaiku.node.shutdown.flush-timeout = 100ms");
     CountDownLatch acknowledged = new CountDownLatch(1);
     String ackProtocol = "/kaiku/meshsub/1.1.0";
     Map<String, HostilePeer.StreamHandler> handlers =

@@ -14,6 +14,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.GroupReport;
 import io.kaiku.streams.internal.spi.KeeperGroups;
+import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -114,7 +115,8 @@ class KeeperRightsTest extends PolicyFixture {
 
   @Test
   void aKeeperCannotAwaitAGroupWithoutCertificates() {
-    assertThatThrownBy(() -> buses.start("eu", "kaiku {" + keeperIn(volume(0)) + AWAIT + "}"))
+    assertThatThrownBy(
+            () -> buses.start("eu", TestBuses.OPEN + "kaiku {" + keeperIn(volume(0)) + AWAIT + "}"))
         .hasMessageContaining("needs service certificates");
   }
 

@@ -40,7 +40,7 @@ class OrderedTopicTest {
             Orders.keptIn(directory)
                 + "durable.topics.orders.order = publisher\n"
                 + "durable.catalogue.enabled = on");
-    shop = BUSES.start("eu", "", keeper);
+    shop = BUSES.start("eu", TestBuses.ADMIN, keeper);
   }
 
   private static DurableTopic<String> declare(String name) {

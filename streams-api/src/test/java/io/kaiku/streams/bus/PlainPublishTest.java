@@ -77,7 +77,7 @@ class PlainPublishTest {
   @Test
   void aTopicIsStoredFromItsCreationToItsDeletion() {
     EventBus keeper = catalogue();
-    EventBus shop = joining(keeper);
+    EventBus shop = BUSES.onLoopback("eu", TestBuses.ADMIN, TestBuses.hostAndPort(keeper));
     assertThat(Wait.value(orders(shop).publish(0)).stored()).isEmpty();
 
     Wait.value(keeper.catalogue().declare(TopicDefinition.of("orders")));

@@ -123,7 +123,7 @@ class ServiceAdmissionTest {
 
   @Test
   void aListedPeerNeedsNoCertificate() throws Exception {
-    EventBus old = buses.start("eu", TestBuses.ACKNOWLEDGEMENTS);
+    EventBus old = buses.start("eu", TestBuses.OPEN + TestBuses.ACKNOWLEDGEMENTS);
     EventBus admin = network.start("admin", membersFile(old.peer()));
     apply(admin, OPEN);
     List<String> seen = listen(admin);

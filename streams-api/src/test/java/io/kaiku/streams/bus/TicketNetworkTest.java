@@ -1,16 +1,27 @@
 package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.Wait;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Policy;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.hostile.harness.HostilePeer;
+import io.kaiku.streams.hostile.harness.RawSocket;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
+import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.trust.NetworkDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -73,14 +84,50 @@ class TicketNetworkTest {
   @Test
   void neitherAStrangerNorAnotherNetworkOfTheSameNameConnects(@TempDir Path elsewhere)
       throws IOException {
-    EventBus stranger = BUSES.start(EventBus.builder().listen("127.0.0.1:0"));
+    EventBus stranger = BUSES.start(EventBus.builder().open().listen("127.0.0.1:0"));
     String foreign = NetworkDirectory.findOrCreate(elsewhere, "shop").issue("admin", List.of());
     EventBus other = BUSES.start(EventBus.builder().ticket(foreign).listen("127.0.0.1:0"));
 
     assertThat(Wait.failure(keeper.peer().connect(stranger.peer().addresses().getFirst())))
         .hasMessageContaining("has no certificate");
     assertThat(Wait.failure(other.peer().connect(keeper.peer().addresses().getFirst())))
-        .hasMessageContaining("not signed by a trusted CA");
+        .hasMessageContaining("it is from another network");
+  }
+
+  @Test
+  void aNarrowerPolicyEndsUnsignedTopicsAndWatching() throws Exception {
+    EventBus member = join(network, "member");
+    EventTopic<String> unsigned = member.topic("news", Codec.utf8(), TopicRules.unsigned());
+    Wait.value(unsigned.publish("before"));
+    member.peer().overlay().watch(overlay -> {}).close();
+
+    PeerAccess.trustOf(join(network, "admin").peer())
+        .orElseThrow()
+        .trust()
+        .apply(Policy.parse(Bytes.utf8("member may publish news")));
+    Wait.until(
+        "it has the policy",
+        () ->
+            !Authorizers.of(PeerAccess.handleOf(member.peer()).swarm())
+                .allowsEveryone(new Permission(Right.PUBLISH, "news")));
+
+    assertThatThrownBy(() -> Wait.value(unsigned.publish("after")))
+        .hasMessageContaining("strict-sign");
+    assertThatThrownBy(() -> member.peer().overlay().watch(overlay -> {}))
+        .hasMessageContaining("subscribe kaiku.overlay");
+  }
+
+  @Test
+  void aStrangerCannotTellWhichServicesExist() throws IOException {
+    keeper.peer().accept(substream -> {}, "/payroll/1");
+
+    for (String protocol : List.of("/payroll/1", "/absent/1")) {
+      var socket = RawSocket.dial(keeper.peer().addresses().getFirst());
+      try (HostilePeer stranger = HostilePeer.dial(socket, HostilePeer.identity(), Map.of())) {
+        assertThatThrownBy(() -> stranger.open(protocol))
+            .hasMessage("expected " + protocol + ", not na");
+      }
+    }
   }
 
   @Test

@@ -38,7 +38,7 @@ class TopicCatalogueTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) {
-    manager = BUSES.start("eu", "durable.topic.max-age = 2d");
+    manager = BUSES.start("eu", TestBuses.ADMIN + "kaiku.durable.topic.max-age = 2d");
     EventBusBuilder builder =
         EventBus.builder()
             .listen("/memory/0")

@@ -35,8 +35,8 @@ class TopicSitesTest {
   void start(@TempDir Path directory) {
     euKeeper = BUSES.start("eu", keeperIn(directory.resolve("eu")));
     EventBus usKeeper = BUSES.start("us", keeperIn(directory.resolve("us")), euKeeper);
-    eu = BUSES.start("eu", "", euKeeper, usKeeper);
-    us = BUSES.start("us", "", usKeeper, euKeeper);
+    eu = BUSES.start("eu", TestBuses.ADMIN, euKeeper, usKeeper);
+    us = BUSES.start("us", TestBuses.ADMIN, usKeeper, euKeeper);
     Wait.until(
         "both keepers are known",
         () ->

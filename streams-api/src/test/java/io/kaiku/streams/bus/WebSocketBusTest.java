@@ -57,6 +57,7 @@ class WebSocketBusTest {
 
   private static EventBusBuilder bus(String... listen) {
     return EventBus.builder()
+        .open()
         .network("test")
         .dataCentre("eu")
         .listen(listen)

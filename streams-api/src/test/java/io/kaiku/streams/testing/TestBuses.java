@@ -25,6 +25,12 @@ public final class TestBuses implements AutoCloseable, AfterEachCallback {
    */
   public static final String ACKNOWLEDGEMENTS = "kaiku.gossipsub.publish.min-ack-timeout = 30s\n";
 
+  /** Admits every peer, and enforces no rights. */
+  public static final String OPEN = "kaiku.node.access = open\n";
+
+  /** Lets a peer of the default network delete, reset and change. */
+  public static final String ADMIN = "kaiku.trust.home-service = admin\n";
+
   /** A busy machine must not cut a test's shutdown task short. */
   private static final String PATIENT_PHASES =
       "pekko.coordinated-shutdown { default-phase-timeout = 1m, phases.cluster-shutdown.timeout ="

@@ -117,8 +117,8 @@ class RouterTest {
     Wait.until("both messages have arrived", () -> subscriber.texts().size() == 2);
     assertThat(((TopicMessage) subscriber.events().getFirst()).author()).contains(one.id());
     assertThat(one.topic("t").signaturePolicy()).isEqualTo("hop-by-hop");
-    assertThatThrownBy(() -> start("", profile)).hasMessageContaining("network-key-file");
-    assertThatThrownBy(() -> start("", "").topic("t", TopicRules.hopByHop()))
+    assertThatThrownBy(() -> start("", TestBuses.OPEN + profile)).hasMessageContaining("public");
+    assertThatThrownBy(() -> start("", TestBuses.OPEN).topic("t", TopicRules.hopByHop()))
         .isInstanceOf(KaikuException.TopicRefused.class);
     assertThatThrownBy(() -> TopicRules.hopByHop().withPublishers(Set.of(one.id())))
         .hasMessageContaining("signed");

@@ -53,6 +53,7 @@ class TopicTest {
   private static Peer peer(String network) {
     return Peer.builder()
         .system(system)
+        .open()
         .network(network)
         .config(TestBuses.ACKNOWLEDGEMENTS + LINE_TOPOLOGY)
         .listen("127.0.0.1:0")

@@ -37,8 +37,8 @@ public final class TelemetryAggregator implements AutoCloseable {
    * Starts to aggregate up to 16 tasks, and blocks until their state is loaded. Start a leader's
    * peer with {@code kaiku.streams.overlay = off}, or other peers can see when reporters connect.
    *
-   * @throws KaikuException.Misconfigured if the peer has no data directory, or a task does not name
-   *     its key
+   * @throws KaikuException.Misconfigured if the peer has no data directory, leads in a network with
+   *     tickets, or a task does not name its key
    */
   public static TelemetryAggregator start(Peer peer, List<TelemetryTask> tasks) {
     var aggregator = new TelemetryAggregator(List.copyOf(tasks));
@@ -50,13 +50,19 @@ public final class TelemetryAggregator implements AutoCloseable {
           "an aggregator must remember what it has released, but this peer has no data directory",
           "give it one");
     }
+    boolean leads = tasks.stream().anyMatch(task -> task.leader().peer().equals(peer.id()));
+    if (leads && PeerAccess.trustOf(peer).isPresent()) {
+      throw new KaikuException.Misconfigured(
+          "kaiku.node.access",
+          "reports come from anonymous peers, which a network with tickets or certificates refuses",
+          "start the leader with --open (open() of the builder) or a network key, and no ticket");
+    }
     try {
       aggregator.startRoles(handle);
     } catch (RuntimeException e) {
       aggregator.close();
       throw e;
     }
-    boolean leads = tasks.stream().anyMatch(task -> task.leader().peer().equals(peer.id()));
     if (leads && peer.overlay().isEnabled()) {
       LOG.warn(
           "Overlay monitoring lets every peer see when reporters connect to this telemetry leader;"

@@ -55,7 +55,7 @@ class TelemetryPeersTest {
 
   @Test
   void eachUploadHasANewPeerIdThatServesNothing() throws Exception {
-    Peer leader = start(Peer.builder().identity(LEADER).listen(LOOPBACK));
+    Peer leader = start(Peer.builder().open().identity(LEADER).listen(LOOPBACK));
     record Upload(PeerId from, Throwable identifyFailure) {}
     var uploads = new LinkedBlockingQueue<Upload>();
     var unused =
@@ -262,7 +262,10 @@ class TelemetryPeersTest {
   }
 
   private PeerBuilder aggregator(Identity key) {
-    return Peer.builder().identity(key).dataFolder(directory.resolve(key.peerId().toString()));
+    return Peer.builder()
+        .open()
+        .identity(key)
+        .dataFolder(directory.resolve(key.peerId().toString()));
   }
 
   private Peer start(PeerBuilder builder) {

@@ -64,6 +64,7 @@ public final class TestNetwork implements AutoCloseable {
    */
   private static final String ISOLATED =
       """
+      kaiku.node.access = open
       kaiku.mdns.enabled = off
       kaiku.gossipsub.publish.min-ack-timeout = 5s
       kaiku.streams.overlay = off

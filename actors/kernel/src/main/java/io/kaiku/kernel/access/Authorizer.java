@@ -36,6 +36,7 @@ public final class Authorizer {
   private final Map<PeerId, Rights> byPeer;
   private final @Nullable Rights ofMembers;
   private final @Nullable Rights ofAnyone;
+  private final @Nullable Rights ofEveryService;
   private final Map<String, Rights> byService = new LinkedHashMap<>();
 
   /** Memoizes the rights that services have by their own names. */
@@ -60,6 +61,8 @@ public final class Authorizer {
     this.ownRights = new ConcurrentHashMap<>();
     this.ofMembers = policy == null ? null : Rights.ofNameless(policy, rule -> rule.isForMembers);
     this.ofAnyone = policy == null ? null : Rights.ofNameless(policy, rule -> true);
+    this.ofEveryService =
+        policy == null ? null : Rights.ofNameless(policy, rule -> rule.services.isUniversal());
     if (policy != null) {
       for (Rule rule : policy.rules) {
         for (PeerId peer : rule.peers) {
@@ -77,6 +80,7 @@ public final class Authorizer {
     this.ownRights = earlier.ownRights;
     this.ofMembers = earlier.ofMembers;
     this.ofAnyone = earlier.ofAnyone;
+    this.ofEveryService = earlier.ofEveryService;
     this.services = services;
     this.members = members;
     Policy current = policy;
@@ -136,10 +140,15 @@ public final class Authorizer {
     return members.contains(peer);
   }
 
-  /** Returns whether a peer has a valid credential or is on the member list, and is not revoked. */
+  /** Returns whether the policy {@linkplain Policy#admitsAnyone admits anyone}. */
+  public boolean admitsAnyone() {
+    return policy != null && policy.admitsAnyone();
+  }
+
+  /** Returns whether a peer has a valid credential or needs none, and is not revoked. */
   public boolean admits(PeerId peer) {
     return observer == null
-        || ((services.containsKey(peer) || members.contains(peer))
+        || ((services.containsKey(peer) || members.contains(peer) || admitsAnyone())
             && (policy == null || !policy.revokes(peer)));
   }
 
@@ -227,7 +236,7 @@ public final class Authorizer {
     }
     return report(
         new Denial(Denial.Kind.NOT_GRANTED, service, wanted),
-        policy.isAudit() && !policy.revokes(service));
+        policy.waivesRights() && !policy.revokes(service));
   }
 
   /**
@@ -250,12 +259,25 @@ public final class Authorizer {
     return policy == null
         ? observer == null
         : ownRightsOf(policy, service).contains(wanted)
-            || (policy.isAudit() && !policy.revokes(service));
+            || (policy.waivesRights() && !policy.revokes(service));
   }
 
   /** Returns whether the policy lets a peer pass, also in audit mode. It reports nothing. */
   public boolean allows(PeerId peer, Permission wanted) {
     return grants(peer, wanted) || isAudited(peer);
+  }
+
+  /**
+   * Returns whether the policy lets every admitted peer pass, so that it does not matter which of
+   * them asks. It reports nothing.
+   */
+  public boolean allowsEveryone(Permission wanted) {
+    if (policy == null) {
+      return observer == null;
+    }
+    return policy.waivesRights()
+        || (Objects.requireNonNull(ofEveryService).contains(wanted)
+            && (members.isEmpty() || Objects.requireNonNull(ofMembers).contains(wanted)));
   }
 
   /** Returns whether the policy would let a peer pass if it were enforced. It reports nothing. */
@@ -318,12 +340,13 @@ public final class Authorizer {
   /** The audit mode waives missing rights, but neither a missing identity nor a revocation. */
   private boolean isAudited(PeerId peer) {
     return policy != null
-        && policy.isAudit()
+        && policy.waivesRights()
         && (admits(peer) || (byPeer.containsKey(peer) && !policy.revokes(peer)));
   }
 
   private @Nullable Denial denialOf(PeerId peer, Permission wanted) {
-    if (grants(peer, wanted)) {
+    // Only for a service is it worth reporting what will be denied once the network is closed.
+    if (grants(peer, wanted) || (admitsAnyone() && admits(peer) && !services.containsKey(peer))) {
       return null;
     }
     Denial.Kind kind =

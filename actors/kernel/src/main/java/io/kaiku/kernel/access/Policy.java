@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  * line  = grant | "revoke" ("service" | "certificate" | "peer") list | "mode" ("enforce" | "audit")
+ *       | "admit" "anyone"
  * grant = list "may" list list ["as" list]      services, rights, targets, subscriptions
  * list  = word {"," word}
  * </pre>
@@ -56,6 +57,7 @@ public final class Policy {
   private final Set<PeerId> revokedPeers = new LinkedHashSet<>();
   private boolean isAudit;
   private int modeLine;
+  private boolean admitsAnyone;
 
   /** Computed on demand, because a peer parses a policy before it has checked the signer. */
   private volatile @Nullable List<Term.Finding> findings;
@@ -122,6 +124,11 @@ public final class Policy {
       addRevocations(line);
     } else if (!isGrant && line.take("mode")) {
       setMode(line);
+    } else if (!isGrant && line.take("admit")) {
+      if (!line.take("anyone")) {
+        throw line.unexpected("'anyone'");
+      }
+      admitsAnyone = true;
     } else {
       rules.add(parseRule(line, content));
     }
@@ -310,6 +317,19 @@ public final class Policy {
   /** Returns whether a missing right is only reported. Revocations are enforced anyway. */
   public boolean isAudit() {
     return isAudit;
+  }
+
+  /**
+   * Returns whether the network is still as open as it was without certificates: peers need none,
+   * and no right is enforced.
+   */
+  public boolean admitsAnyone() {
+    return admitsAnyone;
+  }
+
+  /** Returns whether a missing right stops no peer. */
+  boolean waivesRights() {
+    return isAudit || admitsAnyone;
   }
 
   public boolean revokes(String service) {

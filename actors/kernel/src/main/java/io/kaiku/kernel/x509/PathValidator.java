@@ -289,6 +289,9 @@ public record PathValidator(
       advice = "the trusted CA of that name has another key, so list both in the CA file";
     } else if (Chains.isSelfIssued(top)) {
       advice = "to trust that CA, add it to the CA file";
+    } else if (Chains.describe(issuer).startsWith("CN=Kaiku CA ")) {
+      advice =
+          "it is from another network, or from a peer of another user or machine without a ticket";
     } else {
       advice = "if that is an intermediate CA, add it to the certificate file";
     }

@@ -376,6 +376,9 @@ public final class MetricNames {
    */
   public static final String POLICY_VERSION = "kaiku.policy.version";
 
+  /** Gauge that is 1 while that policy admits peers without a certificate. */
+  public static final String POLICY_ADMITS_ANYONE = "kaiku.policy.admits.anyone";
+
   /**
    * Gauge of the time until the certificate that has signed that policy expires, or 0 if it has
    * expired or is not trusted; tag {@code peer}.

@@ -80,10 +80,15 @@ public final class DataDirectory implements Notes.Book {
   public static DataDirectory open(Path directory) {
     DataDirectory opened;
     try {
-      Files.createDirectories(DataDirectoryFormat.check(directory));
+      OwnerOnly.createDirectories(DataDirectoryFormat.check(directory));
       opened = new DataDirectory(directory.resolve(FILE).toAbsolutePath());
     } catch (IOException | MVStoreException e) {
       throw unusable(directory, e);
+    }
+    try {
+      OwnerOnly.restrict(directory.resolve(FILE));
+    } catch (IOException e) {
+      LOG.warn("Other users may be able to read {}: {}", directory.resolve(FILE), Causes.reason(e));
     }
     try {
       DataDirectoryFormat.record(directory);

@@ -113,7 +113,7 @@ public final class KeyFile {
     Path target = path.toAbsolutePath();
     Path parent = target.getParent();
     if (parent != null) {
-      Files.createDirectories(parent);
+      OwnerOnly.createDirectories(parent);
     }
     Path temporary =
         target.resolveSibling(target.getFileName() + ".new-" + Long.toHexString(random.nextLong()));

@@ -2,6 +2,7 @@ package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.LimitsConfig;
 import io.kaiku.swarm.limits.RefusedException;
@@ -23,4 +24,7 @@ public interface AccessPolicy {
 
   /** Rejects a peer that is not on the member list, if there is one. */
   void check(PeerId peer) throws RefusedException;
+
+  /** Applies both rules while the policy admits anyone. */
+  void checkWhileOpen(Connection connection, boolean hasCertificate) throws RefusedException;
 }

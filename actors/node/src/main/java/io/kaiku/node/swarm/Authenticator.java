@@ -1,6 +1,7 @@
 package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.protocol.Registration;
@@ -14,6 +15,18 @@ import java.util.concurrent.CompletionStage;
  * <p><b>Internal.</b> Any release may change or remove this type.
  */
 public interface Authenticator {
+  /** The time that a peer has to show its certificate. */
+  long TIMEOUT_MS = 10_000;
+
+  /** Why a peer that does not run the handshake is refused. */
+  String NO_CERTIFICATE =
+      "it has no certificate; give it a ticket from `kaiku ticket` or list it in"
+          + " kaiku.node.members-file, or run this peer with --open (kaiku.node.access = open)"
+          + " and no ticket";
+
+  /** Why a peer that has exceeded {@link #TIMEOUT_MS} is refused. */
+  String TOO_LATE = "it has shown no certificate in time";
+
   /** Returns the current snapshot. */
   Authorizer authorizer();
 
@@ -23,8 +36,15 @@ public interface Authenticator {
   /** Returns whether a protocol is the one on which remote peers authenticate this peer. */
   boolean serves(String protocol);
 
-  /** Serves a substream of that protocol. */
-  void respond(Substream substream);
+  /** Returns why no peer at an address can have a certificate of this network, or empty. */
+  Optional<String> rulesOut(Multiaddr address);
+
+  /**
+   * Serves a substream of that protocol.
+   *
+   * @return completes with the reason if the peer's certificate is refused
+   */
+  CompletionStage<Optional<String>> respond(Substream substream);
 
   /**
    * Returns why the peer of a new connection is refused, or empty. The stage fails only if the

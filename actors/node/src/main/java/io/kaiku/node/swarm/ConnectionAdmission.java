@@ -213,13 +213,18 @@ public final class ConnectionAdmission implements Inbound {
 
   private void checkAdmitted(Connection connection) throws RefusedException {
     checkAllowed(connection.remoteAddress(), Optional.of(connection.remotePeer()));
-    if (!authorizer().admits(connection.remotePeer())) {
+    Authorizer current = authorizer();
+    if (!current.admits(connection.remotePeer())) {
       throw unauthenticated();
+    }
+    if (current.admitsAnyone()) {
+      membership.checkWhileOpen(connection, current.serviceOf(connection.remotePeer()) != null);
     }
   }
 
   private static RefusedException unauthenticated() {
-    return untrusted("it has been revoked, or its certificate has expired or lost its CA");
+    return untrusted(
+        "it has been revoked, or its certificate is missing, has expired or has lost its CA");
   }
 
   private static RefusedException untrusted(String cause) {
@@ -233,6 +238,11 @@ public final class ConnectionAdmission implements Inbound {
     }
     gater.check(address);
     membership.check(address);
+    Optional<String> exclusion =
+        authenticator == null ? Optional.empty() : authenticator.rulesOut(address);
+    if (exclusion.isPresent()) {
+      throw untrusted(exclusion.get());
+    }
     if (peer.isPresent()) {
       membership.check(peer.get());
       gater.check(peer.get());
@@ -314,7 +324,7 @@ public final class ConnectionAdmission implements Inbound {
       if (peer.equals(self.id())) {
         throw new RefusedException("kaiku.node.self", OWN_IDENTITY);
       }
-      checkNetwork(connection.facts().remoteNetwork());
+      checkNetwork(connection.facts().remoteNetwork(), peer);
       if (authenticator != null
           && (authorizer().serviceOf(peer) == null || connections.preferred(peer).isEmpty())) {
         checkAllowed(connection.remoteAddress(), Optional.of(peer));
@@ -329,9 +339,23 @@ public final class ConnectionAdmission implements Inbound {
 
   private CompletionStage<Connection> authenticate(
       Authenticator by, Connection connection, Limits.ConnectionScope scope) {
-    var gate = new SubstreamGate(by, substreamHandler(connection.remotePeer(), scope));
+    var gate = new SubstreamGate(by, connection, substreamHandler(connection.remotePeer(), scope));
+    if (gate.isStranger()) {
+      Runnable onTimeout = () -> gate.introduced.complete(Optional.of(Authenticator.TOO_LATE));
+      var unusedTimer =
+          gate.introduced.thenRun(tools.alarms().in(Authenticator.TIMEOUT_MS, onTimeout)::close);
+      // The handshake then reports why the connection has ended.
+      var unused = connection.closed().thenRun(() -> gate.introduced.complete(Optional.empty()));
+    } else {
+      gate.introduced.complete(Optional.empty());
+    }
     connection.accept(gate);
-    return by.authenticate(connection)
+    return gate.introduced
+        .thenCompose(
+            refusal ->
+                refusal.isPresent()
+                    ? CompletableFuture.completedFuture(refusal)
+                    : by.authenticate(connection))
         .thenComposeAsync(
             refusal -> {
               if (refusal.isPresent()) {
@@ -395,16 +419,19 @@ public final class ConnectionAdmission implements Inbound {
   }
 
   /**
-   * Rejects a peer of another network. If either side has no network name, the peer is accepted.
+   * Rejects a peer of another network. If either side has no network name, the peer is accepted,
+   * unless this peer's certificate would then be for the wrong network.
    */
-  private void checkNetwork(String remote) throws RefusedException {
+  private void checkNetwork(String remote, PeerId peer) throws RefusedException {
     String local = self.network();
-    if (!remote.isEmpty() && !local.isEmpty() && !remote.equals(local)) {
+    if (!remote.isEmpty()
+        && !remote.equals(local)
+        && (!local.isEmpty() || !authorizer().admits(peer))) {
       String detail =
           "the remote peer belongs to network "
               + PeerLabels.clean(remote)
               + ", but this peer belongs to "
-              + local
+              + (local.isEmpty() ? "one without a name" : local)
               + "; check the seeds and the network name (kaiku.node.network, --network)";
       throw new RefusedException("kaiku.node.network", new Reason(ErrorCode.GATED, detail));
     }
@@ -478,7 +505,10 @@ public final class ConnectionAdmission implements Inbound {
               + connection.remoteAddress()
               + " has closed the connection with "
               + end.code()
-              + "; its log names the limit or rule that rejected this peer";
+              + "; its log names the limit or rule that rejected this peer"
+              + (authenticator == null && end.code().equals(ErrorCode.GATED)
+                  ? ", such as a missing ticket"
+                  : "");
       tools.log().warn("connection.turned_away", peer, () -> text);
     }
   }
@@ -508,7 +538,7 @@ public final class ConnectionAdmission implements Inbound {
           return;
         }
         if (authenticator != null && authenticator.serves(substream.protocol())) {
-          authenticator.respond(substream);
+          var unused = authenticator.respond(substream);
           return;
         }
         connections.addNegotiatedProtocol(peer, substream.protocol());

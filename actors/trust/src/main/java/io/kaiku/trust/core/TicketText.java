@@ -23,7 +23,7 @@ public final class TicketText {
   /** The size limit of the policy in a ticket, which must fit an environment variable. */
   public static final int MAX_POLICY_BYTES = 32 << 10;
 
-  static final int MAX_BYTES = 80 << 10;
+  static final int MAX_BYTES = 92 << 10;
 
   private static final String PREFIX = "kaikuticket1";
   private static final int HEADER_BYTES = 2 * Integer.BYTES;

@@ -7,18 +7,8 @@ import java.util.List;
  * What a peer trusts by its own settings. No message can change it.
  *
  * @param administrators the services that may sign the policy
- * @param refusesExpiredSigners whether a policy replaces another only while its signer is valid
  */
-public record TrustRules(
-    Authorities authorities,
-    String network,
-    List<String> administrators,
-    boolean refusesExpiredSigners) {
-
-  /** Creates rules under which the signer of any policy may have expired. */
-  public TrustRules(Authorities authorities, String network, List<String> administrators) {
-    this(authorities, network, administrators, false);
-  }
+public record TrustRules(Authorities authorities, String network, List<String> administrators) {
 
   /**
    * Checks that an administrator has signed a policy for this network. The certificate must have

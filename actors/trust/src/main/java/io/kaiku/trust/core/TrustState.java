@@ -222,12 +222,12 @@ public final class TrustState {
           "the policy was signed more than five minutes in the future; correct the clocks");
     }
     long expiresMs = rules.validateSigner(signed, nowMs).expiresMs();
-    if (rules.refusesExpiredSigners() && policy != null && expiresMs <= nowMs) {
+    // The signer chooses the date, so the key of an expired certificate could sign a false one.
+    if (policy != null && expiresMs <= nowMs) {
       throw new MalformedException(
           "the certificate of the policy's signer expired at "
               + Authorities.format(expiresMs)
-              + ", and kaiku.trust.refuse-expired-signers is on; apply the policy again with a"
-              + " current certificate");
+              + "; apply the policy again with a current certificate");
     }
     // The revocations of a signer that the rules no longer accept must not bar its successor.
     String revocation =

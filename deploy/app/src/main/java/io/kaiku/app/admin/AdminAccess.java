@@ -59,13 +59,6 @@ record AdminAccess(
   void validate() {
     adminToken.validate();
     readToken.validate();
-    if (mode != Mode.WRITES && !adminToken.isConfigured() && !readToken.isConfigured()) {
-      throw new CommandException(
-          ExitCode.USAGE,
-          "--admin-auth "
-              + mode.name().toLowerCase(Locale.ROOT)
-              + " needs a token; add --admin-token-file or --admin-read-token-file");
-    }
     if (mode == Mode.WRITES && readToken.isConfigured()) {
       throw new CommandException(
           ExitCode.USAGE,
@@ -83,15 +76,33 @@ record AdminAccess(
     }
   }
 
-  /** Returns a warning if other hosts can read the API of a server on this host without a token. */
-  Optional<String> exposure(String boundHost) {
-    return mode != Mode.WRITES || boundHost.matches("(?i)localhost|127\\.[\\d.]+|::1")
-        ? Optional.empty()
-        : Optional.of(
-            "The admin server on "
-                + boundHost
-                + " shows peers, addresses, topics and the keys of sampled events to every client"
-                + " that can reach it; require a token with --admin-auth api");
+  AdminAccess withMode(Mode other) {
+    return new AdminAccess(other, adminToken, readToken, hosts, hasServiceTokens);
+  }
+
+  /** Returns a policy with the {@link HomeTokens}, if reads need a token and none is named. */
+  AdminAccess withTokensIfNeeded() {
+    return mode == Mode.WRITES || adminToken.isConfigured() || readToken.isConfigured()
+        ? this
+        : new AdminAccess(
+            mode,
+            HomeTokens.ADMIN.findOrCreate(),
+            HomeTokens.READ.findOrCreate(),
+            hosts,
+            hasServiceTokens);
+  }
+
+  /**
+   * Returns why a request is rejected that has come from another host without TLS. Only a user who
+   * names a token file has chosen to send tokens that way.
+   */
+  Optional<Rejection> authorizeUnencrypted(HttpRoute.Scope scope, @Nullable String authorization) {
+    return adminToken.isCreated() && !isOpen(scope)
+        ? reject(
+            403,
+            "this node answers other hosts only over TLS (--admin-certificate), or with the token"
+                + " of --admin-read-token-file or --admin-token-file")
+        : authorize(scope, authorization);
   }
 
   /**

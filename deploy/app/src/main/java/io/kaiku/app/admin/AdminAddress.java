@@ -40,4 +40,8 @@ record AdminAddress(String host, int port) {
         + port
         + path;
   }
+
+  boolean isLoopback() {
+    return host.matches("(?i)localhost|127\\.[\\d.]+|::1");
+  }
 }

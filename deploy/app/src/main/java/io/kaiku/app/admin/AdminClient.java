@@ -83,6 +83,15 @@ final class AdminClient {
     readToken = token;
   }
 
+  /** Returns a named token, or else the one that this user's nodes on this machine create. */
+  TokenFile orOwn(TokenFile named, HomeTokens own) {
+    return !named.isConfigured()
+            && LOOPBACK_URL.matcher(url("/")).matches()
+            && HomeTokens.isClaimed(URI.create(url("/")).getPort())
+        ? own.find()
+        : named;
+  }
+
   /** Returns the URL of a path, unless a direct request to it would bypass a proxy or Tor. */
   String url(String path) {
     String url = uncheckedUrl(path);
@@ -251,8 +260,9 @@ final class AdminClient {
           ExitCode.FAILED, "the node rejected the request: " + reason(connection.getErrorStream()));
     }
     connection.disconnect();
-    if (token == null && readToken.isConfigured()) {
-      return open(path, readToken, body);
+    TokenFile forReading = orOwn(readToken, HomeTokens.READ);
+    if (token == null && forReading.isConfigured()) {
+      return open(path, forReading, body);
     }
     throw new CommandException(
         ExitCode.FAILED,

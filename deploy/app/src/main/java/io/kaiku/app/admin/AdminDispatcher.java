@@ -1,5 +1,6 @@
 package io.kaiku.app.admin;
 
+import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
@@ -69,6 +70,12 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
     return request.getConnectionMetaData().getConnection().getEndPoint().isSecure();
   }
 
+  private static boolean isFromLoopback(Request request) {
+    return request.getConnectionMetaData().getRemoteSocketAddress()
+            instanceof InetSocketAddress remote
+        && remote.getAddress().isLoopbackAddress();
+  }
+
   private boolean isPublic(Request request) {
     return routes.stream()
         .anyMatch(
@@ -124,7 +131,9 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
     var rejection =
         service.isPresent()
             ? services.authorize(route, call)
-            : policy.authorize(route.scope(), authorization);
+            : isSecure(call.request()) || isFromLoopback(call.request())
+                ? policy.authorize(route.scope(), authorization)
+                : policy.authorizeUnencrypted(route.scope(), authorization);
     rejection.ifPresent(
         rejected -> {
           if (rejected.status() == 401) {

@@ -65,37 +65,10 @@ final class AdminServer implements AutoCloseable {
       ServiceTokens services,
       @Nullable AdminTls tls,
       List<HttpRoute> routes) {
-    return start(
-        address,
-        tls,
+    var handler =
         new Handler.Sequence(
             new AdminDispatcher(address.host(), policy, services, tls != null, routes),
-            consoleFiles()),
-        "/api/openapi.json lists the routes",
-        "choose another port with --admin, 0 for a free one, or another host");
-  }
-
-  /** Serves only the metrics route, without a token and under any host name. */
-  static AdminServer startMetrics(AdminAddress address, HttpRoute metrics) {
-    return start(
-        address,
-        null,
-        new AdminDispatcher(
-            address.host(),
-            AdminAccess.openReads(new TokenFile(null), "*"),
-            ServiceTokens.NONE,
-            false,
-            List.of(metrics)),
-        "this port serves only " + metrics.path(),
-        "choose another --metrics-port, 0 for a free one, or another --metrics-host");
-  }
-
-  private static AdminServer start(
-      AdminAddress address,
-      @Nullable AdminTls tls,
-      Handler handler,
-      String notFoundHint,
-      String bindRemedy) {
+            consoleFiles());
     // Without this property Jetty starts JMX, and with it the flight recorder, to detect the
     // value.
     System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
@@ -118,8 +91,7 @@ final class AdminServer implements AutoCloseable {
     var limit = new NetworkConnectionLimit(MAX_CONNECTIONS, connector);
     limit.setEndPointIdleTimeout(IDLE_WHEN_FULL_MS);
     server.addBean(limit);
-    server.setErrorHandler(
-        (request, response, callback) -> sendError(request, response, callback, notFoundHint));
+    server.setErrorHandler(AdminServer::sendError);
     server.setHandler(handler);
     try {
       server.start();
@@ -133,7 +105,7 @@ final class AdminServer implements AutoCloseable {
               address.host(),
               address.port(),
               Causes.describe(Objects.requireNonNullElse(e.getCause(), e)),
-              bindRemedy),
+              "choose another port with --admin, 0 for a free one, or another host"),
           e);
     }
     return new AdminServer(server, connector);
@@ -168,13 +140,14 @@ final class AdminServer implements AutoCloseable {
     return files;
   }
 
-  private static boolean sendError(
-      Request request, Response response, Callback callback, String notFoundHint) {
+  private static boolean sendError(Request request, Response response, Callback callback) {
     var message = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
     new HttpCall(request, response, callback, List.of())
         .reject(
             response.getStatus(),
-            response.getStatus() == 404 ? "not found; " + notFoundHint : String.valueOf(message));
+            response.getStatus() == 404
+                ? "not found; /api/openapi.json lists the routes"
+                : String.valueOf(message));
     return true;
   }
 

@@ -7,7 +7,9 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.telemetry.TelemetryAggregator;
+import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,8 +21,6 @@ import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
@@ -41,7 +41,7 @@ public final class AdminService implements AutoCloseable {
       paramLabel = "FILE",
       description =
           "File with the bearer token that authorises changes over HTTP, on its first line that is"
-              + " not blank or a comment (default: changes are disabled).")
+              + " not blank or a comment (default in a closed network: ~/.kaiku/admin.token).")
   private @Nullable Path tokenFile;
 
   @Option(
@@ -49,8 +49,9 @@ public final class AdminService implements AutoCloseable {
       paramLabel = "MODE",
       description =
           "Which requests need a token: writes; api, which adds all reads of peers and topics; or"
-              + " all, which adds /metrics. Health probes never need one (default: writes).")
-  private String auth = "writes";
+              + " all, which adds /metrics. Health probes never need one (default: all, or writes"
+              + " with --open).")
+  private @Nullable String auth;
 
   @Option(
       names = "--admin-read-token-file",
@@ -91,15 +92,12 @@ public final class AdminService implements AutoCloseable {
               + " *.example.org.")
   private List<String> hosts = new ArrayList<>();
 
-  @Mixin private final MetricsOptions metricsOptions = new MetricsOptions();
-
   private AdminAccess access = AdminAccess.openReads(new TokenFile(null));
   private List<ServiceTokens.Token> serviceTokens = List.of();
   private @Nullable AdminTls tls;
   private @Nullable Telemetry telemetry;
   private @Nullable TelemetryAggregator aggregator;
   private @Nullable AdminServer server;
-  private @Nullable AdminServer metricsServer;
 
   /**
    * Validates the options and starts telemetry. Call it before the peer starts, so that its metrics
@@ -107,7 +105,7 @@ public final class AdminService implements AutoCloseable {
    */
   public void prepare() {
     if (address != null) {
-      String host = AdminAddress.parse(address).host();
+      var unused = AdminAddress.parse(address);
       access = createAccess();
       access.validate();
       serviceTokens =
@@ -119,12 +117,9 @@ public final class AdminService implements AutoCloseable {
         throw new CommandException(
             ExitCode.USAGE, "--admin-certificate-key needs --admin-certificate");
       }
-      access.exposure(host).ifPresent(LoggerFactory.getLogger(AdminService.class)::warn);
       Logging.keepRecentLines();
     }
-    if (metricsOptions.address().isPresent()
-        || address != null
-        || OtlpSettings.isEnabled(System.getenv())) {
+    if (address != null || OtlpSettings.isEnabled(System.getenv())) {
       telemetry = Telemetry.start();
     }
   }
@@ -134,7 +129,11 @@ public final class AdminService implements AutoCloseable {
     var read = new TokenFile(readTokenFile, "--admin-read-token-file");
     read.shouldDifferFrom(admin, "its holders can also make changes; give it a token of its own");
     return new AdminAccess(
-        AdminAccess.Mode.parse(auth), admin, read, hosts, !serviceTokenFiles.isEmpty());
+        auth == null ? AdminAccess.Mode.ALL : AdminAccess.Mode.parse(auth),
+        admin,
+        read,
+        hosts,
+        !serviceTokenFiles.isEmpty());
   }
 
   /** Makes the server show the results of private telemetry. Call it before {@link #start}. */
@@ -143,7 +142,7 @@ public final class AdminService implements AutoCloseable {
   }
 
   /**
-   * Starts the servers that the options enable.
+   * Starts the server if the options enable it.
    *
    * @param hasSeeds whether seeds are currently configured
    * @param reload reloads the settings and maps each changed key to whether it took effect without
@@ -157,14 +156,6 @@ public final class AdminService implements AutoCloseable {
       Supplier<List<String>> settings) {
     if (telemetry != null) {
       telemetry.observe(live.peer());
-      var metricsAddress = metricsOptions.address();
-      if (metricsAddress.isPresent()) {
-        metricsServer =
-            AdminServer.startMetrics(
-                metricsAddress.get(), AdminApi.metricsRoute(telemetry::scrape));
-        LoggerFactory.getLogger(AdminService.class)
-            .warn("--metrics-port and --metrics-host are deprecated; --admin also serves /metrics");
-      }
     }
     if (address != null && telemetry != null) {
       var api = new AdminApi(live, hasSeeds, telemetry::scrape, reload, settings);
@@ -190,6 +181,11 @@ public final class AdminService implements AutoCloseable {
   }
 
   private void serve(String listenAddress, CommandPeer live, List<HttpRoute> routes) {
+    // An open network shows any peer what the reads show.
+    if (auth == null && readTokenFile == null && PeerAccess.isOpen(live.peer())) {
+      access = access.withMode(AdminAccess.Mode.WRITES);
+    }
+    access = access.withTokensIfNeeded();
     server =
         AdminServer.start(
             AdminAddress.parse(listenAddress),
@@ -197,6 +193,9 @@ public final class AdminService implements AutoCloseable {
             ServiceTokens.of(serviceTokens, live.peer()),
             tls,
             routes);
+    if (access.adminToken().isCreated() && access.adminToken().isConfigured()) {
+      HomeTokens.claim(URI.create(server.url()).getPort());
+    }
   }
 
   /** Returns whether {@code --admin} is set. */
@@ -209,24 +208,18 @@ public final class AdminService implements AutoCloseable {
     return Optional.ofNullable(server).map(AdminServer::url);
   }
 
-  /** Prints the URL of each running server. */
+  /** Prints the URL of the server, and where its token is. */
   public void announce(Output output) {
     url()
         .ifPresent(
             url -> output.event(JsonFields.event("admin").put("url", url), () -> "admin " + url));
-    if (metricsServer != null) {
-      var url = metricsServer.url() + "metrics";
-      output.event(JsonFields.event("metrics").put("url", url), () -> "metrics " + url);
-    }
+    access.adminToken().announce("the console and the commands", output);
   }
 
   @Override
   public void close() {
     if (server != null) {
       server.close();
-    }
-    if (metricsServer != null) {
-      metricsServer.close();
     }
     if (telemetry != null) {
       telemetry.close();

@@ -49,7 +49,7 @@ public final class ManagementClient implements AutoCloseable {
   private CommandSpec command = CommandSpec.create();
 
   @Mixin private final AdminCaOptions authorities = new AdminCaOptions();
-  @Mixin private final PeerOptions options = new PeerOptions();
+  @Mixin private final PeerOptions options = PeerOptions.ofAdministrator();
 
   private @Nullable CommandPeer live;
 
@@ -94,7 +94,7 @@ public final class ManagementClient implements AutoCloseable {
   private JsonNode sendTo(
       AdminClient node, ManagementRequest request, String topic, JsonFields parameters) {
     String path = request.path.replace("{topic}", encode(topic));
-    var token = new TokenFile(tokenFile);
+    var token = node.orOwn(new TokenFile(tokenFile), HomeTokens.ADMIN);
     if (!request.method.equals("GET")) {
       return node.send(request.method, path, token, parameters.json());
     }

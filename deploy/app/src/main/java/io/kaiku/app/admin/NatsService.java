@@ -14,7 +14,9 @@ import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -66,7 +68,9 @@ public final class NatsService {
   @Option(
       names = TOKEN_FILE,
       paramLabel = "FILE",
-      description = "File with a token that gives NATS clients this node's own rights.")
+      description =
+          "File with a token that gives NATS clients this node's own rights (default on loopback:"
+              + " ~/.kaiku/nats.token).")
   private @Nullable Path tokenFile;
 
   @Option(
@@ -79,9 +83,7 @@ public final class NatsService {
 
   @Option(
       names = "--nats-anonymous",
-      description =
-          "Admit NATS clients without credentials, with this node's own rights, also beyond"
-              + " loopback.")
+      description = "Admit NATS clients without credentials, with this node's own rights.")
   private boolean allowsAnonymous;
 
   @Option(
@@ -103,6 +105,7 @@ public final class NatsService {
   private List<String> topics = new ArrayList<>();
 
   private final List<ServiceTokens.Token> tokens = new ArrayList<>();
+  private TokenFile created = new TokenFile(null);
   private List<URI> urls = List.of();
 
   /** Validates the options. Call it before the peer starts. */
@@ -127,6 +130,12 @@ public final class NatsService {
     } else if (!serviceTokenFiles.isEmpty() && PeerAccess.trustOf(live.peer()).isEmpty()) {
       throw usage(SERVICE_TOKEN + " needs a policy; add --service-certificates");
     }
+    if (needsOwnToken(live)) {
+      created = HomeTokens.NATS.findOrCreate();
+      if (created.isConfigured()) {
+        tokens.add(new ServiceTokens.Token("", created));
+      }
+    }
     try {
       NatsGateway gateway = configure(NatsGateway.builder(EventBus.of(live.peer()))).start();
       live.beforeStop(gateway::close);
@@ -141,6 +150,17 @@ public final class NatsService {
       throw new CommandException(
           ExitCode.USAGE, end < 0 ? text : text.substring(0, end) + "; " + remedy, e);
     }
+  }
+
+  /** Beyond loopback, a token would cross the network unencrypted, so the user must name one. */
+  private boolean needsOwnToken(CommandPeer live) {
+    return tokens.isEmpty()
+        && !allowsAnonymous
+        && certificate == null
+        && !PeerAccess.isOpen(live.peer())
+        && Stream.of(address, webSocket)
+            .filter(Objects::nonNull)
+            .allMatch(at -> AdminAddress.parse(at).isLoopback());
   }
 
   private NatsGatewayBuilder configure(NatsGatewayBuilder builder) {
@@ -173,6 +193,7 @@ public final class NatsService {
     urls.forEach(
         url ->
             output.event(JsonFields.event("nats").put("url", url.toString()), () -> "nats " + url));
+    created.announce("NATS clients", output);
   }
 
   private static CommandException usage(String message) {

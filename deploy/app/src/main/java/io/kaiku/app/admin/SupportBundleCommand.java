@@ -104,7 +104,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
 
   /** Fetches all parts concurrently, so that an unresponsive node costs only one timeout. */
   private Map<String, Part> parts() {
-    var token = new TokenFile(tokenFile);
+    var token = node.orOwn(new TokenFile(tokenFile), HomeTokens.ADMIN);
     node.setReadToken(token);
     Map<String, CompletableFuture<String>> pending = new LinkedHashMap<>();
     pending.put(PEER_PART, fetch(() -> node.get("/api/peer")));

@@ -2,9 +2,12 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.text.TextReader;
+import io.kaiku.trust.SafeFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,6 +33,7 @@ final class TokenFile {
 
   private final @Nullable Path file;
   private final String option;
+  private final boolean isCreated;
   private final List<Conflict> conflicts = new CopyOnWriteArrayList<>();
   private final AtomicReference<BearerToken> lastRead = new AtomicReference<>(BearerToken.NONE);
   private final Set<String> logged = ConcurrentHashMap.newKeySet();
@@ -44,12 +48,36 @@ final class TokenFile {
    * @param option the option that names the file, for error messages
    */
   TokenFile(@Nullable Path file, String option) {
+    this(file, option, false);
+  }
+
+  private TokenFile(@Nullable Path file, String option, boolean isCreated) {
     this.file = file;
     this.option = option;
+    this.isCreated = isCreated;
   }
 
   TokenFile(@Nullable Path file) {
     this(file, "--admin-token-file");
+  }
+
+  /** Returns one of the {@link HomeTokens}. */
+  static TokenFile created(@Nullable Path file) {
+    return new TokenFile(file, "the file, or delete it", true);
+  }
+
+  /** Returns whether the node has created the token, and the user has not named it. */
+  boolean isCreated() {
+    return isCreated;
+  }
+
+  /** Prints where the users of a created token find it. */
+  void announce(String users, Output output) {
+    if (isCreated && file != null) {
+      output.notice(
+          JsonFields.event("token").put("file", file.toString()),
+          () -> "the token for " + users + " is in " + file);
+    }
   }
 
   /** Makes both files refuse a token that they share, because it identifies neither holder. */
@@ -156,6 +184,17 @@ final class TokenFile {
               + BearerToken.MIN_LENGTH
               + " characters (comments do not count); write one with: openssl rand -hex 32 > "
               + path);
+    }
+    try {
+      SafeFiles.restrict(path); // A shell's redirection creates a file that all users can read.
+    } catch (IOException e) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "other users can read the token in "
+              + path
+              + "; let only its owner read it (for a Kubernetes Secret, set defaultMode: 0440 and"
+              + " an fsGroup)",
+          e);
     }
     return token;
   }

@@ -72,7 +72,7 @@ public final class TraceCommand implements Callable<Integer> {
     if (wait.toMillis() < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
-    var token = new TokenFile(tokenFile);
+    var token = node.orOwn(new TokenFile(tokenFile), HomeTokens.ADMIN);
     node.setReadToken(token);
     if (event != null) {
       if (!token.isConfigured()) {

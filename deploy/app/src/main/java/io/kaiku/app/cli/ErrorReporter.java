@@ -221,7 +221,8 @@ public final class ErrorReporter {
         case "protocols" -> "PROTOCOL";
         case "topic" -> "TOPIC";
         case "connect" -> "ADDR";
-        case "kaiku.durable", "kaiku.records" -> ""; // No option is at fault.
+        // No option is at fault, or the message names it.
+        case "kaiku.durable", "kaiku.records", "kaiku.node.access", "kaiku.trust.ticket" -> "";
         default -> setting;
       };
     }

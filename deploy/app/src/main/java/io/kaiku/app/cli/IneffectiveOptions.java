@@ -68,7 +68,7 @@ final class IneffectiveOptions {
       case "node", "relay" -> {
         needs("--nats-origin", "--nats-websocket");
         needs("--nats-.*", "--nats", "--nats-websocket");
-        needs("--signature-policy", "--topic");
+        needs("--signature-policy|--print-events", "--topic");
 
         checkDefaultsOfKeeper();
         if (command.name().equals("relay")) {
@@ -122,7 +122,6 @@ final class IneffectiveOptions {
   private void checkAdmin() {
     if (takes("--admin-auth")) {
       needs("--admin-.*", "--admin");
-      needs("--metrics-host", "--metrics-port");
     } else if (!has("--admin")) {
       reportTyped("--admin-.*", "without --admin");
     } else if (takes("--seed") && !command.name().equals("peers")) {

@@ -25,6 +25,7 @@ import java.util.concurrent.ExecutionException;
 final class EventPrinter {
   private final Output output;
   private final Options options;
+  private final boolean showsEvents;
 
   /** Completes when the limit is reached or stdout is closed. */
   private final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -43,7 +44,8 @@ final class EventPrinter {
   record Options(
       List<String> topics, List<String> subjects, long limit, boolean metadata, String group) {}
 
-  private EventPrinter(Output output, Options options) {
+  private EventPrinter(Output output, Options options, boolean showsEvents) {
+    this.showsEvents = showsEvents;
     this.output = output;
     this.options = options;
   }
@@ -55,19 +57,33 @@ final class EventPrinter {
    */
   static int print(CommandPeer live, TopicOptions topicOptions, Options options, Output output)
       throws ExecutionException, InterruptedException {
-    var printer = new EventPrinter(output, options);
+    return new EventPrinter(output, options, true).run(live, topicOptions);
+  }
+
+  /**
+   * Subscribes as {@link #print} does, but prints nothing of the events, which a log would keep.
+   */
+  static int forward(
+      CommandPeer live, TopicOptions topicOptions, List<String> topics, Output output)
+      throws ExecutionException, InterruptedException {
+    return new EventPrinter(output, new Options(topics, List.of(), 0, false, ""), false)
+        .run(live, topicOptions);
+  }
+
+  private int run(CommandPeer live, TopicOptions topicOptions)
+      throws ExecutionException, InterruptedException {
     if (output.isJson()) {
       printPeers(live.peer(), output);
     }
     for (var name : options.topics()) {
       var topic = topicOptions.topic(live, name);
-      printer.subscribe(topic);
+      subscribe(topic);
       if (output.isJson()) {
         printSubscribers(topic.raw(), output);
       }
     }
-    printer.done.get();
-    return printer.missed ? ExitCode.FAILED : ExitCode.OK;
+    done.get();
+    return missed ? ExitCode.FAILED : ExitCode.OK;
   }
 
   /** Prints each peer that connects or disconnects, starting with those already connected. */
@@ -120,7 +136,7 @@ final class EventPrinter {
     }
     var unused =
         consumer
-            .start(this::print)
+            .start(showsEvents ? this::print : message -> {})
             .ended()
             .whenComplete(
                 (ended, failure) -> {

@@ -86,7 +86,7 @@ final class HostChecks {
 
   boolean hasQuic() {
     try {
-      CommandPeer.start(Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1")).close();
+      CommandPeer.start(Peer.builder().open().listen("/ip4/127.0.0.1/udp/0/quic-v1")).close();
       report.add(Status.OK, "quic", "the native QUIC library is available");
       return true;
     } catch (KaikuException e) {

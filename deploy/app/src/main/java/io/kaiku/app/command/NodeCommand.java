@@ -55,8 +55,13 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       names = "--topic",
       paramLabel = "TOPIC",
       arity = "1..*",
-      description = "Subscribe to these topics and print their events.")
+      description = "Subscribe to these topics, and so forward their events.")
   private List<String> topics = new ArrayList<>();
+
+  @Option(
+      names = "--print-events",
+      description = "Also print those events, with their payloads, as `kaiku sub` does.")
+  private boolean printsEvents;
 
   @Option(
       names = "--log-level",
@@ -131,8 +136,10 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       telemetry.announce(peer, output);
       admin.announce(output);
       nats.announce(output);
-      return EventPrinter.print(
-          live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false, ""), output);
+      return printsEvents
+          ? EventPrinter.print(
+              live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false, ""), output)
+          : EventPrinter.forward(live, topicOptions, topics, output);
     }
   }
 

@@ -94,7 +94,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
       builder.observer(operation -> Observation.NONE); // for the console's view of services
     }
     if (asBorder) {
-      builder.config("kaiku.border { enabled = on, allow-open-network = on }");
+      builder.config("kaiku.border.enabled = on");
     }
     try (admin;
         var live = CommandPeer.start(builder)) {

@@ -32,7 +32,7 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
   @Mixin(name = NextCommand.PEER_OPTIONS)
-  private final PeerOptions options = new PeerOptions();
+  private final PeerOptions options = PeerOptions.ofAdministrator();
 
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 

@@ -14,6 +14,8 @@ import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
+import io.kaiku.trust.HomeNetwork;
+import io.kaiku.trust.NetworkDirectory;
 import io.kaiku.trust.Ticket;
 import io.kaiku.trust.TrustFiles;
 import java.io.IOException;
@@ -100,9 +102,7 @@ public final class PeerOptions {
   @Option(
       names = "--network",
       paramLabel = "NAME",
-      description =
-          "The network name. Peers with a different network name are rejected (default: accept"
-              + " all).")
+      description = "The network name. Peers with a different network name are rejected.")
   private @Nullable String network;
 
   @Option(
@@ -119,6 +119,14 @@ public final class PeerOptions {
           "Connect only with the peers in this allow list, which has one PeerId or multiaddr per"
               + " line.")
   private @Nullable Path members;
+
+  @Option(
+      names = "--open",
+      description =
+          "Without a ticket, connect with any host, such as public libp2p peers and browsers"
+              + " (default: only this user's processes on this machine, and holders of its"
+              + " tickets).")
+  private boolean isOpen;
 
   @Mixin private final TrustOptions trust = new TrustOptions();
 
@@ -235,6 +243,22 @@ public final class PeerOptions {
   private @Nullable String profile;
 
   private boolean createsKey;
+  private boolean isAdministrator;
+
+  /** Returns the options of a command that {@linkplain #administer administers} a network. */
+  public static PeerOptions ofAdministrator() {
+    return new PeerOptions().administer();
+  }
+
+  /**
+   * Makes a peer without credentials an administrator of the network that this user has founded,
+   * and lets it dial the seeds of that network's tickets. No other peer does that by default,
+   * because an experiment would join a production network.
+   */
+  public PeerOptions administer() {
+    isAdministrator = true;
+    return this;
+  }
 
   /**
    * Returns a builder with these options applied, which listens on {@code defaultListen} unless
@@ -286,7 +310,14 @@ public final class PeerOptions {
 
   /** Returns a builder with these options applied. Everything else comes from the settings. */
   public PeerBuilder builderWithoutDefaults() {
-    var builder = Peer.builder().config(settingsInFile()).seeds(seeds.toArray(String[]::new));
+    var builder = Peer.builder().config(settingsInFile());
+    builder.seeds((seeds.isEmpty() ? seedsOfFounder() : seeds).toArray(String[]::new));
+    if (isAdministrator) {
+      builder.config(HomeNetwork.SERVICE_SETTING + " = " + NetworkDirectory.ADMINISTRATOR);
+    }
+    if (isOpen) {
+      builder.open();
+    }
     if (!listen.isEmpty()) {
       builder.listen(listen.toArray(String[]::new));
     }
@@ -392,8 +423,28 @@ public final class PeerOptions {
   /** Returns the addresses given by {@code --seed}, or else those of the ticket. */
   public List<String> seeds() {
     return seeds.isEmpty()
-        ? Ticket.configured(trustSettings()).map(Ticket::seeds).orElse(seeds)
+        ? Ticket.configured(trustSettings()).map(Ticket::seeds).orElseGet(this::seedsOfFounder)
         : seeds;
+  }
+
+  private List<String> seedsOfFounder() {
+    if (!isAdministrator
+        || isOpen
+        || networkKey != null
+        || members != null
+        || mdns
+        || !rendezvousPoints.isEmpty()) {
+      return List.of();
+    }
+    Config all = settings();
+    String name = network != null ? network : all.getString("kaiku.node.network");
+    return HomeNetwork.isSelectedBy(all)
+        ? NetworkDirectory.home(all.getConfig("kaiku.trust"))
+            .flatMap(home -> NetworkDirectory.find(home, name))
+            .filter(NetworkDirectory::hasIssuedTickets)
+            .map(NetworkDirectory::seeds)
+            .orElse(List.of())
+        : List.of();
   }
 
   /** Returns whether {@code --dht} is given. */
@@ -416,11 +467,11 @@ public final class PeerOptions {
   }
 
   private Config trustSettings() {
-    return trust
-        .settings()
-        .withFallback(settingsInFile())
-        .withFallback(ConfigFactory.load())
-        .getConfig("kaiku.trust");
+    return settings().getConfig("kaiku.trust");
+  }
+
+  private Config settings() {
+    return trust.settings().withFallback(settingsInFile()).withFallback(ConfigFactory.load());
   }
 
   /** Throws the failure of the seeds if all have failed, which explains other failures best. */

@@ -17,7 +17,7 @@ public final class PerfPeers {
 
   public static Peer listening(String address) {
     return CommandFutures.await(
-        Peer.builder().listen(address).start(), "starting a peer", START_TIMEOUT_S);
+        Peer.builder().open().listen(address).start(), "starting a peer", START_TIMEOUT_S);
   }
 
   public static String address(Peer peer) {

@@ -47,8 +47,8 @@ public final class TrainCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    try (Peer server = PerfPeers.listening();
-        Peer client = PerfPeers.listening()) {
+    try (Peer server = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking();
+        Peer client = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking()) {
       run("identify", PerfPeers.address(server), "--json");
       run("ping", PerfPeers.address(server), "--count", "3");
       CommandFutures.await(client.connect(PerfPeers.address(server)), "connecting", TIMEOUT_S);
@@ -77,7 +77,7 @@ public final class TrainCommand implements Callable<Integer> {
   private static void exercise(String listen, String settings) {
     Config config = ConfigFactory.parseString(settings).withFallback(ConfigFactory.load());
     try (Peer server = PerfPeers.listening(listen);
-        Peer client = Peer.builder().config(settings).listen(listen).startBlocking()) {
+        Peer client = Peer.builder().open().config(settings).listen(listen).startBlocking()) {
       PerfProtocol.serve(server, received -> {});
       EchoRequests.serve(server);
       String address = PerfPeers.address(server);

@@ -41,7 +41,6 @@ import picocli.CommandLine.Parameters;
 public final class CaCommand extends ParentCommand {
   private static final String DIRECTORY = "The directory of the CA.";
   private static final String ADMINISTRATOR = "admin";
-  private static final Duration CA_LIFETIME = Duration.ofDays(3_653);
   private static final Duration MAX_LIFETIME = Duration.ofDays(36_525);
 
   /** The options of new certificates. */
@@ -51,8 +50,9 @@ public final class CaCommand extends ParentCommand {
         names = "--valid-for",
         paramLabel = "DAYS",
         converter = TimeConverter.Days.class,
-        description = "How long the services' certificates are valid (default: 365 days).")
-    private Duration lifetime = Duration.ofDays(365);
+        description =
+            "How long the services' certificates are valid (default: until they are revoked).")
+    private @Nullable Duration lifetime;
 
     @Option(
         names = "--host",
@@ -64,7 +64,7 @@ public final class CaCommand extends ParentCommand {
 
     /** Checks everything before the first file is written. */
     void validate(CaDirectory ca, Set<String> services) {
-      if (lifetime.toSeconds() < 1 || lifetime.compareTo(MAX_LIFETIME) > 0) {
+      if (lifetime != null && (lifetime.toSeconds() < 1 || lifetime.compareTo(MAX_LIFETIME) > 0)) {
         throw new CommandException(
             ExitCode.USAGE, "--valid-for must be between one second and 100 years");
       }
@@ -89,7 +89,7 @@ public final class CaCommand extends ParentCommand {
 
   @Command(
       name = "new",
-      description = "Create a CA for ten years, with certificates for admin and these services.")
+      description = "Create a CA, with certificates for admin and these services.")
   int create(
       @Parameters(index = "0", paramLabel = "DIR", description = DIRECTORY) Path directory,
       @Parameters(
@@ -104,7 +104,7 @@ public final class CaCommand extends ParentCommand {
     Set<String> services = new LinkedHashSet<>(List.of(ADMINISTRATOR));
     services.addAll(Objects.requireNonNullElse(names, List.of()));
     options.validate(ca, services);
-    print(ca.create(CA_LIFETIME), directory, outputOptions.output());
+    print(ca.create(), directory, outputOptions.output());
     options.issue(ca, services, outputOptions.output());
     return ExitCode.OK;
   }
@@ -138,7 +138,7 @@ public final class CaCommand extends ParentCommand {
   int rotate(
       @Parameters(paramLabel = "DIR", description = DIRECTORY) Path directory,
       @Mixin OutputOptions outputOptions) {
-    print(new CaDirectory(directory).rotate(CA_LIFETIME), directory, outputOptions.output());
+    print(new CaDirectory(directory).rotate(), directory, outputOptions.output());
     return ExitCode.OK;
   }
 
@@ -191,13 +191,17 @@ public final class CaCommand extends ParentCommand {
     String name = service == null ? "CA" : service;
     String serial = Certificates.serialOf(certificate);
     long endMs = Chains.endMs(certificate);
-    String end = endMs > System.currentTimeMillis() ? "  valid until " : "  expired at ";
+    String end =
+        endMs >= Authorities.NEVER_MS
+            ? "  valid until it is revoked"
+            : (endMs > System.currentTimeMillis() ? "  valid until " : "  expired at ")
+                + Authorities.format(endMs);
     output.event(
         JsonFields.event("certificate")
             .put("service", service)
             .put("serial", serial)
             .put("expiresMs", endMs)
             .put("path", path.toString()),
-        () -> name + "  " + path + end + Authorities.format(endMs) + "  serial " + serial);
+        () -> name + "  " + path + end + "  serial " + serial);
   }
 }

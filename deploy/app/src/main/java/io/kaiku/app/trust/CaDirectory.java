@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The files of {@code kaiku ca}: the key {@code ca.key}, the trusted certificates {@code ca.crt},
@@ -41,25 +42,23 @@ public record CaDirectory(Path path) {
   private static final long BACKDATING_MS = 60_000;
 
   /** Creates the CA, unless the directory has one. */
-  public X509Certificate create(Duration lifetime) {
+  public X509Certificate create() {
     if (Files.exists(path.resolve(KEY)) || Files.exists(path.resolve(FILES.authorities()))) {
       throw new CommandException(
           ExitCode.FAILED,
           path + " already has a CA; use it with `kaiku ca issue`, or choose another directory");
     }
-    return addAuthority(lifetime, List.of());
+    return addAuthority(List.of());
   }
 
   /** Replaces the CA's key. The earlier certificates stay trusted. */
-  X509Certificate rotate(Duration lifetime) {
-    return addAuthority(lifetime, trusted());
+  X509Certificate rotate() {
+    return addAuthority(trusted());
   }
 
   /** The certificate is written first, so that the key in the directory always has one. */
-  private X509Certificate addAuthority(Duration lifetime, List<X509Certificate> earlier) {
-    long nowMs = System.currentTimeMillis();
-    ServiceCertificate root =
-        CertificateAuthority.create(nowMs - BACKDATING_MS, nowMs + lifetime.toMillis()).root();
+  private X509Certificate addAuthority(List<X509Certificate> earlier) {
+    ServiceCertificate root = CertificateAuthority.createTimeless().root();
     List<X509Certificate> all = new ArrayList<>(root.chain());
     all.addAll(earlier);
     trust(all);
@@ -120,8 +119,9 @@ public record CaDirectory(Path path) {
    * Issues a certificate with a new key, and replaces the service's files with them.
    *
    * @param hosts empty to keep those of the certificate that it replaces
+   * @param lifetime null for that of the CA
    */
-  public X509Certificate issue(String service, List<String> hosts, Duration lifetime) {
+  public X509Certificate issue(String service, List<String> hosts, @Nullable Duration lifetime) {
     Path directory = directoryOf(service);
     boolean keepsHosts = hosts.isEmpty() && Files.exists(directory.resolve(FILES.certificate()));
     long nowMs = System.currentTimeMillis();
@@ -134,8 +134,10 @@ public record CaDirectory(Path path) {
         authority.issue(
             service,
             keepsHosts ? CertificateAuthority.hostsOf(certificateIn(directory)) : hosts,
-            nowMs - BACKDATING_MS,
-            nowMs + lifetime.toMillis());
+            lifetime == null
+                ? Chains.startMs(authority.root().chain().getFirst())
+                : nowMs - BACKDATING_MS,
+            lifetime == null ? Authorities.NEVER_MS : nowMs + lifetime.toMillis());
     try {
       var unused = new Authorities(trusted()).validate(issued.chain(), nowMs);
     } catch (MalformedException e) {

@@ -1,15 +1,18 @@
 package io.kaiku.app.trust;
 
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.NetworkDirectory;
@@ -17,6 +20,7 @@ import io.kaiku.trust.TrustModule;
 import io.kaiku.trust.core.SignedPolicy;
 import io.kaiku.trust.core.TrustExchange;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -36,7 +40,7 @@ final class PolicyClient implements AutoCloseable {
 
   /** Returns once a seed has admitted the peer, and has thereby given it the policy. */
   static PolicyClient join(PeerOptions options) {
-    if (!options.hasSeeds()) {
+    if (!options.administer().hasSeeds()) {
       throw new CommandException(
           ExitCode.USAGE, "specify a peer of the network, such as --seed 127.0.0.1:4001");
     }
@@ -64,6 +68,19 @@ final class PolicyClient implements AutoCloseable {
         ExitCode.USAGE,
         "this needs a certificate, such as --service-certificates pki/admin, or a ticket of `kaiku"
             + " ticket admin`");
+  }
+
+  /** Returns the home directory in which this user founds networks. */
+  static Optional<Path> home() {
+    return NetworkDirectory.home(ConfigFactory.load().getConfig("kaiku.trust"));
+  }
+
+  Peer peer() {
+    return live.peer();
+  }
+
+  Authorizer authorizer() {
+    return module.trust().authorizer();
   }
 
   Optional<SignedPolicy> policy() {
@@ -112,7 +129,7 @@ final class PolicyClient implements AutoCloseable {
 
   private static void rememberForTickets(SignedPolicy policy) {
     NetworkDirectory own =
-        NetworkDirectory.find(NetworkDirectory.userHome(), policy.network()).orElse(null);
+        home().flatMap(home -> NetworkDirectory.find(home, policy.network())).orElse(null);
     try {
       if (own != null) {
         own.remember(policy);

@@ -15,6 +15,7 @@ import io.kaiku.app.peer.TrustOptions;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.trust.PolicyText;
 import io.kaiku.trust.Ticket;
 import io.kaiku.trust.TrustFiles;
 import io.kaiku.trust.core.SignedPolicy;
@@ -45,7 +46,7 @@ public final class PolicyCommand extends ParentCommand {
   static final class Withdrawal {
     @Option(
         names = "--withdraw-revocations",
-        description = "Admit again what the network's policy revokes and the file does not.")
+        description = "Admit again what the replaced policy revokes and the file does not.")
     private boolean isWanted;
   }
 
@@ -63,8 +64,16 @@ public final class PolicyCommand extends ParentCommand {
       List<String> missing =
           network.policy().map(old -> old.policy().revocationsMissingIn(policy)).orElse(List.of());
       List<String> withdrawn = withdrawal.isWanted ? missing : List.of();
+      boolean isOpen =
+          network.policy().map(old -> old.policy().admitsAnyone()).orElse(policy.admitsAnyone());
+      if (policy.admitsAnyone() && !isOpen) {
+        throw new CommandException(
+            ExitCode.FAILED, "the network has been closed; remove 'admit anyone' from " + file);
+      }
+      // Only `kaiku close` removes that line, because it first looks for peers without a ticket.
+      Policy whole = PolicyText.admitting(policy, isOpen);
       SignedPolicy signed =
-          network.apply(withdrawal.isWanted ? policy : PolicyText.revoking(policy, missing));
+          network.apply(withdrawal.isWanted ? whole : PolicyText.revoking(whole, missing));
       String note =
           withdrawal.isWanted
               ? "it no longer revokes "
@@ -90,11 +99,15 @@ public final class PolicyCommand extends ParentCommand {
           Path target,
       @Option(names = "--network", paramLabel = "NAME", description = "The network name.")
           @Nullable String network,
+      @Mixin Withdrawal withdrawal,
       @Mixin TrustOptions options,
       @Mixin OutputOptions outputOptions) {
     Policy policy = readForSigning(file);
     if (Files.exists(target)) { // Nothing but an earlier result is overwritten.
-      var unused = InputFile.read(target, SignedPolicy::parsePem);
+      Policy earlier = InputFile.read(target, SignedPolicy::parsePem).policy();
+      if (!withdrawal.isWanted) {
+        policy = PolicyText.revoking(policy, earlier.revocationsMissingIn(policy));
+      }
     }
     Config settings = options.settings().withFallback(ConfigFactory.load());
     try {

@@ -5,21 +5,27 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import io.kaiku.trust.NetworkDirectory;
+import io.kaiku.trust.PolicyText;
 import io.kaiku.trust.core.TicketText;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.net.Inet4Address;
-import java.net.NetworkInterface;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -31,7 +37,7 @@ import picocli.CommandLine.ScopeType;
     name = "ticket",
     description = {
       "Print a ticket, with which a service joins a closed network.",
-      "The first ticket founds the network in ~/.kaiku. Give a peer its ticket in KAIKU_TICKET."
+      "The network is in ~/.kaiku. Give a peer its ticket in KAIKU_TICKET."
     },
     footer = {
       "",
@@ -40,8 +46,8 @@ import picocli.CommandLine.ScopeType;
       "          kaiku ticket revoke billing"
     })
 public final class TicketCommand implements Callable<Integer> {
-  private static final int DEFAULT_PORT = 4_001;
   private static final int MAX_NETWORK_BYTES = 64;
+  private static final int MAX_OPEN_DAYS = 366;
   private static final int MIN_SERIAL_DIGITS = 8;
 
   @Parameters(
@@ -70,6 +76,17 @@ public final class TicketCommand implements Callable<Integer> {
               + " previous ticket, or else port 4001 of this machine).")
   private List<String> seeds = new ArrayList<>();
 
+  @TypedOnly
+  @Option(
+      names = "--open-for",
+      paramLabel = "DAYS",
+      converter = TimeConverter.Days.class,
+      description =
+          "For the upgrade of an open network: also admit peers without a ticket, until `kaiku"
+              + " close`. A peer that starts after this time does so only if its neighbours still"
+              + " do.")
+  private @Nullable Duration openFor;
+
   private interface Action {
     void run() throws IOException;
   }
@@ -93,43 +110,35 @@ public final class TicketCommand implements Callable<Integer> {
               + TicketText.MAX_SEED_BYTES
               + " bytes each");
     }
+    if (openFor != null && (openFor.toSeconds() < 1 || openFor.toDays() > MAX_OPEN_DAYS)) {
+      throw usage("--open-for must be between one second and " + MAX_OPEN_DAYS + " days");
+    }
     var unused = Peer.builder().seeds(seeds.toArray(String[]::new)); // It checks the addresses.
     return run(this::issue);
   }
 
   private void issue() throws IOException {
-    boolean isNew = NetworkDirectory.find(NetworkDirectory.userHome(), network).isEmpty();
-    var directory = NetworkDirectory.findOrCreate(NetworkDirectory.userHome(), network);
-    List<String> chosen = seedsOf(directory);
+    boolean isNew =
+        NetworkDirectory.find(home(), network).filter(NetworkDirectory::hasIssuedTickets).isEmpty();
+    var directory = NetworkDirectory.findOrCreate(home(), network);
+    if (openFor != null) {
+      directory.openUntil(Instant.now().plus(openFor));
+    }
+    List<String> chosen = seeds.isEmpty() ? directory.seeds() : seeds;
     String ticket = directory.issue(service, chosen);
     if (!seeds.isEmpty()) {
       directory.setSeeds(seeds);
     }
     if (isNew) {
-      System.err.println("founded a network in " + directory.path() + "; back that directory up");
+      System.err.println(
+          "the network in " + directory.path() + " now admits other hosts; back that directory up");
+    }
+    if (directory.policy().policy().admitsAnyone()) {
+      System.err.println("peers without a ticket can still join, until you run `kaiku close`");
     }
     System.err.println(
         "a secret ticket for " + service + ", with the seeds " + String.join(", ", chosen));
     System.out.println(ticket);
-  }
-
-  private List<String> seedsOf(NetworkDirectory directory) throws IOException {
-    List<String> known = seeds.isEmpty() ? directory.seeds() : seeds;
-    if (!known.isEmpty()) {
-      return known;
-    }
-    List<String> own =
-        NetworkInterface.networkInterfaces()
-            .flatMap(NetworkInterface::inetAddresses)
-            .filter(
-                ip ->
-                    ip instanceof Inet4Address
-                        && !ip.isLoopbackAddress()
-                        && !ip.isLinkLocalAddress())
-            .map(ip -> ip.getHostAddress() + ":" + DEFAULT_PORT)
-            .limit(TicketText.MAX_SEEDS)
-            .toList();
-    return own.isEmpty() ? List.of("127.0.0.1:" + DEFAULT_PORT) : own;
   }
 
   @Command(name = "list", description = "List the tickets that this machine has issued.")
@@ -159,14 +168,21 @@ public final class TicketCommand implements Callable<Integer> {
         () -> {
           NetworkDirectory directory = existing();
           NetworkDirectory.Issued ticket = select(directory, name);
-          String own = directory.ownTicket(seedsOf(directory));
-          try (var client = PolicyClient.join(Peer.builder().listen().ticket(own))) {
+          PeerBuilder administrator =
+              Peer.builder()
+                  .listen()
+                  .ticket(directory.ownTicket(NetworkDirectory.ADMINISTRATOR))
+                  .seeds((seeds.isEmpty() ? directory.seeds() : seeds).toArray(String[]::new));
+          try (var client = PolicyClient.join(administrator)) {
             Policy current = client.requirePolicy().policy();
             var unused =
                 client.apply(
                     isRevoked(ticket, current)
                         ? current
                         : PolicyText.revoking(current, List.of("certificate " + ticket.serial())));
+            if (current.admitsAnyone()) {
+              System.err.println("its holders can join without it, until you run `kaiku close`");
+            }
           }
           print(ticket, true, outputOptions.output());
         });
@@ -214,12 +230,17 @@ public final class TicketCommand implements Callable<Integer> {
   }
 
   private NetworkDirectory existing() {
-    return NetworkDirectory.find(NetworkDirectory.userHome(), network)
+    return NetworkDirectory.find(home(), network)
         .orElseThrow(
             () ->
                 usage(
                     "this user has founded no such network; run the command where `kaiku ticket`"
                         + " has run, with the same --network"));
+  }
+
+  private static Path home() {
+    return PolicyClient.home()
+        .orElseThrow(() -> usage("this user has no home directory for the network; set HOME"));
   }
 
   private static int run(Action action) {
@@ -233,7 +254,7 @@ public final class TicketCommand implements Callable<Integer> {
     } catch (IOException e) {
       throw new CommandException(
           ExitCode.FAILED,
-          "cannot use " + NetworkDirectory.userHome().resolve(".kaiku") + ": " + Causes.reason(e),
+          "cannot use " + home().resolve(NetworkDirectory.NAME) + ": " + Causes.reason(e),
           e);
     }
   }

@@ -12,6 +12,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeAll;
@@ -91,14 +92,33 @@ class AdminAccessTest {
   }
 
   @Test
-  void openReadsBeyondLoopbackCauseAWarning() {
-    var none = new TokenFile(null);
+  void aTokenThatTheNodeHasCreatedDoesNotCrossTheNetworkUnencrypted() throws IOException {
+    AdminAccess access = new AdminAccess(Mode.ALL, NONE, NONE, List.of()).withTokensIfNeeded();
+    String token = access.readToken().authorization();
 
-    assertThat(AdminAccess.openReads(none).exposure("0.0.0.0").orElseThrow())
-        .contains("--admin-auth api");
-    assertThat(AdminAccess.openReads(none).exposure("127.0.0.1")).isEmpty();
-    assertThat(new AdminAccess(AdminAccess.Mode.API, none, none, List.of()).exposure("::"))
-        .isEmpty();
+    assertThat(access.authorize(HttpRoute.Scope.READ, token)).isEmpty();
+    assertThat(access.authorize(HttpRoute.Scope.ADMIN, token)).isPresent();
+    assertThat(access.authorizeUnencrypted(HttpRoute.Scope.PUBLIC, null)).isEmpty();
+    assertThat(access.authorizeUnencrypted(HttpRoute.Scope.METRICS, token).orElseThrow().message())
+        .contains("--admin-certificate", "--admin-read-token-file");
+    try (var server = serve(access)) {
+      assertThat(status(server, "GET /metrics", "localhost", "")).isEqualTo(401);
+      var client = AdminClient.at(server.url(), false, new AdminCaOptions());
+      assertThatThrownBy(() -> client.get("/api/peers")).hasMessageContaining("requires a token");
+      HomeTokens.claim(URI.create(server.url()).getPort());
+      assertThat(client.get("/api/peers")).isEqualTo("ok");
+    }
+  }
+
+  @Test
+  void aTokenFileBecomesPrivate(@TempDir Path directory) throws IOException {
+    Path file = Files.writeString(directory.resolve("token"), ADMIN);
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+
+    new TokenFile(file).validate();
+
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+        .isEqualTo("rw-------");
   }
 
   @Test
@@ -130,8 +150,6 @@ class AdminAccessTest {
 
   @Test
   void rejectsOptionsThatCannotWork() {
-    assertThatThrownBy(new AdminAccess(Mode.ALL, NONE, NONE, List.of())::validate)
-        .hasMessageContaining("--admin-auth all needs a token");
     assertThatThrownBy(new AdminAccess(Mode.WRITES, admin, read, List.of())::validate)
         .hasMessageContaining("add --admin-auth");
     assertThatThrownBy(AdminAccess.openReads(NONE, "example.org:443")::validate)

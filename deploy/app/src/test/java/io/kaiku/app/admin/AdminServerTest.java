@@ -196,7 +196,7 @@ class AdminServerTest {
   @Test
   void theDocumentedMetricsMatchTheExportedOnes(@TempDir Path directory) throws Exception {
     var ca = new CaDirectory(directory);
-    ca.create(Duration.ofDays(1));
+    ca.create();
     ca.issue("billing", List.of(), Duration.ofDays(1));
     String border = "kaiku.border { enabled = on, allow-open-network = on }";
     try (Peer service =

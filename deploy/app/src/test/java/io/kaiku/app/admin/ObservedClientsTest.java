@@ -59,7 +59,7 @@ class ObservedClientsTest {
         "CONNECT {\"headers\":true}\r\nSUB _INBOX.a 1\r\nSUB alerts 2\r\n"
             + ("HPUB news" + message)
             + ("HPUB prices _INBOX.a" + message);
-    try (var gateway = NatsGateway.builder(node.bus).listen("0").start();
+    try (var gateway = NatsGateway.builder(node.bus).listen("0").allowAnonymous().start();
         var client =
             new Socket(InetAddress.getLoopbackAddress(), gateway.urls().getFirst().getPort())) {
       client.getOutputStream().write(commands.getBytes(UTF_8));

@@ -39,7 +39,7 @@ class IneffectiveOptionsTest {
       node | --admin-certificate=f | --admin=0
       node | --admin-certificate-key=f | --admin=0
       relay | --admin-allow-host=h | --admin=0
-      node | --metrics-host=h | --metrics-port=0
+      node | --print-events | --topic=t
       node --nats=0 | --nats-origin=o | --nats-websocket=0
       node | --nats-certificate=f | --nats=0
       node | --nats-certificate-key=f | --nats=0
@@ -93,13 +93,13 @@ class IneffectiveOptionsTest {
       exec explain file follow force from from-kafka grant group header help helper host id input
       interval json kafka kafka-config kafka-topic keep keeper leader limited listen literal live
       log-format log-level managers max-age max-batch max-bytes max-events-per-publisher mdns metric
-      metrics-port min-batch name nats nats-websocket network network-key not-before offline once
+      min-batch name nats nats-websocket network network-key not-before offline once
       origins others output period periods persona policy-file port-mapping prefer profile proxy
       public publishers purpose rate readers records relay-service relayed rendezvous
       rendezvous-point renew seconds settings site sites slot standby static-relay steps stun
       subject subscription sum telemetry to to-kafka topic trusted-peer type union unlimited uplink
       uplink-service upload valid-days valid-for verbose version via when-full without-log writer
-      ticket-file withdraw-revocations yes
+      open open-for ticket-file withdraw-revocations yes
       """;
 
   @AutoClose private final CapturedLog log = CapturedLog.warningsOf(OptionDefaults.class);

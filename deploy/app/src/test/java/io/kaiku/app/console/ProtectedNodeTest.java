@@ -1,6 +1,5 @@
 package io.kaiku.app.console;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -36,8 +35,7 @@ class ProtectedNodeTest {
     Files.writeString(directory.resolve("admin.token"), "admin-token-0123456789\n");
     Files.writeString(directory.resolve("read.token"), READ_TOKEN + "\n");
     var arguments = new ArrayList<>(List.of("node", "--json", "--listen", KaikuProcess.LOOPBACK));
-    arguments.addAll(
-        List.of("--topic", "orders", "--dht", "server", "--admin", "0", "--metrics-port", "0"));
+    arguments.addAll(List.of("--topic", "orders", "--dht", "server", "--admin", "0"));
     Pattern.compile("name: KAIKU_(ADMIN_\\w+), value: \"?([^\"}]+)\"?}")
         .matcher(Files.readString(Path.of("../kubernetes/kaiku.yaml")))
         .results()
@@ -120,19 +118,6 @@ class ProtectedNodeTest {
             """);
 
     assertThat(rates).hasToString("[null,100]");
-  }
-
-  @Test
-  void theDeprecatedMetricsPortServesOnlyMetrics() throws IOException {
-    var metrics = URI.create(node.await("metrics").path("url").asText());
-
-    assertThat(metrics.toString()).matches("http://127\\.0\\.0\\.1:\\d+/metrics");
-    try (var body = get(metrics).getInputStream()) {
-      assertThat(new String(body.readAllBytes(), UTF_8)).startsWith("# ");
-    }
-    assertThat(get(metrics.resolve("/")).getResponseCode()).isEqualTo(404);
-    assertThat(get(metrics.resolve("/api/peers")).getResponseCode()).isEqualTo(404);
-    assertThat(node.awaitStderrLine(line -> line.contains("deprecated"))).contains("--admin");
   }
 
   private static void signIn(String token) {

@@ -19,7 +19,7 @@ public final class TrustFixtures {
   /** Creates a CA, and returns the directory of its service {@code admin}. */
   public static Path createAdministrator(Path directory) {
     var authority = new CaDirectory(directory);
-    authority.create(Duration.ofDays(365));
+    authority.create();
     authority.issue("admin", List.of(), Duration.ofDays(90));
     return directory.resolve("admin");
   }

@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.trust.NetworkDirectory;
+import io.kaiku.trust.core.TicketText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,7 +22,8 @@ class TicketCommandTest {
 
   private String[] with(String variable, String command) {
     return Stream.concat(
-            Stream.of("-E" + variable, "-EHOME=" + home), Stream.of(command.split(" ", -1)))
+            Stream.of("-E" + variable, "-EKAIKU_TRUST_HOME=" + home),
+            Stream.of(command.split(" ", -1)))
         .toArray(String[]::new);
   }
 
@@ -66,6 +70,22 @@ class TicketCommandTest {
           .contains("has revoked this certificate of billing")
           .doesNotContain("kaikuticket");
     }
+  }
+
+  @Test
+  void tenProcessesThatFoundANetworkAtOnceEndWithOneCa() throws Exception {
+    List<KaikuProcess> founders =
+        Stream.generate(() -> KaikuProcess.start(with("KAIKU_SEED=127.0.0.1:1", "ticket")))
+            .limit(10)
+            .toList();
+
+    Set<Object> authorities = new HashSet<>();
+    for (KaikuProcess founder : founders) {
+      assertThat(founder.exitCode()).as("%s", founder).isZero();
+      authorities.add(TicketText.parse(founder.lines().getFirst()).getAuthoritiesList());
+    }
+    assertThat(authorities).hasSize(1);
+    assertThat(NetworkDirectory.find(home, "").orElseThrow().tickets()).hasSize(10);
   }
 
   @Test

@@ -32,6 +32,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -94,33 +95,28 @@ class CertificateLifecycleTest {
     assertThat(state.distrustOfPolicy()).contains("X.509-SVID");
   }
 
-  private LocalPeer peerWithBackdatedPolicyPending(boolean refuses) throws Exception {
+  private LocalPeer peerWithBackdatedPolicyPending() throws Exception {
     ADMIN.write(directory);
     Path file =
         Files.writeString(
             directory.resolve("policy"), EXPIRED_ADMIN.policy(NOW - 10 * DAY).toPem());
-    LocalPeer peer =
-        LocalPeer.start(
-            directory, Map.of("policy-file", file.toString(), "refuse-expired-signers", refuses));
+    LocalPeer peer = LocalPeer.start(directory, Map.of("policy-file", file.toString()));
     Files.writeString(file, EXPIRED_ADMIN.policy(NOW - 9 * DAY).toPem());
     return peer;
   }
 
   @Test
   void anExpiredSignerIsReported() throws Exception {
-    LocalPeer peer = peerWithBackdatedPolicyPending(false);
+    LocalPeer peer = peerWithBackdatedPolicyPending();
 
-    peer.reload();
-    peer.reload();
+    peer.trust().refresh(Set.of(), false);
 
-    assertThat(logged())
-        .containsOnlyOnce("is in effect, but its signer")
-        .containsOnlyOnce("has replaced the previous one, but its signer");
+    assertThat(logged()).containsOnlyOnce("is in effect, but its signer");
   }
 
   @Test
   void aGaugeShowsTheRemainingValidityOfTheSigner() throws Exception {
-    PeerTrust trust = peerWithBackdatedPolicyPending(false).trust();
+    PeerTrust trust = peerWithBackdatedPolicyPending().trust();
     assertThat(signerGaugeOf(trust)).isZero();
 
     trust.apply(Policy.parse(Bytes.EMPTY));
@@ -141,10 +137,10 @@ class CertificateLifecycleTest {
   }
 
   @Test
-  void anExpiredSignerCanBeKeptFromReplacingThePolicy() throws Exception {
-    LocalPeer peer = peerWithBackdatedPolicyPending(true);
+  void anExpiredSignerCannotReplaceThePolicy() throws Exception {
+    LocalPeer peer = peerWithBackdatedPolicyPending();
 
-    assertThatThrownBy(peer::reload).hasMessageContaining("refuse-expired-signers");
+    assertThatThrownBy(peer::reload).hasMessageContaining("the policy's signer expired");
     assertThat(peer.trust().policy().orElseThrow().version()).isEqualTo(NOW - 10 * DAY);
     assertThat(peer.trust().apply(Policy.parse(Bytes.EMPTY)))
         .isSameAs(peer.trust().policy().orElseThrow());
@@ -152,7 +148,7 @@ class CertificateLifecycleTest {
 
   @Test
   void problemsOfThePolicyFileAreLoggedBesideThoseOfTheCertificate() throws Exception {
-    LocalPeer peer = peerWithBackdatedPolicyPending(true);
+    LocalPeer peer = peerWithBackdatedPolicyPending();
     EXPIRED_ADMIN.write(directory);
     assertThatThrownBy(peer::reload).hasMessageContaining("tls.crt");
     for (int poll = 0; poll < 4; poll++) {
@@ -165,7 +161,7 @@ class CertificateLifecycleTest {
 
     assertThat(logged())
         .containsOnlyOnce("tls.crt")
-        .containsOnlyOnce("refuse-expired-signers")
+        .containsOnlyOnce("the policy's signer expired")
         .containsOnlyOnce("policy-file has no effect");
   }
 
@@ -317,7 +313,8 @@ class CertificateLifecycleTest {
 
   @Test
   void aClosedConnectionIsNotBlamedOnTheCertificate() throws Exception {
-    var authenticator = new CertificateAuthenticator(LocalPeer.start(ADMIN, directory).trust());
+    var authenticator =
+        new CertificateAuthenticator(LocalPeer.start(ADMIN, directory).trust(), Optional.empty());
     var duplicate = new End(End.By.PEER, ErrorCode.SUPPLANTED, "");
     var limited = new End(End.By.PEER, ErrorCode.RATE_LIMITED, "");
 

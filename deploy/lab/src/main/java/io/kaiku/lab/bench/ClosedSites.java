@@ -44,7 +44,6 @@ final class ClosedSites implements AutoCloseable {
     startProxies();
     for (int site = 0; site < 2; site++) {
       var options = new ArrayList<>(jvmOptions.apply("border" + (site + 1)));
-      options.add("-Dkaiku.border.allow-open-network=on");
       var node = new ArrayList<>(List.of("node", "--border", "--json"));
       node.add("--data-centre=dc" + site);
       node.add("--listen=" + TCP + listenPorts.get(site));

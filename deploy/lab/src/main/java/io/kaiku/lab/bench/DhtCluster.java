@@ -38,7 +38,12 @@ final class DhtCluster {
     List<Peer> all = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       var peer =
-          Peer.builder().system(system).listen(CommandPeer.LOOPBACK).config(DHT_ONLY).dhtServer();
+          Peer.builder()
+              .open()
+              .system(system)
+              .listen(CommandPeer.LOOPBACK)
+              .config(DHT_ONLY)
+              .dhtServer();
       if (bootstrap.isEmpty()) {
         all.add(CommandFutures.await(peer.start(), "starting a server", TIMEOUT_S));
         bootstrap = PerfPeers.address(all.getFirst());

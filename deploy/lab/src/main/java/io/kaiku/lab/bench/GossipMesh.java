@@ -42,6 +42,7 @@ final class GossipMesh implements Flow.Subscriber<Received> {
     for (int i = 0; i < GossipBenchmark.PEERS; i++) {
       Peer peer =
           Peer.builder()
+              .open()
               .system(host.system())
               .listen(CommandPeer.LOOPBACK)
               .config("kaiku { peers.target-degree = 1, gossipsub.mesh.peer-exchange = off }")

@@ -242,7 +242,7 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     if (!options.hasSites) {
       lines.addAll(topicSettings());
     } else if (node.role() == WorkerRole.BORDER) {
-      lines.add("kaiku.border { enabled = on, allow-open-network = on }");
+      lines.add("kaiku.border.enabled = on");
     } else if (node.role() == WorkerRole.KEEPER) {
       lines.add("kaiku.durable.catalogue { enabled = on, managers = all }");
       if (!isLoneKeeper(node)) {
@@ -251,6 +251,9 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
                 .map(keeper -> ConfigUtil.quoteString(servers.get(keeper)))
                 .collect(Collectors.joining(",", "kaiku.durable.topic.keepers.eu = [", "]")));
       }
+    }
+    if (options.hasSites && node.role() != WorkerRole.BORDER && node.role() != WorkerRole.KEEPER) {
+      lines.add("kaiku.trust.home-service = admin"); // It creates the replicated topic.
     }
     lines.add("kaiku.streams.topics." + SoakWorker.PLAIN_TOPIC + ".ordered = off");
     lines.addAll(options.settings);

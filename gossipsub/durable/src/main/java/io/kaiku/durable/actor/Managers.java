@@ -57,7 +57,7 @@ final class Managers {
                 .allMatch(at -> at.scope() == AddressScope.LOOPBACK || at.has(Protocol.MEMORY)))) {
       LOG.warn(
           "any host that can reach this keeper may delete its topics; list the managers in"
-              + " kaiku.durable.catalogue.managers, or give the network a key");
+              + " kaiku.durable.catalogue.managers, or close the network");
     }
   }
 
@@ -93,16 +93,21 @@ final class Managers {
             : rights.denialOf(peer) == null)) {
       return true;
     }
-    boolean isListed =
-        isSelf
-            || settings.catalogue.managers().contains(peer)
-            || (includesAll() && !(isAutomatic() && bypassesLists(peer, request)))
-            || (isAutomatic() && isOnThisHost(peer, context.swarm()));
     boolean creates = request.kind() == CatalogueRequest.Kind.DECLARE && !isOpenToAll(request);
     var wanted =
         new Permission(
             creates ? Right.CREATE : Right.MANAGE,
             namesTopic(request) ? request.name() : Permission.ALL);
+    // A network that is being closed gives a stranger no more than it had while it was open.
+    boolean isStranger =
+        authorizer.admitsAnyone()
+            && !node.swarm().access().hasKeyOrList()
+            && !authorizer.grants(peer, wanted);
+    boolean isListed =
+        isSelf
+            || settings.catalogue.managers().contains(peer)
+            || (includesAll() && !(isAutomatic() && (isStranger || bypassesLists(peer, request))))
+            || (isAutomatic() && isOnThisHost(peer, context.swarm()));
     return isOpenToAll(request)
         ? (isListed && authorizer.allows(peer, wanted))
         : authorizer.check(peer, wanted, same -> isListed) == null;

@@ -29,7 +29,7 @@ class WeatherTest {
 
   @Test
   void aContactCallsOverATopic(@TempDir Path directory) {
-    try (Peer server = Peer.builder().listen(LOOPBACK).startBlocking()) {
+    try (Peer server = Peer.builder().open().listen(LOOPBACK).startBlocking()) {
       Registration joined = server.topic("calls", TopicRules.unsigned()).join();
       String seed = server.addresses().getFirst().toString();
 

@@ -14,7 +14,6 @@ import io.kaiku.discovery.standby.core.StandbyRole;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
-import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.identify.actor.IdentifyModule;
 import io.kaiku.identify.actor.IdentifySettings;
@@ -24,9 +23,12 @@ import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kademlia.actor.KademliaSettings;
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kademlia.core.ValidatorRegistry;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.NatTraversal;
 import io.kaiku.nat.border.actor.BorderSettings;
+import io.kaiku.nat.border.core.BorderRouter;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.overlay.actor.ReportRouterModule;
@@ -36,6 +38,7 @@ import io.kaiku.shaping.TrafficControl;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.TrustFiles;
 import io.kaiku.trust.TrustModule;
 import io.kaiku.uplink.actor.UplinkClientModule;
@@ -104,6 +107,7 @@ public record PeerProtocols(
    */
   public static PeerProtocols create(
       Config kaiku,
+      Optional<HomeNetwork> home,
       PeerId self,
       PeerConfig node,
       StreamsConfig streams,
@@ -111,7 +115,6 @@ public record PeerProtocols(
       Map<String, Validator> namespaces,
       TrafficControl traffic,
       Collection<ProtocolModule<?>> custom) {
-    Optional<TrustModule> trust = TrustFiles.read(kaiku.getConfig("trust")).map(TrustModule::new);
     PeerExchangeSettings peerExchange = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
     StandbyConfig standby = StandbySettings.parse(kaiku.getConfig("standby"));
     SortedMap<String, KademliaModule> dhts = new TreeMap<>();
@@ -133,11 +136,8 @@ public record PeerProtocols(
             Objects.requireNonNullElse(dataCentre, kaiku.getString("peers.data-centre")),
             !node.swarm().access().membership().isOpen());
     // An invalid topic profile must fail the start, not the first use of its topic.
-    boolean needsPolicy = node.swarm().access().membership().usesCertificates();
-    PubSub.requireSigned(gossipsub.router().topicDefaults(), needsPolicy);
     for (StreamsConfig.Profile profile : streams.topics().values()) {
-      PubSub.requireSigned(
-          profile.applyTo(gossipsub.router().topicDefaults(), gossipsub), needsPolicy);
+      var unused = profile.applyTo(gossipsub.router().topicDefaults(), gossipsub);
     }
     IdentifyModule identify =
         new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
@@ -169,6 +169,9 @@ public record PeerProtocols(
       StandbyServices.requireUsable(peerExchange.enabled(), uplink.isDevice(), node.listen());
     }
     DurableModule durable = DurableRuntime.createModule(kaiku, node, self, directory);
+    Optional<TrustModule> trust =
+        TrustFiles.read(kaiku.getConfig("trust"))
+            .map(files -> new TrustModule(files, home, rolesOf(kaiku, durable)));
     PeerProtocols protocols =
         new PeerProtocols(
             trust,
@@ -201,6 +204,17 @@ public record PeerProtocols(
     durable.compressLike(protocols.gossipsub());
     protocols.requireDistinctProtocolIds();
     return protocols;
+  }
+
+  private static List<Permission> rolesOf(Config kaiku, DurableModule durable) {
+    List<Permission> roles = new ArrayList<>();
+    if (durable.isKeeper()) {
+      roles.add(new Permission(Right.KEEP, ""));
+    }
+    if (kaiku.getBoolean("border.enabled")) {
+      roles.add(BorderRouter.RIGHT);
+    }
+    return roles;
   }
 
   /** Rejects a name that an application's module cannot have. */

@@ -37,6 +37,7 @@ import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.TopicManager;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.PeerLabels;
+import io.kaiku.trust.TrustModule;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -291,6 +292,7 @@ public final class PeerRuntime {
     Authorizer authorizer = Authorizers.of(handle.swarm());
     // A peer that only dials gets the policy with its first connection.
     if (!authorizer.needsPolicy()
+        || protocols.trust().filter(TrustModule::isAtHome).isPresent()
         || (options.seeds().isEmpty() && options.node().listen().isEmpty())) {
       return CompletableFuture.completedFuture(true);
     }

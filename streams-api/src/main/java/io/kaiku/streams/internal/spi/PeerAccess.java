@@ -140,6 +140,11 @@ public final class PeerAccess {
     return runtimeOf(peer).protocols().trust();
   }
 
+  /** Returns whether any host may join the network of a peer. */
+  public static boolean isOpen(Peer peer) {
+    return runtimeOf(peer).handle().isOpen();
+  }
+
   /** Returns whether a peer publishes through an uplink. */
   public static boolean isDevice(Peer peer) {
     return runtimeOf(peer).protocols().uplink().isDevice();

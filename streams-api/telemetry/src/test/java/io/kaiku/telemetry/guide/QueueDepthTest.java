@@ -70,7 +70,11 @@ class QueueDepthTest {
   }
 
   private Peer start(String name) {
-    return Peer.builder().dataFolder(directory.resolve(name)).listen("127.0.0.1:0").startBlocking();
+    return Peer.builder()
+        .open()
+        .dataFolder(directory.resolve(name))
+        .listen("127.0.0.1:0")
+        .startBlocking();
   }
 
   private AggregatorDescriptor describe(String name, Peer peer) {

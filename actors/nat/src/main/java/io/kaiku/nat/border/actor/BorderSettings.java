@@ -50,7 +50,7 @@ public record BorderSettings(
     require(
         !isBorder || !isOpen || border.getBoolean("allow-open-network"),
         "in an open network, any host that reaches a border node can use it to reach every service"
-            + " of all sites; give the peers certificates or a network key, or set"
+            + " of all sites; give the peers tickets, or set"
             + " kaiku.border.allow-open-network = on");
     long timeoutMs = border.getDuration("link-timeout").toMillis();
     require(

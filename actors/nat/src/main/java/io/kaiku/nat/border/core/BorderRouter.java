@@ -298,11 +298,15 @@ public final class BorderRouter
 
   /** Returns whether a peer is known to lack the right, and not merely unknown so far. */
   private boolean isRuledOut(PeerId peer) {
-    return !lacksPolicy() && authorizer.admits(peer) && !authorizer.grantsByName(peer, RIGHT);
+    return !lacksPolicy() && authorizer.admits(peer) && !hasRight(peer);
+  }
+
+  private boolean hasRight(PeerId peer) {
+    return authorizer.grantsByName(peer, RIGHT) || authorizer.admitsAnyone();
   }
 
   private boolean isBorder(Neighbour neighbour) {
-    return neighbour.claimsToBeBorder() && authorizer.grantsByName(neighbour.peer, RIGHT);
+    return neighbour.claimsToBeBorder() && hasRight(neighbour.peer);
   }
 
   private void reportDenials(Outbox<RouteAdvert, Timer, Event> out) {

@@ -124,7 +124,7 @@ final class Appender {
     Authorizer authorizer = context.rights.authorizer;
     PeerId author = batch.stream().author();
     return !authorizer.needsPolicy()
-        || (batch.service().isEmpty() && authorizer.isMember(author))
+        || (batch.service().isEmpty() && (authorizer.isMember(author) || authorizer.admitsAnyone()))
         || batch.service().equals(authorizer.serviceOf(author));
   }
 

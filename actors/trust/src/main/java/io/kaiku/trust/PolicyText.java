@@ -1,7 +1,5 @@
-package io.kaiku.app.trust;
+package io.kaiku.trust;
 
-import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -10,12 +8,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 
-/** Reads and extends the text of a policy. */
-final class PolicyText {
+/** Reads and edits the text of a policy. */
+public final class PolicyText {
   private PolicyText() {}
 
   /** Decodes the file as the parser has, and converts its line ends to LF. */
-  static String of(Policy policy) {
+  public static String of(Policy policy) {
     try (TextReader reader = TextReader.of(policy.text())) {
       return new String(policy.text().toArray(), reader.charset())
           .replace("\uFEFF", "")
@@ -29,8 +27,9 @@ final class PolicyText {
    * Returns a policy with further revocations.
    *
    * @param revoked such as {@code service billing}
+   * @throws IllegalArgumentException if the policy becomes too large
    */
-  static Policy revoking(Policy policy, List<String> revoked) {
+  public static Policy revoking(Policy policy, List<String> revoked) {
     var text = new StringBuilder(of(policy).stripTrailing()).append('\n');
     for (String one : revoked) {
       // These forms confirm a word that the check of a new policy could take for a mistake.
@@ -39,10 +38,25 @@ final class PolicyText {
               .replaceFirst("^certificate ", "certificate 0x");
       text.append("revoke ").append(confirmed).append('\n');
     }
+    return revoked.isEmpty() ? policy : parse(text.toString());
+  }
+
+  /** Returns a policy with or without the line {@code admit anyone}. */
+  public static Policy admitting(Policy policy, boolean admitsAnyone) {
+    if (policy.admitsAnyone() == admitsAnyone) {
+      return policy;
+    }
+    return parse(
+        admitsAnyone
+            ? of(policy).stripTrailing() + "\nadmit anyone\n"
+            : of(policy).replaceAll("(?m)^\\h*admit\\h+anyone\\b.*\\n?", ""));
+  }
+
+  private static Policy parse(String text) {
     try {
-      return revoked.isEmpty() ? policy : Policy.parse(Bytes.utf8(text.toString()));
+      return Policy.parse(Bytes.utf8(text));
     } catch (MalformedException e) {
-      throw new CommandException(ExitCode.FAILED, String.valueOf(e.getMessage()), e);
+      throw new IllegalArgumentException(e.getMessage(), e);
     }
   }
 }
