@@ -13,9 +13,10 @@ x-keeper: &keeper
 
 x-environment: &environment
   KAIKU_CONFIG: /etc/kaiku/keeper.conf
-  KAIKU_NETWORK_KEY: /run/kaiku/network.key
+  KAIKU_TICKET_FILE: /run/kaiku/keeper.ticket
+  KAIKU_SETTINGS: /run/kaiku/network.conf
   KAIKU_ADMIN: 0.0.0.0:9464
-  KAIKU_ADMIN_AUTH: api
+  KAIKU_ADMIN_READ_TOKEN_FILE: /run/kaiku/read.token
   KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 

@@ -1,6 +1,6 @@
 # Added to docker-compose.yml, this makes eu-1, us-1 and ap-1 the lone keepers of their sites, for replicated topics. Use a
 # project name of its own, because they cannot take over the volumes of the group that spans the sites.
-# They have no topic in their settings: create each with `kaiku topics create --sites` in eu-2, us-2 or ap-2.
+# They have no topic in their settings: create each with `docker compose run --rm admin topics create --sites`.
 
 x-keys: &keys
   image: kaiku:${KAIKU_VERSION}

@@ -17,9 +17,10 @@ x-node: &node
 x-environment: &environment
   KAIKU_CONFIG: /etc/kaiku/node.conf
   KAIKU_TOPIC: ${KAIKU_TOPIC}
-  KAIKU_NETWORK_KEY: /run/kaiku/network.key
+  KAIKU_TICKET_FILE: /run/kaiku/member.ticket
+  KAIKU_SETTINGS: /run/kaiku/network.conf
   KAIKU_ADMIN: 0.0.0.0:9464 # also used by `kaiku health`
-  KAIKU_ADMIN_AUTH: api # other containers on these networks need the token to see peers and addresses; /metrics stays open
+  KAIKU_ADMIN_READ_TOKEN_FILE: /run/kaiku/read.token # for Prometheus
   KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token # also for `kaiku top` and the other commands inside a container
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 
@@ -31,6 +32,7 @@ x-border: &border
 
 x-border-environment: &border-environment
   <<: *environment
+  KAIKU_TICKET_FILE: /run/kaiku/border.ticket
   KAIKU_SEED: eu-1:4001 us-1:4001 ap-1:4001
 
 x-keeper: &keeper
@@ -41,6 +43,7 @@ x-keeper: &keeper
 
 x-keeper-environment: &keeper-environment
   <<: *border-environment
+  KAIKU_TICKET_FILE: /run/kaiku/keeper.ticket
   KAIKU_CONFIG: /etc/kaiku/keeper.conf # includes node.conf
   KAIKU_KEEP: ${KAIKU_KEEP:-orders}
 
@@ -57,6 +60,7 @@ x-behind-nat: &behind-nat
 x-nat-environment: &nat-environment
   <<: *environment
   KAIKU_SEED: ${NAT_INTERNET}.200:4001
+  KAIKU_PRINT_EVENTS: ${KAIKU_PRINT_EVENTS:-}
 
 x-host: &host
   image: kaiku-router
@@ -140,6 +144,7 @@ services:
       <<: *environment
       KAIKU_DATA_CENTRE: eu
       KAIKU_SEED: eu-1:4001 eu-2:4001
+      KAIKU_TICKET_FILE: /run/kaiku/gateway.ticket
       KAIKU_TOPIC: ""
       KAIKU_NATS: 0.0.0.0:4222
       KAIKU_NATS_WEBSOCKET: 0.0.0.0:8222
@@ -151,7 +156,7 @@ services:
   relay:
     <<: *nat-node
     command: [relay, --unlimited]
-    environment: {<<: *environment, KAIKU_TOPIC: "", KAIKU_NAME: relay}
+    environment: {<<: *environment, KAIKU_TICKET_FILE: /run/kaiku/relay.ticket, KAIKU_TOPIC: "", KAIKU_NAME: relay}
     networks: {internet: {ipv4_address: "${NAT_INTERNET}.200"}}
     ports: ["127.0.0.1:${RELAY_PORT}:9464"]
 
@@ -180,7 +185,8 @@ services:
   prometheus:
     image: prom/prometheus:${PROMETHEUS_VERSION}
     profiles: [observability]
-    volumes: ["./prometheus.yml:/etc/prometheus/prometheus.yml:ro", "./alerts.yml:/etc/prometheus/alerts.yml:ro"]
+    group_add: ["65532"] # which may read the read token, and no other secret
+    volumes: [*secrets, "./prometheus.yml:/etc/prometheus/prometheus.yml:ro", "./alerts.yml:/etc/prometheus/alerts.yml:ro"]
     networks: [eu, us, ap]
     ports: ["127.0.0.1:${PROMETHEUS_PORT}:9090"]
     depends_on: {eu-1: {condition: service_healthy}}
@@ -194,21 +200,48 @@ services:
     ports: ["127.0.0.1:${GRAFANA_PORT}:3000"]
     depends_on: [prometheus]
 
-  # Creates the shared secrets on the first run.
+  # Runs the command as an administrator, as in `docker compose run --rm admin ticket billing`.
+  admin:
+    image: kaiku:${KAIKU_VERSION}
+    profiles: [admin]
+    read_only: true
+    tmpfs: ["/tmp:exec,size=64m"]
+    healthcheck: {disable: true}
+    environment:
+      KAIKU_ADMIN: ""
+      KAIKU_DATA_CENTRE: eu
+      KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS} -Dconfig.file=/run/kaiku/network.conf
+      KAIKU_TICKET_FILE: /var/lib/kaiku/admin.ticket
+    volumes: [*secrets, "founder:/var/lib/kaiku"]
+    networks: [eu]
+
+  # On the first run, founds the network, and creates the tickets and the tokens of the nodes.
   secrets:
     image: kaiku:${KAIKU_VERSION}
     network_mode: none
     read_only: true
-    volumes: ["secrets:/var/lib/kaiku"]
+    tmpfs: ["/tmp:exec,size=64m"]
+    environment: {KAIKU_JAVA_OPTS: "${KAIKU_JAVA_OPTS}"}
+    volumes: ["secrets:/run/kaiku", "founder:/var/lib/kaiku"]
     entrypoint: [bash, -euc]
     command:
       - |
         random() { od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n'; }
-        cd /var/lib/kaiku
+        issue() { [ -s "$$1.ticket" ] || { kaiku ticket "$${1##*/}" "$${@:2}" > "$$1.new" && mv "$$1.new" "$$1.ticket"; }; }
+        cd /run/kaiku
         umask 077
-        [ -s network.key ] || printf '/key/swarm/psk/1.0.0/\n/base16/\n%s\n' "$$(random)" > network.key
-        [ -s admin.token ] || random > admin.token
-        [ -s nats.token ] || random > nats.token
+        for token in admin read nats; do [ -s $$token.token ] || random > $$token.token; done
+        chmod g+r read.token
+        # A cluster that has a network key keeps it, and admits peers without a ticket until `kaiku close`.
+        if [ -s network.key ]; then
+          echo 'kaiku.node.network-key-file = /run/kaiku/network.key' > network.conf
+          issue /var/lib/kaiku/admin --seed eu-1:4001,eu-2:4001 --open-for 30d
+        else
+          touch network.conf
+          issue /var/lib/kaiku/admin --seed eu-1:4001,eu-2:4001
+        fi
+        issue relay --seed 127.0.0.1:4001
+        for service in keeper border gateway member; do issue $$service --seed eu-1:4001,eu-2:4001; done
 
   # On the first run, creates the keepers' keys and their manifest, and founds their group in the volume of eu-1.
   keeper-keys:
@@ -233,6 +266,7 @@ networks:
   lan-ap: *lan
 
 volumes:
+  founder: # the CA; back it up
   secrets:
   keeper-keys:
   # Each keeper needs room for its events, and 2 GiB for its group's log.

@@ -104,22 +104,15 @@ final class ClosedCase implements Runnable {
 
   private static void probe(User stranger, String node) {
     User rival = stranger.with(stranger.issue("admin"));
-    List<PeerProcess> probes =
-        List.of(
-            rival.kaiku("identify " + EU),
-            stranger.kaiku("identify --open " + EU),
-            PeerProcess.startWrapped(
-                List.of("ip", "netns", "exec", stranger.host),
-                "interop/peer",
-                "go",
-                "dial",
-                "/ip4/45.1.0.2/tcp/4001/p2p/" + node,
-                "identify"));
-    refused(probes.get(0), "another network");
-    refused(probes.get(1), "kaiku:");
-    probes.get(2).awaitFailure();
+    PeerProcess identify = goLibp2p(stranger, node, "identify");
+    PeerProcess ping = goLibp2p(stranger, node, "ping");
+    PeerProcess open = stranger.kaiku("identify --open " + EU);
+    refused(rival.kaiku("identify " + EU), "another network");
+    refused(open, "kaiku:");
+    ping.awaitFailure();
+    identify.kill(); // It would go on waiting for the response.
     Lab.require(
-        probes.get(2).events(event -> event.toString().contains("/kaiku/")).isEmpty(),
+        identify.events(event -> event.toString().contains("/kaiku/")).isEmpty(),
         "go-libp2p has learned the protocols");
     Lab.sh(
         """
@@ -134,6 +127,16 @@ final class ClosedCase implements Runnable {
         ip netns exec host1 bash -c 'exec 3<> /dev/tcp/127.0.0.1/4222
           printf "CONNECT {}\\r\\nPING\\r\\n" >&3; grep -q "^-ERR .Authorization" <&3'
         """);
+  }
+
+  private static PeerProcess goLibp2p(User user, String node, String action) {
+    return PeerProcess.startWrapped(
+        List.of("ip", "netns", "exec", user.host),
+        "interop/peer",
+        "go",
+        "dial",
+        "/ip4/45.1.0.2/tcp/4001/p2p/" + node,
+        action);
   }
 
   private static void refused(PeerProcess command, String cause) {
