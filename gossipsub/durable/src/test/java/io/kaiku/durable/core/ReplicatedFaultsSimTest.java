@@ -195,7 +195,9 @@ class ReplicatedFaultsSimTest {
     private void repeat(CatalogueSession.Operation<TopicEntry> operation) {
       world.publishers.forEach(publisher -> publisher.publish(3));
       RequestEvent<TopicEntry> result = sites.attempt("eu", operation);
-      for (int attempts = 1; attempts < 4 && result instanceof RequestEvent.Failed; attempts++) {
+      // A keeper whose clock has fallen back imports nothing for ten minutes, and each attempt
+      // waits 30 s.
+      for (int attempts = 1; attempts < 24 && result instanceof RequestEvent.Failed; attempts++) {
         result = sites.attempt("eu", operation);
       }
       assertThat(result).isInstanceOf(RequestEvent.Done.class);
