@@ -5,6 +5,7 @@ import static io.kaiku.interop.PeerProcess.is;
 import io.kaiku.interop.PeerProcess;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 
 /**
@@ -24,8 +25,9 @@ final class ClosedCase implements Runnable {
       return new User(host, name, given);
     }
 
-    PeerProcess kaiku(String line) {
+    PeerProcess kaiku(String line, String... variables) {
       List<String> command = new ArrayList<>(List.of("env", "KAIKU_TRUST_HOME=/run/" + name));
+      command.addAll(List.of(variables));
       if (!ticket.isEmpty()) {
         command.add("KAIKU_TICKET=" + ticket);
       }
@@ -67,6 +69,14 @@ final class ClosedCase implements Runnable {
         "a service cannot destroy",
         () -> refused(billing.kaiku("topics delete orders --yes --data-centre us"), "manage"));
 
+    Lab.step(
+        "clocks that are wrong by a year or by decades join",
+        () ->
+            Stream.of("-1y", "+1y", "+40y")
+                .map(offset -> billing.kaiku("identify " + US, clockOffBy(offset)))
+                .toList()
+                .forEach(PeerProcess::awaitSuccess));
+
     PeerProcess subscriber = billing.kaiku("sub news --json --data-centre us");
     subscriber.await("a neighbour", is("connected"));
     Lab.step(
@@ -76,6 +86,15 @@ final class ClosedCase implements Runnable {
           subscriber.await("the end of its connection", is("disconnected"));
           refused(billing.kaiku("ping " + US), "revoked");
         });
+  }
+
+  private static String[] clockOffBy(String offset) {
+    return new String[] {
+      "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1",
+      "FAKETIME=" + offset,
+      "FAKETIME_DONT_FAKE_MONOTONIC=1",
+      "FAKETIME_FORCE_MONOTONIC_FIX=0"
+    };
   }
 
   private static String node(String site) {

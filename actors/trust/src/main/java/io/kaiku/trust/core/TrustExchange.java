@@ -25,9 +25,10 @@ import java.util.function.LongUnaryOperator;
  * Spreads the policy and all credentials through the network, so that a peer can also check the
  * authors to which it is not connected.
  *
- * <p>A policy is pushed to each neighbour that reports an older one, so no neighbour can delay it.
- * Credentials are many, so they are offered to all neighbours and fetched from one. Lost messages
- * are repaired twice a minute, when each neighbour gets the version again, and one gets all offers.
+ * <p>A policy is pushed to each neighbour that reports an older one, so no neighbour can delay it,
+ * and again after two seconds without a response. Credentials are many, so they are offered to all
+ * neighbours and fetched from one. Lost messages are repaired twice a minute, when each neighbour
+ * gets the version again, and one gets all offers.
  */
 public final class TrustExchange
     implements Machine<
@@ -38,6 +39,7 @@ public final class TrustExchange
   private static final long OFFER_DELAY_MS = 10;
   private static final long REQUEST_TIMEOUT_MS = 2_000;
   private static final long REPAIR_MS = 30_000;
+  private static final int MAX_QUICK_PUSHES = 4;
 
   /** The most offers of a neighbour that wait. A repair brings the others later. */
   private static final int MAX_PENDING_OFFERS = 16_384;
@@ -53,6 +55,7 @@ public final class TrustExchange
   private int rulesRevision;
   private int repairs;
   private boolean isOfferScheduled;
+  private boolean isPushScheduled;
   private boolean isTimeoutScheduled;
 
   /** An input from the actor. */
@@ -66,6 +69,7 @@ public final class TrustExchange
   /** The timers. */
   public enum Timer {
     OFFER,
+    PUSH,
     TIMEOUT,
     REPAIR
   }
@@ -101,6 +105,9 @@ public final class TrustExchange
     long reported = -1;
 
     long pushed;
+
+    /** How often it has been pushed the policy since it last reported a new version. */
+    int unanswered;
   }
 
   /**
@@ -166,6 +173,7 @@ public final class TrustExchange
       Outbox<TrustMessage, Timer, Event> out) {
     if (message.policyVersion() > neighbour.version) {
       out.emit(new Reported(from, message.policyVersion()));
+      neighbour.unanswered = 0;
     }
     neighbour.version = message.policyVersion();
     if (message.kind() == Kind.RESTART) {
@@ -175,6 +183,7 @@ public final class TrustExchange
     }
     if (!message.refusal().isEmpty()) {
       out.emit(new Declined(from, message.refusal()));
+      neighbour.unanswered = MAX_QUICK_PUSHES;
     }
     if (!message.policy().isEmpty() && message.policyVersion() > state.policyVersion()) {
       onPolicy(from, message.policy(), timeMs, out);
@@ -235,6 +244,12 @@ public final class TrustExchange
         isOfferScheduled = false;
         neighbours.forEach((peer, neighbour) -> offer(peer, neighbour, out));
       }
+      case PUSH -> {
+        isPushScheduled = false;
+        neighbours.values().stream()
+            .filter(neighbour -> neighbour.unanswered < MAX_QUICK_PUSHES)
+            .forEach(neighbour -> neighbour.pushed = 0);
+      }
       case TIMEOUT -> {
         isTimeoutScheduled = false;
         for (var entry : List.copyOf(neighbours.entrySet())) {
@@ -277,6 +292,11 @@ public final class TrustExchange
         && Math.max(neighbour.version, neighbour.pushed) < version
         && state.authorizer().admits(peer)) {
       neighbour.pushed = version;
+      neighbour.unanswered++;
+      if (!isPushScheduled) {
+        isPushScheduled = true;
+        out.after(REQUEST_TIMEOUT_MS, Timer.PUSH);
+      }
       out.send(peer, message(Kind.PLAIN).withPolicy(policy.encoded()));
     } else if (neighbour.reported != version) {
       out.send(peer, message(Kind.PLAIN));

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * What one peer has verified: the newest policy, and the credentials that are valid and not
  * revoked. All times are times of day. Not thread-safe.
  */
-public final class TrustState {
+public class TrustState {
   final CredentialTable credentials = new CredentialTable();
   private final Authorizer.Observer observer;
 

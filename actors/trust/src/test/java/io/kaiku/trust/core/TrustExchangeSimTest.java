@@ -4,6 +4,7 @@ import static io.kaiku.trust.core.TestAuthority.NETWORK;
 import static io.kaiku.trust.core.TestAuthority.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -19,7 +20,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -30,6 +33,7 @@ class TrustExchangeSimTest {
   private static final ServiceCertificate BILLING = CA.issue("billing");
 
   private final List<TrustState> states = new ArrayList<>();
+  private Supplier<TrustState> newState = CA::newState;
   private SimNetwork<Command, TrustMessage, Timer, Event> network;
 
   /**
@@ -47,7 +51,7 @@ class TrustExchangeSimTest {
             .latency(Latency.uniform(30, 50));
     for (int i = 0; i < size; i++) {
       Identity identity = TestAuthority.identity(i);
-      states.add(CA.newState());
+      states.add(newState.get());
       if (i < certified) {
         states.get(i).acceptOwn(Credential.issue(identity, BILLING, NETWORK, NOW), NOW);
       }
@@ -92,6 +96,46 @@ class TrustExchangeSimTest {
         .skip(160)
         .forEach(peer -> network.connect(peer, network.peer(peer.index() - 150)));
     assertThat(network.runUntil(() -> having(second) == 199, 5_000)).isTrue();
+    assertThat(states).filteredOn(state -> state.authorizer().admits(revoked)).hasSize(1);
+  }
+
+  @Test
+  void aLostRevocationIsRepeatedWithinTenSeconds() throws MalformedException {
+    start(1, 12, 12);
+    network.loss(Loss.rate(1));
+    long version = apply("revoke service other");
+    network.runForMs(3_000);
+    network.loss(Loss.rate(0));
+
+    assertThat(network.runUntil(() -> having(version) == 12, 7_000)).isTrue();
+  }
+
+  /** The first peer verifies each credential for all others, which would repeat the same work. */
+  @Test
+  @Tag("long")
+  void aThousandPeersJoinAtOnceAndARevocationReachesThemAll() throws MalformedException {
+    Map<Bytes, Credential> verified = new HashMap<>();
+    newState =
+        () ->
+            new TrustState(CA.rules(), null, (denial, isEnforced) -> {}) {
+              @Override
+              Credential verify(Bytes encoded, long nowMs) throws MalformedException {
+                if (!verified.containsKey(encoded)) {
+                  verified.put(encoded, super.verify(encoded, nowMs));
+                }
+                return verified.get(encoded);
+              }
+            };
+    start(1, 1_000, 1_000);
+    assertThat(
+            network.runUntil(
+                () -> states.stream().allMatch(state -> state.credentials.latest() == 1_000),
+                7_000))
+        .isTrue();
+
+    PeerId revoked = network.peer(1).id();
+    long version = apply("revoke peer " + revoked);
+    assertThat(network.runUntil(() -> having(version) == 999, 10_000)).isTrue();
     assertThat(states).filteredOn(state -> state.authorizer().admits(revoked)).hasSize(1);
   }
 
