@@ -10,6 +10,12 @@ spec:
     matchLabels: {app.kubernetes.io/name: kaiku}
 ---
 apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: kaiku-network-key
+data: {KAIKU_NETWORK_KEY: /run/kaiku/network.key} # the Secrets of the tickets empty it if there is no such key
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: kaiku
@@ -61,6 +67,9 @@ spec:
       containers:
         - name: kaiku
           image: kaiku:2.0.0-SNAPSHOT
+          envFrom:
+            - configMapRef: {name: kaiku-network-key}
+            - secretRef: {name: kaiku-ticket-border, optional: true}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
@@ -68,7 +77,6 @@ spec:
             - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: "/run/kaiku/read.token"}
             - {name: KAIKU_ADMIN_TOKEN_FILE, value: "/run/kaiku/admin.token"}
             - {name: KAIKU_DATA_CENTRE, value: "eu"}
-            - {name: KAIKU_NETWORK_KEY, value: "/run/kaiku/network.key"}
             - {name: KAIKU_SEED, value: "kaiku:4001"}
             - {name: KAIKU_TOPIC, value: "news"}
           ports:

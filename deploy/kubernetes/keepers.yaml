@@ -60,6 +60,9 @@ spec:
         - name: kaiku
           image: kaiku:2.0.0-SNAPSHOT
           args: [node, --key, /run/kaiku-keeper.key]
+          envFrom:
+            - configMapRef: {name: kaiku-network-key}
+            - secretRef: {name: kaiku-ticket-keeper, optional: true}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
@@ -69,7 +72,6 @@ spec:
             - {name: KAIKU_CONFIG, value: "/etc/kaiku/keeper.conf"}
             - {name: KAIKU_DATA_CENTRE, value: "eu"}
             - {name: KAIKU_KEEP, value: "orders"}
-            - {name: KAIKU_NETWORK_KEY, value: "/run/kaiku/network.key"}
             - {name: KAIKU_SEED, value: "kaiku:4001 kaiku-keeper:4001"}
           ports:
             - {name: libp2p, containerPort: 4001}

@@ -16,7 +16,7 @@ x-environment: &environment
   SERVER_ADDRESS: 0.0.0.0
   SERVER_PORT: 8080
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
-  KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
+  KAIKU_BUS_TICKET_FILE: /ticket/ticket
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
 
 x-eu: &eu {KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "border-eu:4001"}
@@ -31,7 +31,7 @@ x-inventory: &inventory
     context: inventory
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/inventory.jar"}
-  volumes: ["certificates-inventory:/certificates:ro", "policy:/policy:ro"]
+  volumes: ["ticket-inventory:/ticket:ro", "policy:/policy:ro"]
 
 services:
   border-eu: *border
@@ -50,7 +50,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/orders.jar"}
     environment: {<<: [*environment, *us]}
-    volumes: ["certificates-orders:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["ticket-orders:/ticket:ro", "policy:/policy:ro"]
     networks: [us, public-us]
     ports: ["127.0.0.1:${SHOP_US_PORT}:8080"]
 
@@ -69,7 +69,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/audit.jar"}
     environment: {<<: [*environment, *eu], SHOP_DATA: /data, SHOP_ORIGINS: all}
-    volumes: ["audit-eu:/data", "certificates-audit:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["audit-eu:/data", "ticket-audit:/ticket:ro", "policy:/policy:ro"]
     networks: [eu, public]
     ports: ["127.0.0.1:${AUDIT_EU_PORT}:8080"]
 
@@ -81,37 +81,32 @@ services:
       args: {BASE: "${SHOP_BASE}", JARS: "${SHOP_JARS}"}
     environment: {<<: [*environment, *eu], SHOP_ORIGINS: own}
     healthcheck: {test: [CMD, bash, -c, "[[ $$(cat /proc/net/tcp*) =~ :0FA1.0+:0000 ]]"], interval: 2s, timeout: 10s, start_period: 3m}
-    volumes: ["certificates-purchasing:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["ticket-purchasing:/ticket:ro", "policy:/policy:ro"]
     networks: [eu]
 
   # Creates the topic in both sites as the administrator. Once it exists, this needs only the keeper in eu.
   topics:
     <<: *service
     image: kaiku:${KAIKU_VERSION}
-    user: "0:0" # the owner of the administrator's key
     depends_on:
-      certificates: *completed
+      tickets: *completed
       border-eu: &healthy {condition: service_healthy}
       border-us: *healthy
       keeper-eu: *healthy
       keeper-us: *healthy
     environment:
       KAIKU_ADMIN: "" # join the network instead of asking a node
-      KAIKU_NETWORK: shop
-      KAIKU_SERVICE_CERTIFICATES: /certificates
+      KAIKU_TICKET_FILE: /ticket/ticket
       KAIKU_POLICY_FILE: /policy/policy.pem
       KAIKU_DATA_CENTRE: eu
       KAIKU_SEED: border-eu:4001
     command: [topics, create, orders, --sites, "eu,us"]
-    volumes: ["certificates-admin:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["ticket-admin:/ticket:ro", "policy:/policy:ro"]
     networks: [eu]
-
-  certificates: {volumes: ["certificates-admin:/pki/admin"]}
 
   border-ap: &unused {profiles: [three-data-centres]}
   keeper-ap: *unused
   inventory: *unused
 
 volumes:
-  certificates-admin:
   audit-eu:

@@ -1,6 +1,6 @@
 # The shop in three data centres, each with an internal network. Only their border nodes share the network wan, and only the HTTP
 # APIs of orders and audit are published.
-# Each service has only its own certificate, and only the rights that shop.policy grants it.
+# Each service has only its own ticket, and only the rights that shop.policy grants it.
 
 x-service: &service
   read_only: true
@@ -9,7 +9,7 @@ x-service: &service
   mem_limit: 512m
   stop_grace_period: 30s # longer than the shutdown timeout of the bus
   tmpfs: ["/tmp:exec,size=64m"] # for native libraries
-  depends_on: {certificates: &completed {condition: service_completed_successfully}}
+  depends_on: {tickets: &completed {condition: service_completed_successfully}}
 
 x-environment: &environment
   # Twelve JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
@@ -17,7 +17,7 @@ x-environment: &environment
   SERVER_ADDRESS: 0.0.0.0
   SERVER_PORT: 8080
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
-  KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
+  KAIKU_BUS_TICKET_FILE: /ticket/ticket
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
 
 # A service needs only the label of its data centre, and a seed there.
@@ -27,8 +27,7 @@ x-ap: &ap {KAIKU_BUS_DATA_CENTRE: ap, KAIKU_BUS_SEEDS: "border-ap:4001"}
 
 x-node-environment: &node-environment
   KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
-  KAIKU_NETWORK: shop
-  KAIKU_SERVICE_CERTIFICATES: /certificates
+  KAIKU_TICKET_FILE: /ticket/ticket
   KAIKU_POLICY_FILE: /policy/policy.pem
 
 # One border node in each data centre saves memory on one machine. In production, run two.
@@ -36,7 +35,7 @@ x-border: &border
   <<: *service
   image: kaiku:${KAIKU_VERSION}
   command: [node, --border, --seed, "border-eu:4001", "border-us:4001", "border-ap:4001"]
-  volumes: ["certificates-border:/certificates:ro", "policy:/policy:ro"]
+  volumes: ["ticket-border:/ticket:ro", "policy:/policy:ro"]
 
 x-billing: &billing
   <<: *service
@@ -44,7 +43,7 @@ x-billing: &billing
     context: billing
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/billing.jar"}
-  volumes: ["certificates-billing:/certificates:ro", "policy:/policy:ro"]
+  volumes: ["ticket-billing:/ticket:ro", "policy:/policy:ro"]
 
 x-keeper: &keeper
   <<: *service
@@ -52,7 +51,7 @@ x-keeper: &keeper
     context: keeper
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/keeper.jar"}
-  depends_on: {certificates: *completed, keeper-keys: *completed}
+  depends_on: {tickets: *completed, keeper-keys: *completed}
   healthcheck: &listening # a keeper has no web server, but listens on port 4001 (0FA1) once its store is open
     test: [CMD, bash, -c, "[[ $$(cat /proc/net/tcp*) =~ :0FA1.0+:0000 ]]"]
 
@@ -93,7 +92,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/orders.jar"}
     environment: {<<: [*environment, *eu]}
-    volumes: ["certificates-orders:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["ticket-orders:/ticket:ro", "policy:/policy:ro"]
     networks: [eu, public]
     ports: ["127.0.0.1:${SHOP_PORT}:8080"]
 
@@ -114,7 +113,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/inventory.jar"}
     environment: {<<: [*environment, *ap]}
-    volumes: ["certificates-inventory:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["ticket-inventory:/ticket:ro", "policy:/policy:ro"]
     networks: [ap]
 
   audit:
@@ -124,7 +123,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/audit.jar"}
     environment: {<<: [*environment, *us], SHOP_DATA: /data}
-    volumes: ["audit:/data", "certificates-audit:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["audit:/data", "ticket-audit:/ticket:ro", "policy:/policy:ro"]
     networks: [us, public-us]
     ports: ["127.0.0.1:${AUDIT_PORT}:8080"]
 
@@ -135,26 +134,26 @@ services:
       args: {BASE: "${SHOP_BASE}", JARS: "${SHOP_JARS}"}
     environment: {<<: [*environment, *us]}
     healthcheck: {<<: *listening, interval: 2s, timeout: 10s, start_period: 3m}
-    volumes: ["certificates-purchasing:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["ticket-purchasing:/ticket:ro", "policy:/policy:ro"]
     networks: [us]
 
   keeper-eu:
     <<: *keeper
     environment: {<<: [*keeper-environment, *eu]}
     networks: [eu]
-    volumes: ["keeper-eu:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["keeper-eu:/data", "keeper-keys:/keys", "ticket-keeper:/ticket:ro", "policy:/policy:ro"]
 
   keeper-us:
     <<: *keeper
     environment: {<<: [*keeper-environment, *us]}
     networks: [us]
-    volumes: ["keeper-us:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["keeper-us:/data", "keeper-keys:/keys", "ticket-keeper:/ticket:ro", "policy:/policy:ro"]
 
   keeper-ap:
     <<: *keeper
     environment: {<<: [*keeper-environment, *ap]}
     networks: [ap]
-    volumes: ["keeper-ap:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
+    volumes: ["keeper-ap:/data", "keeper-keys:/keys", "ticket-keeper:/ticket:ro", "policy:/policy:ro"]
 
   # The profile nats has a Python service and a web page, which use the bus through a gateway. They need the keepers.
   gateway:
@@ -169,7 +168,7 @@ services:
       KAIKU_NATS_WEBSOCKET: 0.0.0.0:8222
       KAIKU_NATS_SERVICE_TOKEN: shipping=/tokens/shipping/token page=/tokens/page/token
     volumes:
-      - certificates-gateway:/certificates:ro
+      - ticket-gateway:/ticket:ro
       - policy:/policy:ro
       - token-shipping:/tokens/shipping:ro
       - token-page:/tokens/page:ro
@@ -213,38 +212,43 @@ services:
         fi
         mv keeper.new keeper.properties
 
-  # Stands in for an organisation's CA and administrator. Each run renews the certificates and signs the policy, and running
-  # services reload both.
-  certificates:
+  # Stands in for the administrator. The first run founds the network and issues the tickets. Each run signs the policy, which
+  # running services reload.
+  tickets:
     image: kaiku:${KAIKU_VERSION}
     network_mode: none
     read_only: true
     user: "0:0" # to give each new volume to the services' user
     tmpfs: ["/tmp:exec,size=64m"]
+    environment: {KAIKU_TRUST_HOME: /founder, KAIKU_NETWORK: shop}
     volumes:
       - ./shop.policy:/shop.policy:ro
       - policy:/policy
-      - ca:/pki
-      - certificates-orders:/pki/orders
-      - certificates-billing:/pki/billing
-      - certificates-inventory:/pki/inventory
-      - certificates-audit:/pki/audit
-      - certificates-purchasing:/pki/purchasing
-      - certificates-keeper:/pki/keeper
-      - certificates-gateway:/pki/gateway
-      - certificates-border:/pki/border
+      - founder:/founder
+      - ticket-admin:/tickets/admin
+      - ticket-orders:/tickets/orders
+      - ticket-billing:/tickets/billing
+      - ticket-inventory:/tickets/inventory
+      - ticket-audit:/tickets/audit
+      - ticket-purchasing:/tickets/purchasing
+      - ticket-keeper:/tickets/keeper
+      - ticket-gateway:/tickets/gateway
+      - ticket-border:/tickets/border
       - token-shipping:/tokens/shipping
       - token-page:/tokens/page
     entrypoint: [bash, -euc]
     command:
       - |
-        [ -e /pki/ca.key ] && action=issue || action=new
-        kaiku ca $$action /pki admin orders billing inventory audit purchasing keeper gateway border
-        chown 65532 /pki/{orders,billing,inventory,audit,purchasing,keeper,gateway,border}/tls.key
+        for ticket in /tickets/*; do
+          [ ! -s $$ticket/ticket ] || continue
+          (umask 077 && kaiku ticket $${ticket##*/} --seed border-eu:4001 > $$ticket/new)
+          chown 65532 $$ticket/new
+          mv $$ticket/new $$ticket/ticket
+        done
         for token in /tokens/{shipping,page}/token; do
           [ -s $$token ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' > $$token
         done
-        kaiku policy sign /shop.policy /policy/policy.pem --network shop --service-certificates /pki/admin
+        KAIKU_TICKET=$$(< /tickets/admin/ticket) kaiku policy sign /shop.policy /policy/policy.pem
 
 networks:
   eu: {internal: true}
@@ -256,15 +260,16 @@ networks:
   public-us:
 
 volumes:
-  ca:
-  certificates-orders:
-  certificates-billing:
-  certificates-inventory:
-  certificates-audit:
-  certificates-purchasing:
-  certificates-keeper:
-  certificates-gateway:
-  certificates-border:
+  founder: # the CA; back it up
+  ticket-admin:
+  ticket-orders:
+  ticket-billing:
+  ticket-inventory:
+  ticket-audit:
+  ticket-purchasing:
+  ticket-keeper:
+  ticket-gateway:
+  ticket-border:
   token-shipping:
   token-page:
   policy:

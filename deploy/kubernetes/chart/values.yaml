@@ -6,14 +6,14 @@ image:
   tag: "" # the chart's appVersion
   pullSecrets: [] # names of Secrets
 
-# The name of the network, which all peers must share; empty for the default.
+# The name of the network, which all peers must share; empty for that of the tickets, or the default.
 network: ""
 dataCentre: eu
 
-# Whether peers need the key network.key in the Secret kaiku. It can be off only if all pods have certificates.
+# Whether peers also need network.key, if the Secret kaiku has one. create-identities issues tickets instead.
 networkKey: true
 
-# A ConfigMap with the signed policy.pem, for a network with service certificates.
+# A ConfigMap with the signed policy.pem.
 policyConfigMap: ""
 
 # The CAs that all pods trust, in place of ca.crt in their certificate Secrets. cert-manager writes only the current CA there,
@@ -26,7 +26,7 @@ caBundle:
 # Peers in other clusters.
 external:
   # Makes the seeds border nodes, which forward the connections between the peers of this cluster and those of others. Only the
-  # seeds then dial other clusters, and only they are exposed. A policy must grant their service `serve kaiku.border`.
+  # seeds then dial other clusters, and only they are exposed. A policy of your own must grant them `serve kaiku.border`.
   border: false
   # The addresses of peers in other clusters, or of their border nodes, such as kaiku-0.us.example.com:4001.
   seeds: []
@@ -41,7 +41,7 @@ nodes:
   replicas: 3
   # The live topics that they forward.
   topics: [news]
-  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. With caBundle, it needs no ca.crt.
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it, in place of the ticket. With caBundle, it needs no ca.crt.
   certificateSecret: ""
   storage: 64Mi
   storageClass: "" # the cluster's default
@@ -57,7 +57,7 @@ nats:
   enabled: false
   # A Secret with the token of all clients as `token`, or with a file named after each of the services.
   tokenSecret: kaiku-nats
-  # With service certificates, the services that have a token. The policy must let the seeds act for them.
+  # The services that have a token. The policy must let the seeds act for them.
   services: []
   # A Secret with tls.crt and tls.key, with which the gateways require TLS.
   certificateSecret: ""

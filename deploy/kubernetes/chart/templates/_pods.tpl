@@ -41,17 +41,11 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* Refuses values with which the pods would be open to any host, or could not reach each other. Takes the root's values. */}}
+{{/* Refuses values with which the pods could not reach each other, or that have no effect. Takes the root's values. */}}
 {{- define "kaiku.checkAccess" -}}
 {{- $hasCertificates := not (empty .nodes.certificateSecret) }}
 {{- if and .keepers.enabled (eq $hasCertificates (empty .keepers.certificateSecret)) }}
 {{- fail "pods with certificates refuse those without: set both nodes.certificateSecret and keepers.certificateSecret" }}
-{{- end }}
-{{- if not (or .networkKey $hasCertificates) }}
-{{- fail "without networkKey, any host could join: set nodes.certificateSecret and keepers.certificateSecret" }}
-{{- end }}
-{{- if and .policyConfigMap (not $hasCertificates) }}
-{{- fail "policyConfigMap needs certificates: set nodes.certificateSecret and keepers.certificateSecret" }}
 {{- end }}
 {{- if and (include "kaiku.caBundle" .) (not $hasCertificates) }}
 {{- fail "caBundle needs certificates: set nodes.certificateSecret and keepers.certificateSecret" }}
@@ -87,7 +81,6 @@ precedence; empty ones are omitted.
 {{- $_ := set $env "KAIKU_DATA_CENTRE" $values.dataCentre -}}
 {{- $_ = set $env "KAIKU_SEED" (concat .seeds ($external.seeds | default list) | join " ") -}}
 {{- $_ = set $env "KAIKU_NETWORK" $values.network -}}
-{{- $_ = set $env "KAIKU_NETWORK_KEY" (and $values.networkKey "/run/kaiku/network.key") -}}
 {{- $_ = set $env "KAIKU_SERVICE_CERTIFICATES" (and .role.certificateSecret "/run/kaiku-certificates") -}}
 {{- $_ = set $env "KAIKU_POLICY_FILE" (and $values.policyConfigMap "/run/kaiku-policy/policy.pem") -}}
 {{- $_ = set $env "KAIKU_ADMIN" "0.0.0.0:9464" -}}
@@ -108,6 +101,18 @@ precedence; empty ones are omitted.
 - {name: {{ $name }}, value: {{ quote $value }}}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/*
+Takes the root and the service of the pod's ticket. The last source wins: the ticket's Secret empties KAIKU_NETWORK_KEY unless the
+installation has such a key, and an installation with a key need not have tickets.
+*/}}
+{{- define "kaiku.credentials" -}}
+envFrom:
+  {{- if .root.Values.networkKey }}
+  - configMapRef: {name: kaiku-network-key}
+  {{- end }}
+  - secretRef: {name: kaiku-ticket-{{ .service }}, optional: true}
 {{- end }}
 
 {{/*

@@ -1,8 +1,5 @@
 {{- /* The variables of a seed that is a NATS gateway. Takes the root's values. */}}
 {{- define "kaiku.natsEnv" -}}
-{{- if and .nats.services (not .nodes.certificateSecret) }}
-{{- fail "nats.services needs a policy: set nodes.certificateSecret" }}
-{{- end }}
 KAIKU_NATS: "0.0.0.0:4222"
 KAIKU_NATS_WEBSOCKET: "0.0.0.0:8222"
 KAIKU_NATS_ORIGIN: {{ join " " .nats.origins | quote }}

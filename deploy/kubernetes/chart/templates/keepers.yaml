@@ -1,6 +1,6 @@
 {{- if .Values.keepers.enabled }}
 {{- /* A keeper recovers its store before it listens. */}}
-{{- $parts := dict "root" . "role" .Values.keepers "replicas" (include "kaiku.keepers" .Values) "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
+{{- $parts := dict "root" . "role" .Values.keepers "replicas" (include "kaiku.keepers" .Values) "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 "service" "keeper" -}}
 {{- $_ := set $parts "env" (dict "KAIKU_CONFIG" "/etc/kaiku/keeper.conf" "KAIKU_KEEP" (join " " .Values.keepers.topics)) -}}
 {{ include "kaiku.serviceAndBudget" "kaiku-keeper" }}
 ---
@@ -36,6 +36,7 @@ spec:
         - name: kaiku
           image: {{ include "kaiku.image" . }}
           args: [node, --key, /run/kaiku-keeper.key]
+          {{- include "kaiku.credentials" $parts | nindent 10 }}
           env:
             {{- include "kaiku.env" $parts | nindent 12 }}
           {{- include "kaiku.container" $parts | nindent 10 }}

@@ -1,10 +1,18 @@
 {{- /* A node with seeds is ready only while it has a peer, so a single pod must not be its own seed. */}}
 {{- $seeds := ternary (list "kaiku:4001") list (or .Values.keepers.enabled (gt (int .Values.nodes.replicas) 1)) }}
-{{- $parts := dict "root" . "role" .Values.nodes "replicas" .Values.nodes.replicas "seeds" $seeds "startSeconds" 120 "border" .Values.external.border -}}
+{{- $parts := dict "root" . "role" .Values.nodes "replicas" .Values.nodes.replicas "seeds" $seeds "startSeconds" 120 "service" "border" "border" .Values.external.border -}}
 {{- $_ := set $parts "env" (dict "KAIKU_TOPIC" (join " " .Values.nodes.topics)) -}}
 {{- $nats := .Values.nats | default dict -}}
 {{- if $nats.enabled }}{{ $_ = merge $parts.env (include "kaiku.natsEnv" .Values | fromYaml) }}{{ end -}}
 {{ include "kaiku.serviceAndBudget" "kaiku" }}
+{{- if .Values.networkKey }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: kaiku-network-key
+data: {KAIKU_NETWORK_KEY: /run/kaiku/network.key} # the Secrets of the tickets empty it if there is no such key
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -37,6 +45,7 @@ spec:
           {{- if $parts.border }}
           args: [node, --border]
           {{- end }}
+          {{- include "kaiku.credentials" $parts | nindent 10 }}
           env:
             {{- include "kaiku.env" $parts | nindent 12 }}
           {{- include "kaiku.container" $parts | nindent 10 }}
