@@ -76,6 +76,7 @@ class GossipsubSettingsTest {
             TopicConfig.unsigned()
                 .withMaxDataBytes(1_000)
                 .withMaxPending(8_192)
+                .withCompression(false)
                 .withScore(router.score().topic()));
   }
 
@@ -105,7 +106,7 @@ class GossipsubSettingsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "topic.signature-policy = hop-by-hop, network-key-file",
+    "topic.signature-policy = hop-by-hop, the network is public",
     "topic.message-id = hash, content",
     "score.behaviour.weight = 1, weights <= 0",
     "topic.score.first-deliveries.decay = 2, decay <= 1",

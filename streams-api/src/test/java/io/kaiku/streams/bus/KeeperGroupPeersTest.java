@@ -47,7 +47,7 @@ class KeeperGroupPeersTest {
   @Test
   @Tag("system")
   void aLoneKeeperGrowsToThreeAndThenLeaves() {
-    EventBus shop = BUSES.start("eu", "");
+    EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
     CatalogueClient catalogue = catalogueOf(shop);
     List<PeerId> ids = identities(3);
     start(ids.getFirst(), "", shop);
@@ -69,7 +69,7 @@ class KeeperGroupPeersTest {
   @Test
   @Tag("long")
   void aLoneKeeperGrowsToThreeLosesItsLeaderAndReplacesAMember() {
-    EventBus shop = BUSES.start("eu", "");
+    EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
     CatalogueClient catalogue = catalogueOf(shop);
     List<PeerId> ids = identities(4);
     start(ids.getFirst(), "", shop);
@@ -111,7 +111,7 @@ class KeeperGroupPeersTest {
   @Tag("long")
   @ValueSource(ints = {1, 3})
   void aTopicIsConvertedWhileItIsInUse(int size) {
-    EventBus shop = BUSES.start("eu", "");
+    EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
     List<PeerId> ids = identities(size);
     ids.forEach(
         id -> start(id, listing(ids) + Orders.BY_PUBLISHER + "durable.keep = [orders]", shop));
@@ -129,7 +129,7 @@ class KeeperGroupPeersTest {
   @Test
   @Tag("long")
   void aKeeperJoinsOnlyIfItsSettingsAllowIt() {
-    EventBus shop = BUSES.start("eu", "");
+    EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
     List<PeerId> ids = identities(2);
     start(ids.getFirst(), listing(ids), shop);
     start(
@@ -156,7 +156,7 @@ class KeeperGroupPeersTest {
       throws Exception {
     var database = new PostgresServer(data);
     try {
-      EventBus shop = BUSES.start("eu", "");
+      EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
       List<PeerId> ids = identities(3);
       PeerId hung = ids.getFirst();
       start(

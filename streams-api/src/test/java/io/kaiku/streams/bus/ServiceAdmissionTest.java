@@ -100,6 +100,7 @@ class ServiceAdmissionTest {
         Peer.builder()
             .system(buses.system())
             .listen("/ip4/127.0.0.1/tcp/0")
+            .open()
             .relay(true)
             .startBlocking());
     Peer relay = peers.getLast();

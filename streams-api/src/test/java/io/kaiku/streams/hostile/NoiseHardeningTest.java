@@ -340,8 +340,8 @@ class NoiseHardeningTest {
         .doesNotContain(fixture.victim.id());
 
     Identity key = Identity.generate(KeyType.ED25519, new SecureRandom());
-    try (Peer owner = Peer.builder().identity(key).listen("127.0.0.1:0").startBlocking();
-        Peer thief = Peer.builder().identity(key).startBlocking()) {
+    try (Peer owner = Peer.builder().open().identity(key).listen("127.0.0.1:0").startBlocking();
+        Peer thief = Peer.builder().open().identity(key).startBlocking()) {
       Multiaddr address = owner.addresses().getFirst().withoutPeerId();
       assertThatThrownBy(() -> Wait.value(thief.connect(address)))
           .hasMessageContaining("another process with the same key");

@@ -85,8 +85,8 @@ public final class HardeningFixture implements AutoCloseable {
   }
 
   public static HardeningFixture start(String settings) {
-    Peer victim = Peer.builder().listen("127.0.0.1:0").config(settings).startBlocking();
-    Peer bystander = Peer.builder().listen("127.0.0.1:0").startBlocking();
+    Peer victim = Peer.builder().open().listen("127.0.0.1:0").config(settings).startBlocking();
+    Peer bystander = Peer.builder().open().listen("127.0.0.1:0").startBlocking();
     return new HardeningFixture(victim, bystander);
   }
 
