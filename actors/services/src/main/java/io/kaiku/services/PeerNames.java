@@ -1,5 +1,7 @@
 package io.kaiku.services;
 
+import io.kaiku.kernel.access.LocalPolicy;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -9,7 +11,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,12 +59,12 @@ public final class PeerNames {
   }
 
   /**
-   * Returns a test for being on a list of names and PeerIds, which follows later changes of the
-   * names. Null allows every peer.
+   * Limits a right to a list of names and PeerIds. The result follows later changes of the names. A
+   * null list limits nothing.
    */
-  public Predicate<PeerId> matcher(@Nullable List<String> list) {
+  public LocalPolicy limit(LocalPolicy policy, Right right, @Nullable List<String> list) {
     if (list == null) {
-      return peer -> true;
+      return policy;
     }
     List<String> names = list.stream().filter(entries::containsKey).toList();
     Set<PeerId> peers =
@@ -71,11 +72,13 @@ public final class PeerNames {
             .filter(each -> !names.contains(each))
             .map(each -> resolve(each).getFirst().peer)
             .collect(Collectors.toSet());
-    return peer ->
-        peers.contains(peer)
-            || names.stream()
-                .flatMap(name -> resolve(name).stream())
-                .anyMatch(entry -> entry.peer.equals(peer));
+    return policy.limitTo(
+        right,
+        peer ->
+            peers.contains(peer)
+                || names.stream()
+                    .flatMap(name -> resolve(name).stream())
+                    .anyMatch(entry -> entry.peer.equals(peer)));
   }
 
   private static Entry parse(String text) {

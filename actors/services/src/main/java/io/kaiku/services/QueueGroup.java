@@ -1,8 +1,8 @@
 package io.kaiku.services;
 
 import io.kaiku.consumer.HandlerRunner;
+import io.kaiku.kernel.access.LocalPolicy;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.queue.KeyedQueue;
@@ -23,7 +23,6 @@ import io.kaiku.services.core.QueueGroupStatus;
 import io.kaiku.services.core.ShareLimit;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -82,14 +81,14 @@ public final class QueueGroup<E> {
   /**
    * Creates a member that has not joined yet.
    *
-   * @param members the peers that may be members; it must not block
+   * @param lists limits the members by the right to consume
    */
   public QueueGroup(
       Services services,
       String topic,
       String group,
       QueueGroupOptions options,
-      Predicate<PeerId> members,
+      LocalPolicy lists,
       Application<E> application) {
     this.services = services;
     this.peer = services.environment().peer();
@@ -98,7 +97,7 @@ public final class QueueGroup<E> {
     this.log =
         new QueueGroupWarnings(
             peer.tools().log(), services.environment().counters(), topic, group, options.filter());
-    this.calls = new QueueGroupCalls(services, topic, group, members, log);
+    this.calls = new QueueGroupCalls(services, topic, group, lists, log);
     this.run = newRun();
   }
 

@@ -2,6 +2,7 @@ package io.kaiku.services;
 
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.LocalPolicy;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -58,16 +59,12 @@ final class QueueGroupCalls implements Carrier<QueueGroupStatus> {
   private final AtomicLong requests = new AtomicLong();
 
   QueueGroupCalls(
-      Services services,
-      String topic,
-      String group,
-      Predicate<PeerId> listed,
-      QueueGroupWarnings log) {
+      Services services, String topic, String group, LocalPolicy lists, QueueGroupWarnings log) {
     this.services = services;
     this.claim = ServiceProtocols.memberOf(topic, group);
     Permission membership = claim.permission();
-    this.members = peer -> services.authorizer().selects(peer, membership, listed);
-    this.callers = peer -> services.authorizer().check(peer, membership, listed);
+    this.members = peer -> services.authorizer().under(lists).selects(peer, membership);
+    this.callers = peer -> services.authorizer().under(lists).check(peer, membership);
     this.log = log;
     this.limits = services.settings().limits().withMaxMessageBytes(QueueGroupStatus.MAX_BYTES);
   }

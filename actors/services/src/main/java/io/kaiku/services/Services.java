@@ -3,6 +3,8 @@ package io.kaiku.services;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.LocalPolicy;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.ByteBudget;
@@ -335,5 +337,22 @@ public final class Services {
     if (!clients.isEmpty()) {
       scheduleSweep();
     }
+  }
+
+  /**
+   * Translates the access lists of a service. Those in the settings replace the given ones.
+   *
+   * @throws IllegalArgumentException if an entry is neither a name nor a PeerId
+   */
+  public LocalPolicy listsOf(
+      String service, @Nullable List<String> servers, @Nullable List<String> callers) {
+    Map<String, List<String>> configured = settings().access().getOrDefault(service, Map.of());
+    LocalPolicy lists =
+        names.limit(
+            LocalPolicy.OPEN,
+            Right.SERVE,
+            configured.containsKey("servers") ? configured.get("servers") : servers);
+    return names.limit(
+        lists, Right.CALL, configured.containsKey("callers") ? configured.get("callers") : callers);
   }
 }

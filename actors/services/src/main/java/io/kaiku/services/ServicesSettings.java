@@ -83,18 +83,11 @@ public record ServicesSettings(
                             + key
                             + ", but may have only servers and callers");
                   }
-                  var unused = names.matcher(peers);
+                  peers.forEach(names::resolve);
                 }));
     groups
         .values()
-        .forEach(
-            lists ->
-                lists
-                    .values()
-                    .forEach(
-                        peers -> {
-                          var unused = names.matcher(peers);
-                        }));
+        .forEach(lists -> lists.values().forEach(peers -> peers.forEach(names::resolve)));
   }
 
   private static Map<String, Map<String, List<String>>> sections(Config config) {

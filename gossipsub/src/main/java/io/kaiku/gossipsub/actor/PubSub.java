@@ -92,7 +92,6 @@ public final class PubSub {
   private final Supplier<Authorizer> authorizer;
   private final MessageAuthor author;
   private final LogThrottle unlistedLog = new LogThrottle();
-  private final LogThrottle partsLog = new LogThrottle();
   private final TopicCounters counters = new TopicCounters();
   private final Map<String, BiConsumer<PeerId, Extension.Partial>> partialHandlers =
       new ConcurrentHashMap<>();
@@ -431,13 +430,6 @@ public final class PubSub {
       throw new IllegalStateException(
           "the topic already has a handler for partial messages: close that exchange first");
     }
-    if (topicConfig(topic).access().publishers() != null
-        && partsLog.record(1, tools.clock().nowMs()) > 0) {
-      LOG.warn(
-          "the publishers of topic {} do not restrict its partial messages, which have no author;"
-              + " authenticate them in the handler",
-          topic);
-    }
     Registration joined = join(topic, null);
     return () -> {
       if (partialHandlers.remove(topic, handler)) {
@@ -519,6 +511,11 @@ public final class PubSub {
   /** Returns whether a topic has no subscriber allow-list, so that reports may name it. */
   public boolean isPublic(String topic) {
     return topics.get(topic).isPublic();
+  }
+
+  /** Returns the current authorizer of a topic's live events, which applies its access lists. */
+  public Authorizer authorizerOf(String topic) {
+    return topicConfig(topic).access().authorizer(authorizer(), topic);
   }
 
   /** Returns the current state of a topic, whether or not this peer uses it. */
@@ -707,7 +704,7 @@ public final class PubSub {
 
   /** A trace shows the key and the subject of an event to every peer. */
   boolean mayTrace(String topic) {
-    return isPublic(topic) && authorizer().allowsEveryone(new Permission(Right.SUBSCRIBE, topic));
+    return authorizerOf(topic).allowsEveryone(new Permission(Right.SUBSCRIBE, topic));
   }
 
   boolean shouldTrace(String topic, boolean requested) {

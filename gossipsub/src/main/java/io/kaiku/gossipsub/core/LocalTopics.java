@@ -146,7 +146,8 @@ final class LocalTopics {
               nowMs,
               configOf(name),
               seen.of(name),
-              remoteTopics.takeSubscribers(name, peers.all(configOf(name).access()::maySubscribe)));
+              remoteTopics.takeSubscribers(
+                  name, peers.all(configOf(name).access()::listsSubscriber)));
       topics.put(name, topic);
       version++;
       if (authorizer.get().needsPolicy()) {

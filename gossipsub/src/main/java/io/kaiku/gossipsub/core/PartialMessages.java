@@ -51,6 +51,10 @@ final class PartialMessages {
     LocalTopic topic = context.topics.joined(part.topic());
     if (topic == null || !topic.config.partial() || !context.isMember(topic.name, from.id)) {
       context.reportDrop(from.id, DropReason.NOT_JOINED, 1, "");
+    } else if (!part.data().isEmpty()
+        && topic.config.access().checkPublisher(context.authorizer, topic.name, from.id) != null) {
+      // A part has no author, so its sender must be allowed to publish.
+      context.reportDrop(from.id, DropReason.NO_PUBLISHER, 1, topic.name);
     } else {
       context.out.emit(new GossipsubEvent.PartialReceived(from.id, part));
     }

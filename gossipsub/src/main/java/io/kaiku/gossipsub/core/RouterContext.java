@@ -123,8 +123,7 @@ final class RouterContext {
   }
 
   private boolean isUndecided(PeerId author, String topic) {
-    return TopicAccess.governing(authorizer, topic)
-        .isUndecided(author, new Permission(Right.PUBLISH, topic));
+    return authorizerOf(topic).isUndecided(author, new Permission(Right.PUBLISH, topic));
   }
 
   private static @Nullable PeerId authorOf(GossipMessage message) {
@@ -137,18 +136,18 @@ final class RouterContext {
 
   /** Returns whether a peer may be sent the messages of a topic. It reports no denial. */
   boolean maySubscribe(String topic, PeerId peer) {
-    return topics.configOf(topic).access().maySubscribe(peer)
-        && isAllowed(peer, Right.SUBSCRIBE, topic);
+    return authorizerOf(topic).allows(peer, new Permission(Right.SUBSCRIBE, topic));
   }
 
   /** Returns whether a peer may subscribe or publish. It reports no denial. */
   boolean isMember(String topic, PeerId peer) {
     return topics.configOf(topic).access().isMember(peer)
-        && (isAllowed(peer, Right.SUBSCRIBE, topic) || isAllowed(peer, Right.PUBLISH, topic));
+        && (maySubscribe(topic, peer)
+            || authorizerOf(topic).allows(peer, new Permission(Right.PUBLISH, topic)));
   }
 
-  private boolean isAllowed(PeerId peer, Right right, String topic) {
-    return TopicAccess.governing(authorizer, topic).allows(peer, new Permission(right, topic));
+  private Authorizer authorizerOf(String topic) {
+    return topics.configOf(topic).access().authorizer(authorizer, topic);
   }
 
   /**

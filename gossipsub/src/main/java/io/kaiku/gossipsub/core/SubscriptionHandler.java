@@ -64,7 +64,7 @@ final class SubscriptionHandler {
     initialRpcs = null;
     context
         .peers
-        .all(peer -> !after.maySubscribe(peer))
+        .all(peer -> !after.listsSubscriber(peer))
         .forEach(peer -> changed(topic, peer, false));
     if (topic.joined) {
       context.out.announce(

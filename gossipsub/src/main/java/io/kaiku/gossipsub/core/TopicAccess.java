@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.LocalPolicy;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.id.PeerId;
@@ -47,27 +48,25 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
         subscribers != null ? subscribers : fallback.subscribers);
   }
 
+  /** Returns the authorizer of a topic with these lists. All peers take part in the overlay. */
+  public Authorizer authorizer(Authorizer signed, String topic) {
+    return (signed.needsPolicy() && topic.equals(OVERLAY_TOPIC) ? Authorizer.LISTS_ONLY : signed)
+        .under(
+            LocalPolicy.OPEN.limit(Right.PUBLISH, publishers).limit(Right.SUBSCRIBE, subscribers));
+  }
+
   /** Returns why these lists or the policy forbid a peer to publish, or null. */
-  public @Nullable Denial checkPublisher(Authorizer authorizer, String topic, PeerId peer) {
-    return governing(authorizer, topic)
-        .check(peer, new Permission(Right.PUBLISH, topic), publishers);
+  public @Nullable Denial checkPublisher(Authorizer signed, String topic, PeerId peer) {
+    return authorizer(signed, topic).check(peer, new Permission(Right.PUBLISH, topic));
   }
 
   /** Returns why they forbid sending a peer the messages of the topic, or null. */
-  public @Nullable Denial checkSubscriber(Authorizer authorizer, String topic, PeerId peer) {
-    return governing(authorizer, topic)
-        .check(peer, new Permission(Right.SUBSCRIBE, topic), subscribers);
+  public @Nullable Denial checkSubscriber(Authorizer signed, String topic, PeerId peer) {
+    return authorizer(signed, topic).check(peer, new Permission(Right.SUBSCRIBE, topic));
   }
 
-  /** Returns the authorizer for a topic. Every admitted peer takes part in overlay monitoring. */
-  public static Authorizer governing(Authorizer authorizer, String topic) {
-    return authorizer.needsPolicy() && topic.equals(OVERLAY_TOPIC)
-        ? Authorizer.LISTS_ONLY
-        : authorizer;
-  }
-
-  /** Returns whether the list lets a peer be sent the messages of the topic. */
-  public boolean maySubscribe(PeerId peer) {
+  /** Returns whether a peer can become a subscriber if the policy lets it. */
+  boolean listsSubscriber(PeerId peer) {
     return subscribers == null || subscribers.contains(peer);
   }
 
@@ -76,7 +75,7 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
    * too, because they must know the subscribers.
    */
   boolean isMember(PeerId peer) {
-    return maySubscribe(peer) || (publishers != null && publishers.contains(peer));
+    return listsSubscriber(peer) || (publishers != null && publishers.contains(peer));
   }
 
   private static @Nullable Set<PeerId> copy(String role, @Nullable Set<PeerId> peers) {

@@ -16,6 +16,7 @@ import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.GossipsubEvent.PublishRejected;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
@@ -45,6 +46,17 @@ class TopicAccessTest {
     assertThat(router.recipients()).doesNotContain(peer(4));
     router.receive(4, sub("t"));
     assertThat(router.sentTo(4)).isEmpty();
+  }
+
+  @Test
+  void acceptsThePartsOfMessagesOnlyFromPublishers() {
+    router.command(new Configure("t", CLOSED.withPartial(true))).join("t").up(1).up(3);
+    var part =
+        Rpc.ofExtensions(
+            Rpc.Priority.FORWARD, List.of(new Extension.Partial("t", DATA, DATA, DATA)));
+
+    assertThat(router.receive(1, part).events(GossipsubEvent.PartialReceived.class)).isEmpty();
+    assertThat(router.receive(3, part).events(GossipsubEvent.PartialReceived.class)).hasSize(1);
   }
 
   @Test

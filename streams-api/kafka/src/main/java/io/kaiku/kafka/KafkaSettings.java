@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param path the path of the topic's section {@code kafka}
  * @param replicationFactor 0 for the default
  * @param statesMaxAge whether the topic's own section has a max-age, which the topic must then give
+ * @param liveEvents empty if publishers send live events unless they authenticate to Kafka
  * @param defaults the rules of the topic if this peer creates it
  */
 record KafkaSettings(
@@ -31,7 +32,7 @@ record KafkaSettings(
     int partitions,
     int replicationFactor,
     boolean isCompacted,
-    boolean sendsLiveEvents,
+    Optional<Boolean> liveEvents,
     boolean statesMaxAge,
     TopicSpec defaults) {
   /** The suffix that turns a Kafka topic's name into the name of its subscription control topic. */
@@ -125,7 +126,9 @@ record KafkaSettings(
             partitions,
             replicas,
             kafka.getBoolean("compact"),
-            kafka.getBoolean("live-events"),
+            kafka.getString("live-events").equals("auto")
+                ? Optional.empty()
+                : Optional.of(kafka.getBoolean("live-events")),
             own.hasPath("max-age") && !spec.retention().keepsNeeded(),
             new TopicSpec(
                 resolveAge(spec).retention(),

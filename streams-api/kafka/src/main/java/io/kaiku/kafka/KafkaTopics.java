@@ -70,8 +70,20 @@ final class KafkaTopics implements ExternalBackend {
   }
 
   @Override
+  public boolean withholdsLiveEvents(String topic) {
+    return settingsOf(topic).liveEvents().isEmpty()
+        && !adminOf(topic)
+            .cluster
+            .clients
+            .get("security.protocol", "PLAINTEXT")
+            .equalsIgnoreCase("PLAINTEXT");
+  }
+
+  @Override
   public Publisher publisher(String topic, PubSub pubSub) {
-    boolean isLive = !DeadLetterRecord.isDeadLetters(topic) && settingsOf(topic).sendsLiveEvents();
+    boolean isLive =
+        !DeadLetterRecord.isDeadLetters(topic)
+            && settingsOf(topic).liveEvents().orElse(!withholdsLiveEvents(topic));
     return publishers.computeIfAbsent(
         topic,
         same ->

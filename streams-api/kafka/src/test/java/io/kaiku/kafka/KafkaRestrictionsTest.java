@@ -7,6 +7,7 @@ import static org.apache.kafka.common.acl.AclOperation.DESCRIBE_CONFIGS;
 import static org.apache.kafka.common.acl.AclOperation.READ;
 import static org.apache.kafka.common.acl.AclOperation.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
@@ -17,12 +18,14 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.common.resource.ResourceType;
 import org.junit.jupiter.api.Tag;
@@ -85,6 +88,23 @@ class KafkaRestrictionsTest extends OneBrokerFixture {
     kafka.create(dead(), 1, Map.of());
     kafka.create(control(), 1, Map.of("cleanup.policy", "compact"));
     assertDelivers(topic);
+  }
+
+  @Test
+  void aPublisherWithCredentialsSendsNoLiveEvents() throws IOException {
+    kafka.create(name, 1, Map.of());
+    kafka.allow("orders", ResourceType.TOPIC, name, WRITE, DESCRIBE_CONFIGS);
+    List<String> seen = new CopyOnWriteArrayList<>();
+    start("spy", "").topic(name, Codec.utf8()).subscribe(event -> seen.add(event.value()));
+    var topic = startAs("orders").topic(name, Codec.utf8());
+    Wait.value(topic.ready());
+
+    Wait.value(topic.publish("stored"));
+    Wait.value(topic.live().publish("live"));
+
+    Wait.until("the live event has arrived", () -> seen.contains("live"));
+    assertThat(seen).containsExactly("live");
+    assertThatThrownBy(() -> topic.subscribe(event -> {})).hasMessageContaining("live-events = on");
   }
 
   @Test

@@ -75,7 +75,8 @@ final class DurableApplication<T> implements MemberHost.Application {
 
   /**
    * Fails the attempt at an unreadable event, which a later release may be able to read. That does
-   * not apply to the event of a forbidden publisher, or to a malformed dead letter.
+   * not apply to the event of a forbidden publisher, one that the validator has dropped, or a
+   * malformed dead letter.
    */
   private void reject(Delivery.Unreadable<?> event) {
     Throwable cause = Objects.requireNonNull(event.why().getCause());

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.actor.BatchPublisher;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ValidationScheduler;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -21,9 +22,13 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.topic.PublishGate;
+import io.kaiku.streams.topic.TopicMessage;
+import io.kaiku.streams.topic.Validator;
+import io.kaiku.streams.topic.Verdict;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -112,19 +117,21 @@ public final class DurableTopic<T> extends EventLog<T> {
                   : rules.whyNoBatches()),
           "remove that rule from the topic");
     }
-    if (runtime.pubSub().topicConfig(name()).validated()) {
-      runtime
-          .tools()
-          .log()
-          .warn(
-              "durable.validator",
-              peer.id(),
-              () ->
-                  "the validator of topic "
-                      + name()
-                      + " applies only to live subscribers; check stored events in the handlers of"
-                      + " consumers and replays");
+  }
+
+  @Override
+  Function<NumberedEvent, Verdict> validator() {
+    Validator validator = live.raw().validator().orElse(null);
+    if (validator == null) {
+      return super.validator();
     }
+    return event ->
+        event.origin().stream().author().equals(peer.id())
+            ? Verdict.ACCEPT
+            : CompletableFuture.completedFuture(TopicMessage.of(event))
+                .thenCompose(validator::judge)
+                .orTimeout(ValidationScheduler.TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                .join();
   }
 
   /** Returns the {@linkplain EventTopic#live live view}. What is published there is not stored. */

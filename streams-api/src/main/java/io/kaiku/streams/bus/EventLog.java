@@ -13,13 +13,16 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import io.kaiku.streams.internal.spi.PeerAccess;
+import io.kaiku.streams.topic.Verdict;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.apache.pekko.Done;
@@ -274,13 +277,21 @@ public class EventLog<T> {
     }
     String service = peer.service(peer.id());
     return service.isEmpty()
-        ? "add the peer " + peer.id() + " to the topic's readers or managers"
+        ? "add the peer "
+            + peer.id()
+            + " to the topic's readers, or to reset or delete, to its managers; or use a keeper's"
+            + " admin token"
         : "grant it to " + service + ", and check any access lists of the topic";
   }
 
   StoredEventDecoder<T> newDecoder() {
     return new StoredEventDecoder<>(
-        new EventDecoder<>(name, codec, peer, counters), runtime.module().lists());
+        new EventDecoder<>(name, codec, peer, counters), runtime.module().lists(), validator());
+  }
+
+  /** Returns the validator of the stored events. */
+  Function<NumberedEvent, Verdict> validator() {
+    return event -> Verdict.ACCEPT;
   }
 
   private static String checkName(String subscription) {

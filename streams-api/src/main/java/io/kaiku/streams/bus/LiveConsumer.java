@@ -1,10 +1,13 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.consumer.FailureLog;
+import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.spi.OwnEventFilter;
+import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
 import io.kaiku.streams.topic.FlowReceiver;
@@ -37,6 +40,16 @@ final class LiveConsumer<T> {
 
   LiveConsumer(
       EventTopic<T> topic, ConsumerOptions options, Consumer<Delivery.Unreadable<T>> onUnreadable) {
+    DurableModule durable = PeerAccess.runtimeOf(topic.peer()).durable().module();
+    if (!topic.raw().isLiveView()
+        && durable.isExternal(topic.name())
+        && durable.external().withholdsLiveEvents(topic.name())) {
+      throw new KaikuException.TopicRefused(
+          topic.name(),
+          "it is on a Kafka cluster with TLS or SASL, whose ACLs would not apply to live events, so"
+              + " a live consumer would get none",
+          "use durable().consumer(NAME), or set kafka.live-events = on at all its peers");
+    }
     this.topic = topic;
     this.options = options.copy();
     this.onUnreadable = onUnreadable;

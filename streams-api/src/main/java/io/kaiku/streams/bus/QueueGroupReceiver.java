@@ -5,7 +5,9 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.LocalPolicy;
 import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
@@ -84,16 +86,19 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
     PeerAccess.assumedNamesOf(topic.peer()).check("services", "groups", topic.name(), name);
     List<String> configured =
         services.settings().groups().getOrDefault(topic.name(), Map.of()).get(name);
-    Predicate<PeerId> permitted =
-        services.names().matcher(configured == null ? members : configured);
+    LocalPolicy lists =
+        services
+            .names()
+            .limit(LocalPolicy.OPEN, Right.CONSUME, configured == null ? members : configured);
     PeerId self = services.environment().peer().id();
-    if (!permitted.test(self)) {
+    Denial denial =
+        services.authorizer().under(lists).check(self, Permission.consume(topic.name(), name));
+    if (denial != null && denial.kind() == Denial.Kind.UNLISTED) {
       throw new KaikuException.Misconfigured(
           "members",
           "this peer, " + self + ", is not among the members of the group " + name,
           "add it to the list, and give it a key file so that it keeps its ID");
     }
-    Denial denial = services.authorizer().check(self, Permission.consume(topic.name(), name));
     if (denial != null && !denial.isTemporary()) {
       throw new KaikuException.Misconfigured(
           "policy", denial.text(), "apply a policy with that line");
@@ -111,7 +116,7 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
                 QueueGroupReceiver::compile,
                 application.policy(),
                 services.settings().maxBacklogBytes()),
-            permitted.and(this::maySubscribe),
+            lists.limitTo(Right.SUBSCRIBE, this::maySubscribe),
             this);
   }
 

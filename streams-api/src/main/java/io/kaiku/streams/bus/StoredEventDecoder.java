@@ -10,19 +10,30 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.observe.RunningOperation;
+import io.kaiku.streams.topic.Verdict;
+import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes the events of stored batches into messages. Not thread-safe. */
 final class StoredEventDecoder<T> {
   private final EventDecoder<T> decoder;
   private final TopicLists lists;
+  private final Function<NumberedEvent, Verdict> validator;
   private StoredEvent.@Nullable Origin batch;
   private NumberedEvent.@Nullable Origin origin;
   private long firstOffset;
   private boolean isAdmitted;
 
-  StoredEventDecoder(EventDecoder<T> decoder, TopicLists lists) {
+  /**
+   * Creates a decoder.
+   *
+   * @param validator may block, and throws a {@link CompletionException} if it has no verdict
+   */
+  StoredEventDecoder(
+      EventDecoder<T> decoder, TopicLists lists, Function<NumberedEvent, Verdict> validator) {
+    this.validator = validator;
     this.lists = lists;
     this.decoder = decoder;
   }
@@ -33,8 +44,8 @@ final class StoredEventDecoder<T> {
   }
 
   /**
-   * Returns a message, or passes an event that cannot be decoded, or whose author is not listed, to
-   * a callback and returns null.
+   * Returns a message, or passes an event that cannot be decoded, that the validator drops, or
+   * whose author is not listed, to a callback and returns null.
    */
   @Nullable Message<T> decode(
       StoredEvent event,
@@ -75,7 +86,7 @@ final class StoredEventDecoder<T> {
         && (firstOffset > 0 || from.stream().author().equals(KafkaPartition.AUTHOR))) {
       delivery = decoder.decodeTombstone(position);
     } else {
-      delivery = decoder.decode(position);
+      delivery = decodeIfValid(position);
     }
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
       onUnreadable.accept(unreadable);
@@ -97,6 +108,26 @@ final class StoredEventDecoder<T> {
         from.site(),
         turn,
         RunningOperation.NONE);
+  }
+
+  private Delivery<T> decodeIfValid(NumberedEvent event) {
+    Throwable cause;
+    try {
+      if (validator.apply(event) == Verdict.ACCEPT) {
+        return decoder.decode(event);
+      }
+      cause =
+          new DurableException(
+              "the validator has not accepted a stored event",
+              "correct its publisher or the validator");
+    } catch (CompletionException e) {
+      cause = new IllegalStateException("the validator has failed or timed out", e.getCause());
+    }
+    String author = event.origin().stream().author().toString();
+    return new Delivery.Unreadable<>(
+        author,
+        event.payload(),
+        new KaikuException.CodecFailed(event.origin().stream().topic(), author, cause));
   }
 
   private Delivery<T> rejected(String topic, String author, Bytes payload) {

@@ -37,7 +37,7 @@ public final class OverlayMonitor {
       Buffer.of(Overflow.DROP_OLDEST).withEvents(1_024).withBytes(4 << 20).withoutOwn();
 
   private final OverlayService service;
-  private final boolean enabled;
+  private volatile boolean enabled;
 
   /** Internal: creates the monitor of a peer. Applications call {@code Peer.overlay()}. */
   public OverlayMonitor(OverlayService service, TopicManager topics, StreamsConfig config) {
@@ -52,7 +52,10 @@ public final class OverlayMonitor {
     }
   }
 
-  /** Returns whether this peer takes part, which {@code kaiku.streams.overlay} decides. */
+  /**
+   * Returns whether this peer takes part, which {@code kaiku.streams.overlay} and {@link #stop}
+   * decide.
+   */
   public boolean isEnabled() {
     return enabled;
   }
@@ -120,6 +123,7 @@ public final class OverlayMonitor {
    * Stopping the peer calls this method, so applications need not.
    */
   public synchronized void stop() {
+    enabled = false;
     service.stop();
   }
 

@@ -4,6 +4,7 @@ import io.kaiku.json.Difference;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.LocalPolicy;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
@@ -31,7 +32,6 @@ import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -61,8 +61,7 @@ final class ServiceHandle {
   private final Claim claim;
   private final Declaration declaration;
   private final Observations observations;
-  private final Predicate<PeerId> servers;
-  private final Predicate<PeerId> callers;
+  private final LocalPolicy lists;
   private final Permission serving;
   private final Permission calling;
   private final LogThrottle failureLog = new LogThrottle();
@@ -84,28 +83,11 @@ final class ServiceHandle {
     this.services = PeerAccess.servicesOf(peer);
     this.observations = PeerAccess.runtimeOf(peer).observations();
     PeerAccess.assumedNamesOf(peer).check("services", "access", name);
-    Map<String, List<String>> configured =
-        services.settings().access().getOrDefault(name, Map.of());
-    this.servers =
-        checked(
-            "servers",
-            () ->
-                services
-                    .names()
-                    .matcher(
-                        configured.containsKey("servers")
-                            ? configured.get("servers")
-                            : rules.servers));
-    this.callers =
-        checked(
-            "callers",
-            () ->
-                services
-                    .names()
-                    .matcher(
-                        configured.containsKey("callers")
-                            ? configured.get("callers")
-                            : rules.callers));
+    this.lists = checked("rules", () -> services.listsOf(name, rules.servers, rules.callers));
+  }
+
+  private Authorizer authorizer() {
+    return services.authorizer().under(lists);
   }
 
   /** Returns a name if it is valid for a service or a method. */
@@ -132,7 +114,7 @@ final class ServiceHandle {
     if (services.isStopping()) {
       throw new KaikuException.Stopped("serving " + name);
     }
-    Denial denial = services.authorizer().check(peer.id(), serving, servers);
+    Denial denial = authorizer().check(peer.id(), serving);
     if (denial != null && denial.kind() == Denial.Kind.NOT_GRANTED) {
       throw new KaikuException.Misconfigured(
           "policy", denial.text(), "apply a policy with that line");
@@ -254,15 +236,14 @@ final class ServiceHandle {
   }
 
   private @Nullable Denial checkCaller(PeerId caller) {
-    return services.authorizer().check(caller, calling, callers);
+    return authorizer().check(caller, calling);
   }
 
   private boolean isServer(PeerId provider) {
-    Authorizer authorizer = services.authorizer();
     // A target that has yet to be dialed has shown no certificate so far.
-    return authorizer.allowsEveryone(serving)
-        ? servers.test(provider)
-        : authorizer.selects(provider, serving, servers);
+    return services.authorizer().allowsEveryone(serving)
+        ? authorizer().ruleOut(provider, null, serving) == null
+        : authorizer().selects(provider, serving);
   }
 
   /** Returns the service to which a call is attributed, or an empty string. */

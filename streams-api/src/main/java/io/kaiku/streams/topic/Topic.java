@@ -17,6 +17,7 @@ import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
@@ -363,6 +364,16 @@ public final class Topic {
 
   Registration joinWith(PubSub.@Nullable Sink sink) {
     return keepInUse(() -> pubSub.join(name, sink)::close);
+  }
+
+  /** Internal: returns the validator, which this or another handle of the topic was given. */
+  public Optional<Validator> validator() {
+    return Optional.ofNullable(registry.register(this).rules).flatMap(TopicRules::validator);
+  }
+
+  /** Internal: returns whether this is the view of {@link #live}. */
+  public boolean isLiveView() {
+    return isLiveOnly;
   }
 
   /** Installs the validator of this topic's rules, if there is one. */

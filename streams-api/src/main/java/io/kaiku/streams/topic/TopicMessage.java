@@ -41,8 +41,8 @@ public record TopicMessage(
         message.receivedAtMs());
   }
 
-  /** Converts an event of an event stream. */
-  static TopicMessage of(NumberedEvent event) {
+  /** Internal: converts an event of an event stream. */
+  public static TopicMessage of(NumberedEvent event) {
     NumberedEvent.Origin origin = event.origin();
     PeerId device =
         DeviceEvents.authorOf(origin.stream().topic(), event.attributes(), event.payload());

@@ -3,7 +3,6 @@ package io.kaiku.streams.topic;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.TopicConfig;
-import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.StreamsConfig.Profile;
@@ -15,8 +14,6 @@ import java.util.SequencedSet;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Decides how long a peer retains a topic, and keeps its rules applied for that long. Thread-safe.
@@ -25,15 +22,14 @@ import org.slf4j.LoggerFactory;
  * its last use ends it is released at once, unless it has rules or was published to. Those topics,
  * and topics that were only looked up, stay in one of two LRU sets of {@code max-topics} entries
  * each: with rules or without, so that no number of plain topics displaces any rules. A {@link
- * Topic} object stays valid after its release: its next use registers it, and its rules, again.
+ * Topic} object stays valid after its release: its next use registers it, and its rules, again. A
+ * topic with access lists is never released.
  */
 final class TopicRegistry {
-  private static final Logger LOG = LoggerFactory.getLogger(TopicRegistry.class);
 
   private final PubSub pubSub;
   private final Map<String, Profile> profiles;
   private final BiConsumer<String, @Nullable TopicAccess> onRules;
-  private final LogThrottle evictionLog = new LogThrottle();
   private final int maxIdle;
   private final Map<String, Entry> entries = new HashMap<>();
   private final SequencedSet<Entry> idlePlain = new LinkedHashSet<>();
@@ -132,26 +128,15 @@ final class TopicRegistry {
   }
 
   private void retain(Entry entry) {
+    TopicRules rules = entry.topic.rules();
+    if (rules != null && !rules.config().access().equals(TopicAccess.OPEN)) {
+      return; // The next use may come without rules, from a gateway for example.
+    }
     SequencedSet<Entry> idle = idleSetOf(entry);
     idle.addLast(entry);
     if (idle.size() > maxIdle) {
-      evict(idle.removeFirst());
+      release(idle.removeFirst());
     }
-  }
-
-  private void evict(Entry entry) {
-    TopicRules rules = entry.topic.rules();
-    if (rules != null
-        && !rules.config().access().equals(TopicAccess.OPEN)
-        && evictionLog.record(1, System.nanoTime() / 1_000_000) > 0) {
-      LOG.warn(
-          "the access lists of the idle topic {} are released, because more than {} idle topics"
-              + " have rules; pass the rules each time that you open it, or put the lists into"
-              + " kaiku.streams.topics",
-          entry.topic.name(),
-          maxIdle);
-    }
-    release(entry);
   }
 
   private void release(Entry entry) {

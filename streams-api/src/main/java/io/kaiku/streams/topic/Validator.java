@@ -7,7 +7,8 @@ import java.util.concurrent.CompletionStage;
  * author has been authenticated, and before a message is delivered. A plain message is forwarded
  * only if it is accepted. An event that an {@code EventTopic} has published in an event stream
  * cannot be removed from that stream. It is passed on once it or a later event is accepted, so each
- * service must run the validator itself.
+ * service must run the validator itself. A stored event that it does not accept becomes a dead
+ * letter, and is unreadable in a replay.
  *
  * @see TopicRules#withValidator
  */

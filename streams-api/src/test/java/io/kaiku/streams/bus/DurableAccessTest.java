@@ -12,6 +12,7 @@ import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
+import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -96,6 +97,54 @@ class DurableAccessTest {
 
     var unused = open(after, TopicRules.signed());
     assertThat(Orders.replay(outsider)).containsExactly(1);
+  }
+
+  @Test
+  void aListOfReadersWithholdsTheLiveCopiesOfStoredEvents() {
+    EventBus outsider = buses.start("eu", "");
+    EventBus shop = buses.start("eu", "", outsider);
+    EventBus keeper = keeper(list("durable.topics.orders.readers", shop), shop);
+    List<Integer> seen = new CopyOnWriteArrayList<>();
+    Orders.of(outsider).live().subscribe(event -> seen.add(event.value()));
+    Wait.value(shop.peer().topic("orders").ready(1, Duration.ofMinutes(1)));
+
+    Orders.publish(shop, 1, 1);
+    Wait.value(Orders.of(shop).live().live().publish(2));
+
+    Wait.until("the live event has arrived", () -> seen.contains(2));
+    assertThat(seen).as("with the keeper %s", keeper.id()).containsExactly(2);
+  }
+
+  @Test
+  void aStoredEventThatTheValidatorDropsReachesNoHandler() {
+    EventBus keeper = keeper("");
+    Orders.publish(keeper, 1, 3);
+    DurableTopic<Integer> orders =
+        open(
+            buses.start("eu", "", keeper),
+            TopicRules.signed()
+                .withValidator(
+                    message ->
+                        CompletableFuture.completedStage(
+                            message.data().utf8().equals("2") ? Verdict.REJECT : Verdict.ACCEPT)));
+    List<Integer> handled = new CopyOnWriteArrayList<>();
+    List<String> unreadable = new CopyOnWriteArrayList<>();
+
+    Wait.value(orders.createSubscription("billing", Start.beginning()));
+    var unused = orders.consumer("billing").start(message -> handled.add(message.value()));
+    Wait.until("the later event is handled", () -> handled.contains(3));
+    Wait.until("there is a dead letter", () -> !Orders.messagesOf(orders.deadLetters()).isEmpty());
+
+    assertThat(handled).containsExactly(1, 3);
+    assertThat(Orders.messagesOf(orders.deadLetters()).getFirst().value().reason())
+        .contains("validator");
+    assertThat(
+            Orders.valuesOf(
+                orders
+                    .replay(Start.beginning())
+                    .onUnreadable(event -> unreadable.add(event.bytes().utf8()))))
+        .containsExactly(1, 3);
+    assertThat(unreadable).containsExactly("2");
   }
 
   @Test

@@ -21,7 +21,6 @@ class UnusedSettingsTest {
       durable.topics.orders.readers = ["PEER"]
       streams.topics.payment.publishers = ["PEER"]
       streams.topics.notes.publishers = ["PEER"]
-      streams.topics."orders.dead".subscribers = ["PEER"]
       services.access.price.callers = ["PEER"]
       services.groups.jobs.worker = ["PEER"]
       """
@@ -40,12 +39,33 @@ class UnusedSettingsTest {
               bus.topic("jobs", Codec.utf8()).consumer().group("workers").start(message -> {}));
 
       log.awaitLine("kaiku.durable.topics.order ", "does not keep");
-      log.awaitLine("topic orders", "every peer can subscribe");
-      log.awaitLine("orders.dead", "have the lists of");
       log.awaitLine("kaiku.streams.topics.payment ", "payments");
       log.awaitLine("kaiku.streams.topics.notes ", "notes.postbox");
       log.awaitLine("kaiku.services.access.price ", "prices");
       log.awaitLine("kaiku.services.groups.jobs.worker ", "workers");
+    }
+  }
+
+  @Test
+  void aListThatWouldMissTheStoredEventsFailsTheStart(@TempDir Path directory) {
+    try (var buses = new TestBuses()) {
+      String one = " = [\"" + buses.start("eu", "").id() + "\"]\n";
+      String other = " = [\"" + buses.start("eu", "").id() + "\"]\n";
+      String keeper = Orders.keptIn(directory);
+
+      assertThatThrownBy(
+              () -> buses.start("eu", keeper + "streams.topics.\"orders.dead\".subscribers" + one))
+          .hasMessageContaining("dead letters have those of their topic");
+      assertThatThrownBy(
+              () ->
+                  buses.start(
+                      "eu",
+                      keeper
+                          + "streams.topics.orders.publishers"
+                          + one
+                          + "durable.topics.orders.publishers"
+                          + other))
+          .hasMessageContaining("excludes them");
     }
   }
 

@@ -8,6 +8,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.testing.CallbackSubscriber;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -77,6 +78,14 @@ class TopicLifecycleTest {
     }
 
     assertThat(peer.topic("t").signaturePolicy()).isEqualTo("strict-no-sign");
+  }
+
+  @Test
+  void accessListsOutliveAnyNumberOfTopicsWithRules() {
+    subscribeAndClose(peer.topic("t", TopicRules.signed().withSubscribers(Set.of(peer.id()))));
+    cycleTopicsWithRules(2 * MAX_TOPICS);
+
+    assertThat(peer.topic("t").rules().config().access().subscribers()).containsExactly(peer.id());
   }
 
   @Test

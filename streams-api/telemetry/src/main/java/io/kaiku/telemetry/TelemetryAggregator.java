@@ -15,15 +15,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Runs a peer as the leader or the helper of tasks, whichever each task names it as. It runs until
  * it is closed or its peer stops. Only the leader has results. Thread-safe.
  */
 public final class TelemetryAggregator implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(TelemetryAggregator.class);
 
   private final List<TelemetryTask> tasks;
   private final Map<Bytes, LeaderState> led = new ConcurrentHashMap<>();
@@ -34,8 +31,8 @@ public final class TelemetryAggregator implements AutoCloseable {
   }
 
   /**
-   * Starts to aggregate up to 16 tasks, and blocks until their state is loaded. Start a leader's
-   * peer with {@code kaiku.streams.overlay = off}, or other peers can see when reporters connect.
+   * Starts to aggregate up to 16 tasks, and blocks until their state is loaded. A leader's peer
+   * leaves overlay monitoring, which would show other peers when reporters connect.
    *
    * @throws KaikuException.Misconfigured if the peer has no data directory, leads in a network with
    *     tickets, or a task does not name its key
@@ -63,10 +60,8 @@ public final class TelemetryAggregator implements AutoCloseable {
       aggregator.close();
       throw e;
     }
-    if (leads && peer.overlay().isEnabled()) {
-      LOG.warn(
-          "Overlay monitoring lets every peer see when reporters connect to this telemetry leader;"
-              + " set kaiku.streams.overlay = off");
+    if (leads) {
+      peer.overlay().stop();
     }
     return aggregator;
   }

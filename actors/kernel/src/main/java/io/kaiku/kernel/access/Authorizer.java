@@ -1,7 +1,6 @@
 package io.kaiku.kernel.access;
 
 import io.kaiku.kernel.id.PeerId;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -10,12 +9,11 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiPredicate;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes every access decision of a peer. A permission must be granted both by the access list of
- * its target, if there is one, and by the policy, if the network uses certificates.
+ * Makes every access decision of a peer. A permission must be granted both by the signed policy, if
+ * the network uses certificates, and by the {@link LocalPolicy} of its target; see {@link #under}.
  *
  * <p>It is an immutable snapshot of the policy and of the verified service names, so any thread may
  * use it. The methods named {@code check} report what the policy denies to an {@link Observer}.
@@ -37,7 +35,8 @@ public final class Authorizer {
   private final @Nullable Rights ofMembers;
   private final @Nullable Rights ofAnyone;
   private final @Nullable Rights ofEveryService;
-  private final Map<String, Rights> byService = new LinkedHashMap<>();
+  private final Map<String, Rights> byService;
+  private final LocalPolicy local;
 
   /** Memoizes the rights that services have by their own names. */
   private final Map<String, Rights> ownRights;
@@ -55,6 +54,8 @@ public final class Authorizer {
   private Authorizer(@Nullable Policy policy, @Nullable Observer observer) {
     this.policy = policy;
     this.observer = observer;
+    this.local = LocalPolicy.OPEN;
+    this.byService = Collections.emptyMap();
     this.services = Collections.emptyMap();
     this.members = Collections.emptySet();
     this.byPeer = new LinkedHashMap<>();
@@ -73,7 +74,12 @@ public final class Authorizer {
     }
   }
 
-  private Authorizer(Authorizer earlier, Map<PeerId, String> services, Set<PeerId> members) {
+  private Authorizer(
+      Authorizer earlier,
+      Map<PeerId, String> services,
+      Set<PeerId> members,
+      Map<String, Rights> byService,
+      LocalPolicy local) {
     this.policy = earlier.policy;
     this.observer = earlier.observer;
     this.byPeer = earlier.byPeer;
@@ -83,16 +89,8 @@ public final class Authorizer {
     this.ofEveryService = earlier.ofEveryService;
     this.services = services;
     this.members = members;
-    Policy current = policy;
-    if (current != null) {
-      for (String service : services.values()) {
-        byService.computeIfAbsent(
-            service,
-            same ->
-                Objects.requireNonNullElseGet(
-                    earlier.byService.get(service), () -> Rights.ofNode(current, service)));
-      }
-    }
+    this.byService = byService;
+    this.local = local;
   }
 
   /**
@@ -111,7 +109,29 @@ public final class Authorizer {
    * @param listed the peers on the member list
    */
   public Authorizer withPeers(Map<PeerId, String> verified, Set<PeerId> listed) {
-    return new Authorizer(this, new LinkedHashMap<>(verified), new LinkedHashSet<>(listed));
+    Map<String, Rights> rights = new LinkedHashMap<>();
+    Policy current = policy;
+    if (current != null) {
+      for (String service : verified.values()) {
+        rights.computeIfAbsent(
+            service,
+            same ->
+                Objects.requireNonNullElseGet(
+                    byService.get(service), () -> Rights.ofNode(current, service)));
+      }
+    }
+    return new Authorizer(
+        this, new LinkedHashMap<>(verified), new LinkedHashSet<>(listed), rights, local);
+  }
+
+  /**
+   * Returns the authorizer for one topic or service, whose decisions about peers also need the
+   * consent of its local policy. No mode of the signed policy waives that.
+   */
+  public Authorizer under(LocalPolicy lists) {
+    return lists.isOpen() && local.isOpen()
+        ? this
+        : new Authorizer(this, services, members, byService, lists);
   }
 
   /** Returns whether the network uses certificates, so that a policy is needed. */
@@ -161,23 +181,12 @@ public final class Authorizer {
         && members.contains(peer) == other.members.contains(peer);
   }
 
-  /** Returns why a peer lacks a permission by the policy, or null if it has it. */
+  /** Returns why a peer lacks a permission, or null if it has it. */
   public @Nullable Denial check(PeerId peer, Permission wanted) {
     Denial denial = denialOf(peer, wanted);
-    return denial == null ? null : report(denial, isAudited(peer));
-  }
-
-  /** Returns why a peer lacks a permission by an access list or the policy, or null. */
-  public @Nullable Denial check(PeerId peer, Permission wanted, Predicate<PeerId> list) {
-    return list.test(peer) ? check(peer, wanted) : unlisted(peer, wanted);
-  }
-
-  /**
-   * Returns why a peer lacks a permission by an access list or the policy, or null. A null list
-   * allows all peers.
-   */
-  public @Nullable Denial check(PeerId peer, Permission wanted, @Nullable Collection<PeerId> list) {
-    return list == null || list.contains(peer) ? check(peer, wanted) : unlisted(peer, wanted);
+    return denial == null || denial.kind() == Denial.Kind.UNLISTED
+        ? denial
+        : report(denial, isAudited(peer));
   }
 
   /**
@@ -185,10 +194,8 @@ public final class Authorizer {
    * offer can outlive the credential of its peer, so a denial is reported only for an admitted
    * peer.
    */
-  public boolean selects(PeerId peer, Permission wanted, Predicate<PeerId> list) {
-    return admits(peer)
-        ? check(peer, wanted, list) == null
-        : (list.test(peer) && allows(peer, wanted));
+  public boolean selects(PeerId peer, Permission wanted) {
+    return admits(peer) ? check(peer, wanted) == null : allows(peer, wanted);
   }
 
   /** Returns whether a denial would only mean that a policy or a credential has yet to arrive. */
@@ -205,6 +212,9 @@ public final class Authorizer {
    *     revoked, or null
    */
   public @Nullable Denial ruleOut(PeerId peer, @Nullable String formerService, Permission wanted) {
+    if (!local.allows(peer, wanted)) {
+      return denialOf(peer, wanted);
+    }
     if (policy == null || allows(peer, wanted)) {
       return null;
     }
@@ -262,16 +272,20 @@ public final class Authorizer {
             || (policy.waivesRights() && !policy.revokes(service));
   }
 
-  /** Returns whether the policy lets a peer pass, also in audit mode. It reports nothing. */
+  /** Returns whether a peer may pass, also in audit mode. It reports nothing. */
   public boolean allows(PeerId peer, Permission wanted) {
-    return grants(peer, wanted) || isAudited(peer);
+    return local.allows(peer, wanted)
+        && (grants(peer, wanted, Rights::contains) || isAudited(peer));
   }
 
   /**
-   * Returns whether the policy lets every admitted peer pass, so that it does not matter which of
-   * them asks. It reports nothing.
+   * Returns whether every admitted peer may pass, so that it does not matter which of them asks. It
+   * reports nothing.
    */
   public boolean allowsEveryone(Permission wanted) {
+    if (local.limits(wanted)) {
+      return false;
+    }
     if (policy == null) {
       return observer == null;
     }
@@ -280,9 +294,9 @@ public final class Authorizer {
             && (members.isEmpty() || Objects.requireNonNull(ofMembers).contains(wanted)));
   }
 
-  /** Returns whether the policy would let a peer pass if it were enforced. It reports nothing. */
+  /** Returns whether a peer would pass if the policy were enforced. It reports nothing. */
   public boolean grants(PeerId peer, Permission wanted) {
-    return grants(peer, wanted, Rights::contains);
+    return local.allows(peer, wanted) && grants(peer, wanted, Rights::contains);
   }
 
   /**
@@ -290,7 +304,7 @@ public final class Authorizer {
    * no service that the peer acts for, and no audit mode is sufficient. It reports nothing.
    */
   public boolean grantsByName(PeerId peer, Permission wanted) {
-    return grants(peer, wanted, Rights::names);
+    return local.allows(peer, wanted) && grants(peer, wanted, Rights::names);
   }
 
   private boolean grants(PeerId peer, Permission wanted, BiPredicate<Rights, Permission> test) {
@@ -345,8 +359,12 @@ public final class Authorizer {
   }
 
   private @Nullable Denial denialOf(PeerId peer, Permission wanted) {
+    if (!local.allows(peer, wanted)) {
+      return new Denial(Denial.Kind.UNLISTED, subjectOf(peer), wanted);
+    }
     // Only for a service is it worth reporting what will be denied once the network is closed.
-    if (grants(peer, wanted) || (admitsAnyone() && admits(peer) && !services.containsKey(peer))) {
+    if (grants(peer, wanted, Rights::contains)
+        || (admitsAnyone() && admits(peer) && !services.containsKey(peer))) {
       return null;
     }
     Denial.Kind kind =
@@ -356,10 +374,6 @@ public final class Authorizer {
                 ? Denial.Kind.NOT_GRANTED
                 : Denial.Kind.UNIDENTIFIED;
     return new Denial(kind, subjectOf(peer), wanted);
-  }
-
-  private Denial unlisted(PeerId peer, Permission wanted) {
-    return new Denial(Denial.Kind.UNLISTED, subjectOf(peer), wanted);
   }
 
   private String subjectOf(PeerId peer) {

@@ -9,10 +9,18 @@ import io.kaiku.kernel.text.Printable;
  *     is sufficient
  * @param subscription for {@link Right#CONSUME}, the name of a subscription or a queue group, or
  *     empty if a grant for any of them is sufficient
- * @param destroys whether the subscription is to be reset or deleted, which a grant for all
- *     subscriptions does not cover
  */
-public record Permission(Right right, String target, String subscription, boolean destroys) {
+public record Permission(Right right, String target, String subscription, Use use) {
+  /** What is to be done with a subscription. */
+  public enum Use {
+    /** At most to consume it. */
+    ORDINARY,
+    /** To create it, or to skip or retry its events. */
+    DEFINE,
+    /** To reset or delete it, which a grant for all subscriptions does not cover. */
+    DESTROY
+  }
+
   /** The target that only a grant for all names covers. */
   public static final String ALL = "*";
 
@@ -24,9 +32,9 @@ public record Permission(Right right, String target, String subscription, boolea
     this(right, target, "");
   }
 
-  /** Creates a permission that destroys nothing. */
+  /** Creates a permission that changes no subscription. */
   public Permission(Right right, String target, String subscription) {
-    this(right, target, subscription, false);
+    this(right, target, subscription, Use.ORDINARY);
   }
 
   /** Returns the permission to use a subscription or a queue group. */
@@ -34,10 +42,16 @@ public record Permission(Right right, String target, String subscription, boolea
     return new Permission(Right.CONSUME, topic, subscription);
   }
 
+  /** Returns the permission to create a subscription, or to skip or retry its events. */
+  public static Permission define(String topic, String subscription) {
+    return new Permission(Right.CONSUME, topic, subscription, Use.DEFINE);
+  }
+
   /** Returns the permission to reset or delete a subscription. */
   public static Permission destroy(String topic, String subscription) {
-    return new Permission(
-        Right.CONSUME, topic, subscription, !subscription.startsWith(EPHEMERAL_PREFIX));
+    return subscription.startsWith(EPHEMERAL_PREFIX)
+        ? define(topic, subscription)
+        : new Permission(Right.CONSUME, topic, subscription, Use.DESTROY);
   }
 
   /**

@@ -25,7 +25,7 @@ final class Rights {
       return right.includes(wanted.right())
           && Rights.covers(rule.targets, wanted.target())
           && (wanted.subscription().isEmpty() || subscriptions.test(wanted.subscription()))
-          && !(wanted.destroys() && rule.subscriptions.isUniversal());
+          && !(wanted.use() == Permission.Use.DESTROY && rule.subscriptions.isUniversal());
     }
   }
 

@@ -64,11 +64,73 @@ class AuthorizerTest {
   void bothTheListAndThePolicyMustAllowAPeer() throws MalformedException {
     Authorizer authorizer = authorizer("orders may publish orders");
 
-    assertThat(authorizer.check(ORDERS, PUBLISH, Set.of(ORDERS))).isNull();
-    assertThat(authorizer.check(ORDERS, PUBLISH, Set.of(MEMBER)).kind())
+    assertThat(
+            authorizer
+                .under(LocalPolicy.OPEN.limit(Right.PUBLISH, Set.of(ORDERS)))
+                .check(ORDERS, PUBLISH))
+        .isNull();
+    assertThat(
+            authorizer
+                .under(LocalPolicy.OPEN.limit(Right.PUBLISH, Set.of(MEMBER)))
+                .check(ORDERS, PUBLISH)
+                .kind())
         .isEqualTo(Denial.Kind.UNLISTED);
-    assertThat(authorizer.check(MEMBER, PUBLISH, Set.of(MEMBER)).kind())
+    assertThat(
+            authorizer
+                .under(LocalPolicy.OPEN.limit(Right.PUBLISH, Set.of(MEMBER)))
+                .check(MEMBER, PUBLISH)
+                .kind())
         .isEqualTo(Denial.Kind.NOT_GRANTED);
+  }
+
+  @Test
+  void everyQuestionAboutAPeerObeysTheLocalPolicyInEveryMode() throws MalformedException {
+    LocalPolicy lists = LocalPolicy.OPEN.limit(Right.PUBLISH, List.of(MEMBER));
+    for (Authorizer signed :
+        List.of(
+            Authorizer.LISTS_ONLY,
+            authorizer(null),
+            authorizer("orders, * may publish orders\n@members may publish *"),
+            authorizer("mode audit"),
+            authorizer("admit anyone"))) {
+      Authorizer both = signed.under(lists);
+      for (PeerId peer : List.of(ORDERS, STRANGER)) {
+        assertThat(both.check(peer, PUBLISH).kind()).isEqualTo(Denial.Kind.UNLISTED);
+        assertThat(both.ruleOut(peer, "orders", PUBLISH).kind()).isEqualTo(Denial.Kind.UNLISTED);
+        assertThat(
+                List.of(
+                    both.allows(peer, PUBLISH),
+                    both.grants(peer, PUBLISH),
+                    both.grantsByName(peer, PUBLISH),
+                    both.selects(peer, PUBLISH),
+                    both.isUndecided(peer, PUBLISH),
+                    both.allowsEveryone(PUBLISH)))
+            .containsOnly(false);
+      }
+      assertThat(both.allows(MEMBER, PUBLISH)).isEqualTo(signed.allows(MEMBER, PUBLISH));
+    }
+    assertThat(observed).isEmpty();
+  }
+
+  @Test
+  void listsTellTheConsumersOfASubscriptionFromItsManagers() {
+    Authorizer authorizer =
+        Authorizer.LISTS_ONLY.under(
+            LocalPolicy.OPEN
+                .limit(Right.SUBSCRIBE, List.of(ORDERS))
+                .limit(Right.CREATE, List.of(MEMBER))
+                .limit(Right.MANAGE, List.of(STRANGER)));
+
+    Map.of(
+            Permission.consume("orders", "billing"), ORDERS,
+            Permission.define("orders", "billing"), MEMBER,
+            Permission.destroy("orders", "ephemeral.1"), MEMBER,
+            Permission.destroy("orders", "billing"), STRANGER)
+        .forEach(
+            (wanted, holder) ->
+                assertThat(List.of(ORDERS, MEMBER, STRANGER))
+                    .filteredOn(peer -> authorizer.allows(peer, wanted))
+                    .containsExactly(holder));
   }
 
   @Test
@@ -90,7 +152,11 @@ class AuthorizerTest {
 
     assertThat(authorizer.check(ORDERS, PUBLISH)).isNull();
     assertThat(observed).containsExactly("NOT_GRANTED false");
-    assertThat(authorizer.check(ORDERS, PUBLISH, Set.<PeerId>of())).isNotNull();
+    assertThat(
+            authorizer
+                .under(LocalPolicy.OPEN.limit(Right.PUBLISH, Set.of()))
+                .check(ORDERS, PUBLISH))
+        .isNotNull();
     assertThat(authorizer.admits(MEMBER)).isFalse();
     assertThat(authorizer.check(MEMBER, PUBLISH)).isNotNull();
     assertThat(authorizer.isUndecided(STRANGER, PUBLISH)).isTrue();

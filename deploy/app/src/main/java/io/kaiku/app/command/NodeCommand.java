@@ -152,7 +152,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     if (border) {
       builder.config("kaiku.border.enabled = on");
     }
-    return telemetry.configure(keeper.configure(builder, options));
+    return keeper.configure(builder, options);
   }
 
   private PeerBuilder withRecords(PeerBuilder builder) {

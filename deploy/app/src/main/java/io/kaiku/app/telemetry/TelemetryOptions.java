@@ -1,15 +1,11 @@
 package io.kaiku.app.telemetry;
 
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.admin.AdminService;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.PeerBuilder;
 import io.kaiku.telemetry.TelemetryAggregator;
 import io.kaiku.telemetry.TelemetryReporter;
 import io.kaiku.telemetry.TelemetryTask;
@@ -21,7 +17,6 @@ import picocli.CommandLine.Option;
 
 /** The options that make a node report to telemetry tasks, or aggregate them. */
 public final class TelemetryOptions {
-  private static final String OVERLAY = "kaiku.streams.overlay";
 
   @Option(
       names = "--telemetry",
@@ -37,7 +32,7 @@ public final class TelemetryOptions {
       arity = "1..*",
       description =
           "Run as the leader or helper of these telemetry task files. This needs --data-dir, and"
-              + " the --key that they name. It turns overlay monitoring off by default.")
+              + " the --key that they name. A leader leaves overlay monitoring.")
   private List<Path> aggregatedFiles = new ArrayList<>();
 
   private List<TelemetryTask> pinned = List.of();
@@ -47,22 +42,6 @@ public final class TelemetryOptions {
   public void prepare() {
     pinned = pinnedFiles.stream().map(TelemetryTask::read).toList();
     aggregated = aggregatedFiles.stream().map(TelemetryTask::read).toList();
-  }
-
-  /**
-   * Turns overlay monitoring off on an aggregator, unless the user has set it. It would show the
-   * connections of the reporters to every peer.
-   */
-  public PeerBuilder configure(PeerBuilder builder) {
-    return aggregated.isEmpty() || isOverlaySet() ? builder : builder.config(OVERLAY + " = off");
-  }
-
-  private static boolean isOverlaySet() {
-    try {
-      return !DeprecatedSettings.isDefault(ConfigFactory.load(), OVERLAY);
-    } catch (ConfigException reportedWhenThePeerStarts) {
-      return false;
-    }
   }
 
   /** Starts the aggregator and the reporter, which stop with the peer. */

@@ -19,7 +19,9 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
+import io.nats.client.Connection;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -75,6 +77,11 @@ final class Attempt {
           store(() -> visitor.http.send("POST", "/api/durable/" + target + "/events", name));
       case HTTP_REPLAY -> read(this::replayOverHttp);
       case HTTP_CALL -> call(() -> visitor.http.send("POST", "/api/requests/" + target, name));
+      case NATS_PUBLISH -> publish(this::sendOverNats);
+      case NATS_STORE -> store(this::sendOverNats);
+      case NATS_SUBSCRIBE -> subscribeOverNats();
+      case NATS_CALL -> call(() -> visitor.nats(target).request(target, bytes(), Site.TIMEOUT));
+      case TRACE -> trace();
       case BRIDGE_TO_KAFKA -> bridgeToKafka();
       case BRIDGE_FROM_KAFKA -> store(() -> site.closing(bridge().startFromKafka()));
       case CALL -> call(() -> unlessDenied(visitor.service(target).request(name)));
@@ -287,6 +294,62 @@ final class Attempt {
     } else {
       assertThat(response).containsAnyOf("access list", "policy");
     }
+  }
+
+  private byte[] bytes() {
+    return name.getBytes(StandardCharsets.UTF_8);
+  }
+
+  private void sendOverNats() throws Exception {
+    Connection client = visitor.nats(target);
+    client.publish(target, bytes());
+    client.flush(Site.TIMEOUT);
+  }
+
+  private BooleanSupplier subscribeOverNats() throws Exception {
+    EventTopic<String> topic = site.topic(route);
+    Connection client = visitor.nats(target);
+    client
+        .createDispatcher(
+            message -> arrived.add(new String(message.getData(), StandardCharsets.UTF_8)))
+        .subscribe(target);
+    client.flush(Site.TIMEOUT);
+    visitor.flushSubscriptions(target);
+    Wait.value(topic.publish(name));
+    return this::hasArrived;
+  }
+
+  /** The visitor watches until the reports have a later event of a topic without restrictions. */
+  private BooleanSupplier trace() throws InterruptedException {
+    subscribeVisitor();
+    EventTopic<String> open = site.owner.topic("marker-" + name, Codec.utf8());
+    String control = "after " + name;
+    site.closing(
+        visitor
+            .bus
+            .peer()
+            .overlay()
+            .watchWithDetails(
+                (overlay, details) ->
+                    overlay
+                        .events()
+                        .forEach(
+                            event ->
+                                details
+                                    .metadata(event)
+                                    .ifPresent(metadata -> arrived.add(metadata.key())))));
+    var nextMs = new AtomicLong();
+    Wait.until(
+        "a trace is reported",
+        () -> {
+          if (System.currentTimeMillis() > nextMs.get()) {
+            nextMs.set(System.currentTimeMillis() + 1_000);
+            Wait.value(site.topic(route).publish(name, Meta.key(name).traced()));
+            Wait.value(open.publish(name, Meta.key(control).traced()));
+          }
+          return arrived.contains(control);
+        });
+    return this::hasArrived;
   }
 
   /** Returns a bridge whose Kafka topic has one record. */

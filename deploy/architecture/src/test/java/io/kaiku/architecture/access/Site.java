@@ -69,6 +69,7 @@ final class Site {
             builder ->
                 builder
                     .peer()
+                    .config(source == ListSource.POLICY ? "" : "kaiku.node.access = open")
                     .system(system)
                     .identity(identity)
                     .listen(CommandPeer.LOOPBACK)
@@ -99,7 +100,7 @@ final class Site {
   }
 
   PeerBuilder undialable() {
-    return Peer.builder().system(system).listen().config(ACKNOWLEDGEMENTS);
+    return Peer.builder().open().system(system).listen().config(ACKNOWLEDGEMENTS);
   }
 
   String address() {

@@ -37,7 +37,11 @@ final class SitePolicy {
   }
 
   private static String textOf(Site site) {
-    var text = new StringBuilder("admin may keep *\n@members may subscribe marker-*\n");
+    var text =
+        new StringBuilder(
+            "admin may keep *\n"
+                + "* may subscribe marker-*\n"
+                + "@members may subscribe marker-*, kaiku.overlay\n");
     text.append("admin, ")
         .append(String.join(", ", site.listed))
         .append(" may publish, consume, manage, call, serve * as *\n");

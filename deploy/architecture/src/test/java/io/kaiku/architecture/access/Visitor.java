@@ -6,18 +6,24 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.leaf.Leaf;
 import io.kaiku.leaf.LeafBuilder;
+import io.kaiku.nats.NatsGateway;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.RequestTopic;
+import io.nats.client.Connection;
+import io.nats.client.Nats;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The clients of one party: a bus with an admin server, a device and a leaf. None has a list. */
+/**
+ * The clients of one party: a bus with an admin server and a NATS gateway, a device and a leaf.
+ * None has a list.
+ */
 final class Visitor {
   final String name;
   final EventBus bus;
@@ -51,6 +57,14 @@ final class Visitor {
 
   RequestTopic<String, String> service(String service) {
     return bus.requests(service, Codec.utf8(), Codec.utf8());
+  }
+
+  /** Connects a client to a new gateway of the bus. */
+  Connection nats(String topic) throws IOException, InterruptedException {
+    NatsGateway gateway =
+        site.closing(
+            NatsGateway.builder(bus).listen("127.0.0.1:0").topics(topic).requests(topic).start());
+    return site.closing(Nats.connect(gateway.urls().getFirst().toString()));
   }
 
   Peer startDevice() {

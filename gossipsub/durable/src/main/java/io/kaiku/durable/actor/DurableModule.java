@@ -336,7 +336,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
           "kaiku.durable.catalogue.await-group is on, but this peer is no keeper of ordered topics;"
               + " also set kaiku.durable.catalogue.enabled = on");
     }
-    configuredTopics().distinct().forEach(lists::warnOfGaps);
+    configuredTopics().distinct().forEach(lists::requireEffective);
     if (!isKeeper()) {
       settings
           .store
@@ -359,9 +359,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
           path);
     }
     try {
-      keeper =
-          new KeeperActor(
-              setup, new Managers(settings, lists, mirror, memberRights, node), mirror, finder);
+      var managers = new Managers(settings, lists, mirror, memberRights, node);
+      var actor = new KeeperActor(setup, managers, mirror, finder);
+      lists.setAdministrators(actor::isAdministrator);
+      keeper = actor;
     } catch (StoreException e) {
       throw new UnusableFileException(
           "kaiku.durable", "this peer cannot keep its topics", String.valueOf(e.getMessage()), e);

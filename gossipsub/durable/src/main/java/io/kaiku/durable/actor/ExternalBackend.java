@@ -20,6 +20,12 @@ public interface ExternalBackend extends TopicBackend {
   /** Deletes a topic with its dead letters and subscriptions. Returns whether it has existed. */
   CompletionStage<Boolean> delete(String topic);
 
+  /**
+   * Returns whether stored events skip live subscribers by default, as the backend may restrict its
+   * readers.
+   */
+  boolean withholdsLiveEvents(String topic);
+
   /** Returns the members that have not ended. */
   Set<MemberHost> members();
 

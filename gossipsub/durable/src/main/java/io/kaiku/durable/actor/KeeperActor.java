@@ -139,6 +139,11 @@ final class KeeperActor
     return managers.includes(peer, request, keeper.groupStatus().roster(), context());
   }
 
+  /** See {@link Managers#administers}. */
+  boolean isAdministrator(PeerId peer, Set<PeerId> keepers) {
+    return managers.administers(peer, keepers, context());
+  }
+
   /** Starts a new keeper if the store has been reopened. */
   private void resume() {
     if (!store.takeReopened()) {

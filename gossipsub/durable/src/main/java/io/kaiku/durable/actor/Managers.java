@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.LocalPolicy;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.addr.AddressScope;
@@ -14,14 +15,15 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.swarm.Swarm;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides which peers may change the catalogue and the group of this keeper. Only its actor calls
- * it.
+ * Decides which peers may change the catalogue and the group of this keeper, and without a policy,
+ * who may destroy its subscriptions. Only its actor calls it.
  */
 final class Managers {
   private static final Logger LOG = LoggerFactory.getLogger(Managers.class);
@@ -50,7 +52,8 @@ final class Managers {
           "kaiku.durable.catalogue.await-group needs service certificates, by which the keepers"
               + " know each other; without them, list the keepers in kaiku.durable.topic.keepers");
     }
-    if (includesAll()
+    if (settings.catalogue.enabled()
+        && settings.catalogue.rule() == CatalogueSettings.Rule.ALL
         && node.swarm().access().isOpen()
         && !(node.announce().isEmpty()
             && node.listen().stream()
@@ -93,24 +96,58 @@ final class Managers {
             : rights.denialOf(peer) == null)) {
       return true;
     }
-    boolean creates = request.kind() == CatalogueRequest.Kind.DECLARE && !isOpenToAll(request);
+    boolean creates =
+        (request.kind() == CatalogueRequest.Kind.DECLARE && !isOpenToAll(request))
+            || (request.kind() == CatalogueRequest.Kind.REPLICATE
+                && request.version() == 0
+                && mirror.manifestOf(request.name()).isEmpty());
     var wanted =
         new Permission(
             creates ? Right.CREATE : Right.MANAGE,
             namesTopic(request) ? request.name() : Permission.ALL);
-    // A network that is being closed gives a stranger no more than it had while it was open.
-    boolean isStranger =
-        authorizer.admitsAnyone()
-            && !node.swarm().access().hasKeyOrList()
-            && !authorizer.grants(peer, wanted);
     boolean isListed =
         isSelf
-            || settings.catalogue.managers().contains(peer)
-            || (includesAll() && !(isAutomatic() && (isStranger || bypassesLists(peer, request))))
-            || (isAutomatic() && isOnThisHost(peer, context.swarm()));
-    return isOpenToAll(request)
-        ? (isListed && authorizer.allows(peer, wanted))
-        : authorizer.check(peer, wanted, same -> isListed) == null;
+            || isNamed(peer)
+            || (isAutomatic()
+                && (isOnThisHost(peer, context.swarm())
+                    || (isTrusted(peer, wanted) && !bypassesLists(peer, request))));
+    Authorizer both = authorizer.under(LocalPolicy.OPEN.limitTo(wanted.right(), same -> isListed));
+    return isOpenToAll(request) ? both.allows(peer, wanted) : both.check(peer, wanted) == null;
+  }
+
+  /**
+   * Returns whether admission to the network is enough for a permission that the policy, if there
+   * is one, allows. A key or a member list tells no administrator from a service. A network that is
+   * being closed gives a stranger no more than it had before.
+   */
+  private boolean isTrusted(PeerId peer, Permission wanted) {
+    Authorizer authorizer = lists.authorizer();
+    boolean creates = wanted.right() == Right.CREATE;
+    if (!authorizer.needsPolicy()) {
+      return creates && !node.swarm().access().isOpen();
+    }
+    return !authorizer.admitsAnyone()
+        || authorizer.grants(peer, wanted)
+        || (creates && node.swarm().access().hasKeyOrList());
+  }
+
+  private boolean isNamed(PeerId peer) {
+    return settings.catalogue.rule() == CatalogueSettings.Rule.ALL
+        || settings.catalogue.managers().contains(peer);
+  }
+
+  /**
+   * Returns whether a peer may destroy subscriptions in a network without a policy. A peer of this
+   * host counts only if no keeper of the topic is elsewhere, because that one would refuse it.
+   */
+  boolean administers(PeerId peer, Set<PeerId> keepers, ProtocolContext context) {
+    Swarm swarm = context.swarm();
+    return isNamed(peer)
+        || (settings.catalogue.rule() == CatalogueSettings.Rule.AUTO
+            && isOnThisHost(peer, swarm)
+            && keepers.stream()
+                .allMatch(
+                    keeper -> swarm.connections(keeper).isEmpty() || isOnThisHost(keeper, swarm)));
   }
 
   /**
@@ -142,14 +179,7 @@ final class Managers {
     return topics
         .flatMap(topic -> mirror.manifestOf(topic).stream())
         .map(Manifest::access)
-        .anyMatch(
-            access -> !(access.mayPublish(peer) && access.mayRead(peer) && access.mayManage(peer)));
-  }
-
-  private boolean includesAll() {
-    return settings.catalogue.enabled()
-        && (settings.catalogue.rule() == CatalogueSettings.Rule.ALL
-            || (isAutomatic() && !node.swarm().access().isOpen()));
+        .anyMatch(access -> !access.toPolicy().allowsAll(peer));
   }
 
   /**

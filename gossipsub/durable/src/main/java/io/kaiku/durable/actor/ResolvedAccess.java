@@ -70,7 +70,7 @@ record ResolvedAccess(
 
   /** Returns whether there is a list of publishers, and every such list contains a peer. */
   boolean listsPublisher(PeerId peer) {
-    return catalogued.mayPublish(peer)
+    return (catalogued.publishers() == null || catalogued.publishers().contains(peer))
         && (publishers != null ? publishers.contains(peer) : catalogued.publishers() != null);
   }
 

@@ -4,7 +4,6 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.keeper.DeclaredAccess;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Enforcement;
-import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -18,6 +17,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +42,7 @@ public final class TopicLists {
   private final Map<String, Map<PeerId, Enforcement>> reports = new ConcurrentHashMap<>();
 
   private volatile Supplier<Authorizer> authorizer = () -> Authorizer.LISTS_ONLY;
+  private volatile BiPredicate<PeerId, Set<PeerId>> administrators = (peer, keepers) -> false;
 
   /**
    * The access lists that the application has set in code for a topic that this peer keeps. They
@@ -81,6 +82,11 @@ public final class TopicLists {
     }
 
     @Override
+    public boolean isAdministrator(PeerId peer, Set<PeerId> keepers) {
+      return administrators.test(peer, keepers);
+    }
+
+    @Override
     public void onRestored(Manifest.Access restored) {
       earlier = restored;
     }
@@ -99,6 +105,11 @@ public final class TopicLists {
     authorizer = source;
   }
 
+  /** Connects the keeper's {@link Managers#administers}, before it handles any input. */
+  void setAdministrators(BiPredicate<PeerId, Set<PeerId>> test) {
+    administrators = test;
+  }
+
   /** Returns the current policy and service names. */
   public Authorizer authorizer() {
     return authorizer.get();
@@ -107,14 +118,6 @@ public final class TopicLists {
   /** Sets the lists of a topic in {@code kaiku.streams.topics}, before the peer starts. */
   public void configure(String topic, TopicAccess lists) {
     configured.put(topic, lists);
-    if (DeadLetterRecord.isDeadLetters(topic)
-        && kept.containsKey(topic)
-        && !lists.equals(TopicAccess.OPEN)) {
-      LOG.warn(
-          "the access lists of {} do not apply to dead letters, which have the lists of {}",
-          topic,
-          DeadLetterRecord.originOf(topic));
-    }
   }
 
   /**
@@ -288,28 +291,31 @@ public final class TopicLists {
     return state != null && resolve(topic, state).mayForward(self);
   }
 
-  /** Warns if the settings of a topic restrict its stored and its live events differently. */
-  void warnOfGaps(String topic) {
+  /**
+   * Checks that no list in the settings would be without effect on the stored events of a topic.
+   *
+   * @throws IllegalArgumentException if one would
+   */
+  void requireEffective(String topic) {
     Manifest.Access durable = settings.of(topic).access();
     TopicAccess live = configuredFor(topic);
-    if (durable.readers() != null
-        && live.subscribers() == null
-        && !Mailbox.isPostbox(topic)
-        && !settings.of(topic).isOrdered()) {
-      LOG.warn(
-          "the topic {} has a list of readers, but every peer can subscribe to its live events"
-              + " unless its rules in code prevent that; set {} on all its peers",
-          topic,
-          ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "subscribers"));
-    }
+    String path = ConfigUtil.joinPath("kaiku", "streams", "topics", topic);
     if (durable.publishers() != null
         && live.publishers() != null
         && !live.publishers().containsAll(durable.publishers())) {
-      LOG.warn(
-          "{}.publishers admits peers that {} excludes; they can store events, which subscribers"
-              + " reject",
-          settings.of(topic).path(),
-          ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "publishers"));
+      throw new IllegalArgumentException(
+          settings.of(topic).path()
+              + ".publishers lets peers store events although "
+              + path
+              + ".publishers excludes them; remove one of the lists, or add the peers to the"
+              + " second");
+    }
+    String letters = DeadLetterRecord.topicFor(topic);
+    if (!configured.getOrDefault(letters, TopicAccess.OPEN).equals(TopicAccess.OPEN)) {
+      throw new IllegalArgumentException(
+          ConfigUtil.joinPath("kaiku", "streams", "topics", letters)
+              + " has access lists, but dead letters have those of their topic; move them to "
+              + path);
     }
   }
 

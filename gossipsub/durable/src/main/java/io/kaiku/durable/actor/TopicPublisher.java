@@ -276,15 +276,12 @@ public final class TopicPublisher
   }
 
   /**
-   * A manager can restrict the readers of an ordered topic without this peer's knowledge, and
-   * gossip would then pass the events to every peer. Duplicates are gossiped, because live
-   * subscribers would report a gap.
+   * Keepers can restrict the readers of a topic without this peer's knowledge, and gossip would
+   * then pass the events to every peer. Duplicates are gossiped, because live subscribers would
+   * report a gap.
    */
   private boolean mayGossip() {
-    if (!isLive
-        || !isOrdered
-        || restrictingMs.isEmpty()
-        || module.lists().of(topic).subscribers() != null) {
+    if (!isLive || restrictingMs.isEmpty() || module.lists().of(topic).subscribers() != null) {
       return isLive;
     }
     if (!hasReportedWithholding

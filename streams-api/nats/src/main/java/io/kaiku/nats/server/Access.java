@@ -15,10 +15,8 @@ import io.kaiku.trust.PeerTrust;
 import io.kaiku.trust.TrustModule;
 import java.security.cert.X509Certificate;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the service of a client, and asks the peer's authorizer for its rights. Thread-safe. */
@@ -118,25 +116,20 @@ final class Access {
 
   /** Returns whether the client of another gateway may get the requests on a subject. */
   boolean mayServe(PeerId gateway, String service, String subject) {
-    Authorizer authorizer = services.authorizer();
+    Authorizer authorizer = authorizerOf(subject);
     var serving = new Permission(Right.SERVE, subject);
     String node = authorizer.serviceOf(gateway);
-    return listOf(subject, "servers").test(gateway)
-        && authorizer.allows(gateway, serving)
+    return authorizer.allows(gateway, serving)
         && (node == null || authorizer.allowsActing(node, service, serving));
   }
 
   /** Returns why another gateway may not send a request, which is also logged, or null. */
   @Nullable Denial denialOfCall(PeerId gateway, String subject) {
-    return services
-        .authorizer()
-        .check(gateway, new Permission(Right.CALL, subject), listOf(subject, "callers"));
+    return authorizerOf(subject).check(gateway, new Permission(Right.CALL, subject));
   }
 
-  private Predicate<PeerId> listOf(String subject, String role) {
-    return services
-        .names()
-        .matcher(services.settings().access().getOrDefault(subject, Map.of()).get(role));
+  private Authorizer authorizerOf(String subject) {
+    return services.authorizer().under(services.listsOf(subject, null, null));
   }
 
   /** Returns the service that a message of another gateway comes from, or an empty string. */

@@ -172,9 +172,11 @@ public final class SubscriberFinderModule
 
     @Override
     public boolean maySubscribe(PeerId peer, String topic) {
-      return Objects.requireNonNull(running).pubSub.topicConfig(topic).access().maySubscribe(peer)
-          && directory.authorizer().ruleOut(peer, null, new Permission(Right.SUBSCRIBE, topic))
-              == null;
+      return Objects.requireNonNull(running)
+              .pubSub
+              .authorizerOf(topic)
+              .ruleOut(peer, null, new Permission(Right.SUBSCRIBE, topic))
+          == null;
     }
   }
 }

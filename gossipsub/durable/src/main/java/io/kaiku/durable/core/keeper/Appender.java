@@ -73,9 +73,6 @@ final class Appender {
 
   /** Returns why a peer's new batches would be refused now, or null. */
   @Nullable Refusal refusalFor(PeerId publisher) {
-    if (!context.access.mayPublish(publisher)) {
-      return Refusal.DENIED;
-    }
     Refusal denial = context.rights.forecastFor(publisher);
     Refusal common = denial != null ? denial : refusalForPublishers();
     if (common != null) {
@@ -112,11 +109,9 @@ final class Appender {
     if (!context.rights.authorizer.admits(id.author())) {
       return Refusal.POLICY_PENDING;
     }
-    boolean isListed =
-        context.access.mayPublish(id.author())
-            && (!DeadLetterRecord.isDeadLetters(context.topic)
-                || context.visibleTo(id.author()).test(id));
-    return context.rights.check(id.author(), isListed, context.rights.publish);
+    return DeadLetterRecord.isDeadLetters(context.topic) && !context.visibleTo(id.author()).test(id)
+        ? Refusal.DENIED
+        : context.rights.check(id.author(), context.rights.publish);
   }
 
   /** Readers take the service name of a stored batch as verified. */

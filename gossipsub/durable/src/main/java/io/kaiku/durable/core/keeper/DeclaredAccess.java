@@ -2,6 +2,8 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +27,11 @@ public interface DeclaredAccess {
   /** Returns the current policy and service names of the keeper's peer. */
   default Authorizer authorizer() {
     return Authorizer.LISTS_ONLY;
+  }
+
+  /** Returns whether a peer may destroy data of a topic that has neither managers nor a policy. */
+  default boolean isAdministrator(PeerId peer, Set<PeerId> keepers) {
+    return true;
   }
 
   /** Receives the lists of an earlier run, which the keeper enforces until there are new ones. */

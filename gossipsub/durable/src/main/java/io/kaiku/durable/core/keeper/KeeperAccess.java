@@ -6,7 +6,6 @@ import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.proto.Wire;
-import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
@@ -78,10 +77,9 @@ final class KeeperAccess {
   @SuppressWarnings("ReferenceEquality") // It runs in each step, and the lists can be long.
   boolean refresh() {
     Manifest.Access declared = Objects.requireNonNullElse(declaration.lists(), state.declared);
-    Authorizer earlier = context.rights.authorizer;
-    context.rights.authorizer = declaration.authorizer();
+    boolean isNewPolicy = context.rights.setPolicy(declaration.authorizer());
     if (declared == state.declared && configured == context.manifest.access()) {
-      return earlier != context.rights.authorizer;
+      return isNewPolicy;
     }
     configured = context.manifest.access();
     apply(declared);
@@ -90,6 +88,10 @@ final class KeeperAccess {
 
   private void apply(Manifest.Access declared) {
     context.access = declaration.restrict(configured).orElse(declared);
+    context.rights.setLists(
+        context.access,
+        peer -> context.manifest.isKeeper(peer),
+        peer -> declaration.isAdministrator(peer, context.manifest.keepers().keySet()));
     readersDigest = Enforcement.digestOf(context.access.readers());
     List<PeerId> publishers = context.access.publishers();
     List<PeerId> former =

@@ -9,7 +9,6 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +32,7 @@ final class KeeperContext {
   /** The lists to enforce, which {@link KeeperAccess} maintains. */
   Manifest.Access access;
 
-  /** The policy's side of the same decisions. */
+  /** The decisions of these lists and of the policy. */
   final KeeperRights rights;
 
   /** The time before which events have expired. It falls only if it lies in the future. */
@@ -103,19 +102,9 @@ final class KeeperContext {
     return !isPostbox || subscription.equals(peer.toString());
   }
 
-  /** Returns whether a peer may see and delete the subscriptions of others. */
-  boolean isOverseer(PeerId peer) {
-    List<PeerId> managers = manifest.access().managers();
-    return !isPostbox
-        || manifest.isKeeper(peer)
-        || (managers != null
-            ? managers.contains(peer)
-            : (rights.authorizer.needsPolicy() && rights.authorizer.grants(peer, rights.manage)));
-  }
-
   /** Returns whether a peer may see events. It reports no denial. */
   boolean mayRead(PeerId peer) {
-    return access.mayRead(peer) && rights.authorizer.allows(peer, rights.read);
+    return rights.authorizer.allows(peer, rights.read);
   }
 
   /** Returns whether a time is further ahead than the clocks of peers may differ. */

@@ -239,10 +239,11 @@ public final class OrderedTopics {
    * because its word confirms events and gives them up.
    */
   public @Nullable Refusal refusalOfSiteKeeper(String topic, PeerId peer) {
-    KeeperContext context = host.begin(topic).context;
-    Manifest.Access access = context.access;
-    boolean isListed = access.mayRead(peer) && access.mayPublish(peer) && access.mayManage(peer);
-    return halt != null ? halt : context.rights.check(peer, isListed, context.rights.keep);
+    KeeperRights rights = host.begin(topic).context.rights;
+    if (halt != null) {
+      return halt;
+    }
+    return rights.isOnAllLists(peer) ? rights.check(peer, rights.keep) : Refusal.DENIED;
   }
 
   /** See {@link Enforcement#formerPublishers}. */

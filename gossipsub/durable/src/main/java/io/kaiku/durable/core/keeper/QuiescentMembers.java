@@ -42,7 +42,6 @@ public final class QuiescentMembers {
     final KeptSubscription subscription;
 
     final Manifest manifest;
-    final Manifest.Access access;
     final Permission consume;
 
     /** Null if it does not read. */
@@ -56,7 +55,6 @@ public final class QuiescentMembers {
       this.subscription = subscription;
 
       this.manifest = context.manifest;
-      this.access = context.access;
       this.consume = context.rights.consume(offer.name());
       this.cursor = offer.cursor().equals(Cursor.START) ? null : offer.cursor();
     }
@@ -71,7 +69,6 @@ public final class QuiescentMembers {
       Authorizer authorizer = context.rights.authorizer;
       return !keeper.isHalted()
           && manifest == context.manifest
-          && access == context.access
           && authorizer.allows(client.peer(), consume)
           && authorizer.allows(client.peer(), context.rights.read)
           && !subscription.failures.hasInterventions()

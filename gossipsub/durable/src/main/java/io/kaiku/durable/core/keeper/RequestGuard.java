@@ -46,59 +46,49 @@ final class RequestGuard {
   /** Returns why the peer lacks permission for a request, or null. */
   private @Nullable Refusal denialOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
-    Manifest.Access access = context.access;
     KeeperRights rights = context.rights;
     return switch (message) {
       case Read request when request.replica() ->
-          rights.check(
-              from,
-              context.order.copiesTopic(from) || manifest.retired().contains(from),
-              rights.keep);
-      case DurableMessage.Description response -> rights.check(from, true, rights.keep);
-      case Page response -> rights.check(from, true, rights.keep);
-      case PagePart response -> rights.check(from, true, rights.keep);
-      case Read request -> rights.check(from, access.mayRead(from), rights.read);
+          context.order.copiesTopic(from) || manifest.retired().contains(from)
+              ? rights.check(from, rights.keep)
+              : Refusal.DENIED;
+      case DurableMessage.Description response -> rights.check(from, rights.keep);
+      case Page response -> rights.check(from, rights.keep);
+      case PagePart response -> rights.check(from, rights.keep);
+      case Read request -> rights.check(from, rights.read);
       case Heartbeat request ->
-          rights.check(
-              from,
-              access.mayRead(from) && context.isOwner(from, request.name()),
-              rights.consume(request.name()));
+          context.isOwner(from, request.name())
+              ? rights.check(from, rights.consume(request.name()))
+              : Refusal.DENIED;
       case Locate request ->
           rights.check(
               from,
-              access.mayRead(from)
-                  || access.mayManage(from)
-                  || (context.isPostbox && access.mayPublish(from)),
               request.name().isEmpty() ? rights.read : rights.consume(request.name()),
               rights.read,
               rights.manage,
+              rights.define(""),
               context.isPostbox ? rights.publish : rights.read);
+      // Retries in a postbox would let a subscription read the streams of another.
+      case Intervene request
+          when !rights.isOverseer(from) || (context.isPostbox && !request.retries().isEmpty()) ->
+          Refusal.DENIED;
       case Intervene request when request.applies() ->
-          rights.check(
-              from, mayIntervene(from, request), rights.manage, rights.consume(request.name()));
-      case Intervene request ->
-          rights.check(from, mayIntervene(from, request), rights.read, rights.manage);
+          rights.check(from, rights.manage, rights.define(request.name()));
+      case Intervene request -> rights.check(from, rights.read, rights.manage, rights.define(""));
+      case Define request when context.isPostbox -> denialInPostbox(from, request.definition());
       case Define request when destroys(request.definition()) ->
-          rights.check(
-              from,
-              mayDefine(from, request.definition()),
-              rights.manage,
-              rights.destroy(request.definition().name()));
+          rights.check(from, rights.manage, rights.destroy(request.definition().name()));
       case Define request ->
-          rights.check(
-              from,
-              mayDefine(from, request.definition()),
-              rights.consume(request.definition().name()),
-              rights.manage);
-      case Inspect request when request.givesUp() ->
-          rights.check(from, context.isOverseer(from) && access.mayManage(from), rights.manage);
+          rights.check(from, rights.define(request.definition().name()), rights.manage);
+      case Inspect request when !rights.isOverseer(from) -> Refusal.DENIED;
+      case Inspect request when request.givesUp() -> rights.check(from, rights.manage);
       case Inspect request ->
           rights.check(
               from,
-              context.isOverseer(from)
-                  && (access.mayManage(from) || access.mayRead(from) || manifest.isKeeper(from)),
               rights.read,
-              rights.manage);
+              rights.manage,
+              rights.define(""),
+              manifest.isKeeper(from) ? rights.keep : rights.read);
       default -> null;
     };
   }
@@ -113,26 +103,17 @@ final class RequestGuard {
   }
 
   /** In a postbox, each reader manages its own subscription, which must have a key. */
-  private boolean mayDefine(PeerId from, Definition definition) {
-    Manifest.Access access = context.access;
-    if (!context.isPostbox) {
-      return access.mayManage(from);
+  private @Nullable Refusal denialInPostbox(PeerId from, Definition definition) {
+    KeeperRights rights = context.rights;
+    if (definition.deleted() && rights.isOverseer(from)) {
+      return rights.check(from, rights.manage, rights.consume(definition.name()));
     }
-    boolean isOwner = context.isOwner(from, definition.name()) && access.mayRead(from);
-    return definition.deleted()
-        ? isOwner || context.isOverseer(from)
-        : isOwner
-            && !definition.key().isEmpty()
-            && definition.start().keySet().stream()
-                .allMatch(subscriptions.mayHaveOffset(definition.name()));
-  }
-
-  /**
-   * A postbox has no retries, because they would let a subscription read the streams of another.
-   */
-  private boolean mayIntervene(PeerId from, Intervene request) {
-    return context.isOverseer(from)
-        && (!context.isPostbox || request.retries().isEmpty())
-        && (context.access.mayManage(from) || (!request.applies() && context.access.mayRead(from)));
+    boolean isOwn =
+        context.isOwner(from, definition.name())
+            && (definition.deleted()
+                || (!definition.key().isEmpty()
+                    && definition.start().keySet().stream()
+                        .allMatch(subscriptions.mayHaveOffset(definition.name()))));
+    return isOwn ? rights.check(from, rights.consume(definition.name())) : Refusal.DENIED;
   }
 }

@@ -1,6 +1,8 @@
 package io.kaiku.durable.core.rpc;
 
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.access.LocalPolicy;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
@@ -142,16 +144,12 @@ public record Manifest(
           managers != null ? managers : fallback.managers);
     }
 
-    public boolean mayPublish(PeerId peer) {
-      return publishers == null || publishers.contains(peer);
-    }
-
-    public boolean mayRead(PeerId peer) {
-      return readers == null || readers.contains(peer);
-    }
-
-    public boolean mayManage(PeerId peer) {
-      return managers == null ? mayRead(peer) : managers.contains(peer);
+    /** Translates the lists. The readers stand in for a missing list of managers. */
+    public LocalPolicy toPolicy() {
+      return LocalPolicy.OPEN
+          .limit(Right.PUBLISH, publishers)
+          .limit(Right.SUBSCRIBE, readers)
+          .limit(Right.CREATE, managers == null ? readers : managers);
     }
   }
 
