@@ -63,6 +63,10 @@ final class DurableWorld {
   final SiteHistoryChecker siteChecker = new SiteHistoryChecker();
   final List<SimProcess<?, ?, ?>> processes = new ArrayList<>();
   final List<SimKeeper> keepers = new ArrayList<>();
+
+  /** The sites of whose keepers the clients have not heard yet. */
+  final List<String> unannouncedSites = new ArrayList<>();
+
   final List<SimPublisher> publishers = new ArrayList<>();
   final List<SimMember> members = new ArrayList<>();
 
@@ -222,7 +226,10 @@ final class DurableWorld {
   }
 
   List<PeerId> seeds() {
-    return keepers.stream().map(keeper -> keeper.id).toList();
+    return keepers.stream()
+        .filter(keeper -> !unannouncedSites.contains(keeper.dataCentre))
+        .map(keeper -> keeper.id)
+        .toList();
   }
 
   SimKeeper keeper(int index) {

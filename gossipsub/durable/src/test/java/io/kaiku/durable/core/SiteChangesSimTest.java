@@ -92,6 +92,17 @@ class SiteChangesSimTest {
   }
 
   @Test
+  void aClientThatHasJustConnectedWaitsForTheOtherSitesOfATopic() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    sites.world.unannouncedSites.add("us");
+    sites.world.net.after(1_500, sites.world.unannouncedSites::clear);
+
+    assertThat(sites.perform(CatalogueOperations.delete())).isTrue();
+
+    assertThat(sites.world.running()).noneMatch(keeper -> keeper.machine().keeps(TOPIC));
+  }
+
+  @Test
   void aSilentSiteStopsEachChangeExceptItsForcedRemoval() {
     SiteWorld sites = SiteWorld.of(1, 1, 1, 1);
     sites.destroy("ap");

@@ -338,8 +338,34 @@ public final class SiteOperations {
     return true;
   }
 
-  /** Continues with the topic as each group has it, by the site of that group. */
+  /**
+   * Continues with the topic as each group has it, by the site of that group. A peer that has just
+   * connected must first hear of the sites that the topic names.
+   */
   private static void read(CatalogueSession<?> session, Consumer<Map<String, Copy>> next) {
+    readKnown(
+        session,
+        copies -> {
+          BooleanSupplier isKnown =
+              () ->
+                  copies.values().stream()
+                      .flatMap(copy -> copy.entry.site().all().stream())
+                      .allMatch(
+                          site ->
+                              copies.containsKey(site)
+                                  || !CatalogueOperations.candidatesIn(session, site).isEmpty());
+          if (copies.values().stream()
+              .allMatch(copy -> copies.keySet().containsAll(copy.entry.site().all()))) {
+            next.accept(copies);
+          } else {
+            session.await(
+                () -> isKnown.getAsBoolean() || session.isGraceOver(),
+                () -> readKnown(session, next));
+          }
+        });
+  }
+
+  private static void readKnown(CatalogueSession<?> session, Consumer<Map<String, Copy>> next) {
     session.await(
         () -> CatalogueOperations.knowsCandidates(session),
         () ->
