@@ -131,6 +131,11 @@ final class KeeperSetup {
     }
 
     @Override
+    public @Nullable Denial denialOf(PeerId peer, CatalogueRequest request) {
+      return rights.denialOf(peer, request);
+    }
+
+    @Override
     public boolean awaitsGroup() {
       return settings.catalogue.awaitsGroup();
     }

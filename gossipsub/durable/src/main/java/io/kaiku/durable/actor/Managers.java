@@ -96,9 +96,12 @@ final class Managers {
             : rights.denialOf(peer) == null)) {
       return true;
     }
+    // A new site gets the events of the others, whatever lists they have, so a policy must allow
+    // more for it.
     boolean creates =
         (request.kind() == CatalogueRequest.Kind.DECLARE && !isOpenToAll(request))
             || (request.kind() == CatalogueRequest.Kind.REPLICATE
+                && !authorizer.needsPolicy()
                 && request.version() == 0
                 && mirror.manifestOf(request.name()).isEmpty());
     var wanted =
@@ -138,7 +141,7 @@ final class Managers {
 
   /**
    * Returns whether a peer may destroy subscriptions in a network without a policy. A peer of this
-   * host counts only if no keeper of the topic is elsewhere, because that one would refuse it.
+   * host counts only if all keepers of the topic are here, because the others would refuse it.
    */
   boolean administers(PeerId peer, Set<PeerId> keepers, ProtocolContext context) {
     Swarm swarm = context.swarm();
@@ -147,7 +150,7 @@ final class Managers {
             && isOnThisHost(peer, swarm)
             && keepers.stream()
                 .allMatch(
-                    keeper -> swarm.connections(keeper).isEmpty() || isOnThisHost(keeper, swarm)));
+                    keeper -> keeper.equals(context.localPeer()) || isOnThisHost(keeper, swarm)));
   }
 
   /**

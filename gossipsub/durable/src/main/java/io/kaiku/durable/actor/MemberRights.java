@@ -1,5 +1,6 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
@@ -76,6 +77,13 @@ final class MemberRights {
    */
   @Nullable Denial denialOf(PeerId member, String topic) {
     return lists.authorizer().ruleOut(member, null, new Permission(Right.KEEP, topic));
+  }
+
+  /** Returns why the policy is certain to refuse a request to the catalogue, or null. */
+  @Nullable Denial denialOf(PeerId peer, CatalogueRequest request) {
+    Right right = request.kind() == CatalogueRequest.Kind.DECLARE ? Right.CREATE : Right.MANAGE;
+    String target = request.name().isEmpty() ? Permission.ALL : request.name();
+    return lists.authorizer().ruleOut(peer, null, new Permission(right, target));
   }
 
   /** Returns whether a peer is an instance of this keeper's service, and may act as a member. */

@@ -13,6 +13,11 @@ public interface CataloguePolicy {
   /** Returns whether a peer may make a request as a manager. */
   boolean mayManage(PeerId peer, CatalogueRequest request);
 
+  /** Returns the right that the policy withholds for a refused request, or null if it has it. */
+  default @Nullable Denial denialOf(PeerId peer, CatalogueRequest request) {
+    return null;
+  }
+
   /** Returns whether this keeper belongs in a group, even if its settings list no other keeper. */
   default boolean awaitsGroup() {
     return false;

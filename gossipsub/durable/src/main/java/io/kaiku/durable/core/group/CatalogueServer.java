@@ -16,6 +16,7 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashSet;
 import java.util.List;
@@ -82,7 +83,7 @@ final class CatalogueServer {
           caller,
           context.config.policy().mayManage(from, request)
               ? found(Objects.requireNonNull(request.plan()))
-              : denied(from));
+              : denied(from, request));
     } else if (sequencer != null) {
       lead(caller, message, sequencer);
     } else if (via == null && leader != null) {
@@ -145,7 +146,7 @@ final class CatalogueServer {
           default -> false;
         };
     if (!onlyReads) {
-      return new CatalogueRules.Decision(denied(from), null);
+      return new CatalogueRules.Decision(denied(from, request), null);
     }
     CatalogueReply reply = rules.decide(request, sequencer).reply();
     return new CatalogueRules.Decision(
@@ -221,14 +222,17 @@ final class CatalogueServer {
             : "the keeper " + context.self + " cannot work: " + problem);
   }
 
-  private static CatalogueReply denied(PeerId peer) {
+  private CatalogueReply denied(PeerId peer, CatalogueRequest request) {
+    Denial denial = context.config.policy().denialOf(peer, request);
+    if (denial != null) {
+      return CatalogueReply.of(CatalogueReply.Outcome.DENIED, denial.text());
+    }
     return CatalogueReply.of(
         CatalogueReply.Outcome.DENIED,
         "the peer "
             + peer
             + " may not manage these keepers; they need kaiku.durable.catalogue.enabled = on, and"
-            + " that peer in kaiku.durable.catalogue.managers, or with a policy, the line"
-            + " 'SERVICE may manage TOPIC'");
+            + " that peer in kaiku.durable.catalogue.managers");
   }
 
   private void reply(Caller caller, CatalogueReply reply) {

@@ -86,6 +86,11 @@ final class KeeperRights {
     return listed.allowsAll(peer);
   }
 
+  /** Returns whether a peer may skip or give up the events of others, if it has the right. */
+  boolean mayOverrule(PeerId peer) {
+    return isOverseer(peer) && listed.allows(peer, Right.CREATE);
+  }
+
   /** Returns whether a peer may see the subscriptions of others, which a postbox hides. */
   boolean isOverseer(PeerId peer) {
     return !Mailbox.isPostbox(origin) || local.allows(peer, Right.MANAGE);

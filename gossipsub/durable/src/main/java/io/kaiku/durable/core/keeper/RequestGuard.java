@@ -73,7 +73,9 @@ final class RequestGuard {
           when !rights.isOverseer(from) || (context.isPostbox && !request.retries().isEmpty()) ->
           Refusal.DENIED;
       case Intervene request when request.applies() ->
-          rights.check(from, rights.manage, rights.define(request.name()));
+          rights.mayOverrule(from)
+              ? rights.check(from, rights.manage, rights.define(request.name()))
+              : Refusal.DENIED;
       case Intervene request -> rights.check(from, rights.read, rights.manage, rights.define(""));
       case Define request when context.isPostbox -> denialInPostbox(from, request.definition());
       case Define request when destroys(request.definition()) ->
@@ -81,7 +83,8 @@ final class RequestGuard {
       case Define request ->
           rights.check(from, rights.define(request.definition().name()), rights.manage);
       case Inspect request when !rights.isOverseer(from) -> Refusal.DENIED;
-      case Inspect request when request.givesUp() -> rights.check(from, rights.manage);
+      case Inspect request when request.givesUp() ->
+          rights.mayOverrule(from) ? rights.check(from, rights.manage) : Refusal.DENIED;
       case Inspect request ->
           rights.check(
               from,
