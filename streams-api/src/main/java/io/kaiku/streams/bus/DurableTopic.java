@@ -129,7 +129,7 @@ public final class DurableTopic<T> extends EventLog<T> {
         event.origin().stream().author().equals(peer.id())
             ? Verdict.ACCEPT
             : CompletableFuture.completedFuture(TopicMessage.of(event))
-                .thenCompose(validator::judge)
+                .thenComposeAsync(validator::judge, Thread::startVirtualThread)
                 .orTimeout(ValidationScheduler.TIMEOUT_MS, TimeUnit.MILLISECONDS)
                 .join();
   }

@@ -82,11 +82,12 @@ final class StoredEventDecoder<T> {
               from.stream().topic(),
               attributes.headers().getOrDefault(DeviceEvents.DEVICE_HEADER, ""),
               position.payload());
-    } else if (ReceivedMessage.isTombstone(attributes, position.payload())
-        && (firstOffset > 0 || from.stream().author().equals(KafkaPartition.AUTHOR))) {
-      delivery = decoder.decodeTombstone(position);
     } else {
-      delivery = decodeIfValid(position);
+      delivery =
+          decodeIfValid(
+              position,
+              ReceivedMessage.isTombstone(attributes, position.payload())
+                  && (firstOffset > 0 || from.stream().author().equals(KafkaPartition.AUTHOR)));
     }
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
       onUnreadable.accept(unreadable);
@@ -110,11 +111,11 @@ final class StoredEventDecoder<T> {
         RunningOperation.NONE);
   }
 
-  private Delivery<T> decodeIfValid(NumberedEvent event) {
+  private Delivery<T> decodeIfValid(NumberedEvent event, boolean isTombstone) {
     Throwable cause;
     try {
       if (validator.apply(event) == Verdict.ACCEPT) {
-        return decoder.decode(event);
+        return isTombstone ? decoder.decodeTombstone(event) : decoder.decode(event);
       }
       cause =
           new DurableException(
