@@ -57,7 +57,8 @@ class SmallHeapTest {
                     List.of(
                         "-Xmx" + HEAP_MIB + "m", "-XX:+ExitOnOutOfMemoryError", "-XX:+UseSerialGC"),
                     SmallHeapPeer.class,
-                    "kaiku.netty.timeouts { linger = 200ms, keep-alive = 3m }"))
+                    "kaiku { node.access = open, netty.timeouts { linger = 200ms, keep-alive = 3m }"
+                        + " }"))
             .redirectError(Redirect.INHERIT)
             .start();
     victimOutput =

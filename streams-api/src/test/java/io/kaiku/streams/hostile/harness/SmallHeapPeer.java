@@ -34,8 +34,7 @@ public final class SmallHeapPeer {
 
   private static void run(String settings) throws IOException {
     Collection<PeerSubstream> kept = new ConcurrentLinkedQueue<>();
-    try (Peer victim =
-        Peer.builder().open().listen("127.0.0.1:0").config(settings).startBlocking()) {
+    try (Peer victim = Peer.builder().listen("127.0.0.1:0").config(settings).startBlocking()) {
       victim.handle(HardeningFixture.ECHO, peer -> Flow.of(ByteString.class));
       victim.accept(
           substream -> {
