@@ -6,7 +6,7 @@ image:
   tag: "" # the chart's appVersion
   pullSecrets: [] # names of Secrets
 
-# The name of the network, which all peers must share; empty for that of the tickets, or the default.
+# The name of the network, as given to `create-identities --network`; empty for that of the tickets, or the default.
 network: ""
 dataCentre: eu
 
