@@ -170,7 +170,7 @@ public final class PublishCommand implements Callable<Integer> {
       throw new CommandException(
           ExitCode.USAGE,
           "no peer could receive the events; specify one with --seed, or accept connections with"
-              + " --listen");
+              + " --listen. A ticket in KAIKU_TICKET also has seeds");
     }
     var output = outputOptions.output();
     try (var live = CommandPeer.start(uplink.configure(options.builder()))) {

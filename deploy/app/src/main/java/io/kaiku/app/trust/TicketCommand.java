@@ -163,6 +163,11 @@ public final class TicketCommand implements Callable<Integer> {
                   "The first eight or more digits of its serial number, or the name of a service"
                       + " that has one ticket.")
           String name,
+      @Option(
+              names = "--network-key",
+              paramLabel = "FILE",
+              description = "The pre-shared key, if the network also has one.")
+          @Nullable Path networkKey,
       @Mixin OutputOptions outputOptions) {
     return run(
         () -> {
@@ -173,6 +178,9 @@ public final class TicketCommand implements Callable<Integer> {
                   .listen()
                   .ticket(directory.ownTicket(NetworkDirectory.ADMINISTRATOR))
                   .seeds((seeds.isEmpty() ? directory.seeds() : seeds).toArray(String[]::new));
+          if (networkKey != null) {
+            administrator.networkKeyFile(networkKey);
+          }
           try (var client = PolicyClient.join(administrator)) {
             Policy current = client.requirePolicy().policy();
             var unused =
