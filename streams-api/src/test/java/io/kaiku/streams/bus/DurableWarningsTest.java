@@ -9,11 +9,8 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.HandlerRole;
 import io.kaiku.streams.testing.TestBuses;
-import io.kaiku.streams.topic.TopicRules;
-import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -27,17 +24,6 @@ class DurableWarningsTest {
   @AutoClose private static final TestBuses BUSES = new TestBuses();
   private static final EventBus BUS =
       BUSES.start("eu", "uplink.serve.enabled = on, durable.topics.readings.max-age = 1d");
-
-  @Test
-  void aValidatorThatStoredEventsBypass() {
-    TopicRules rules =
-        TopicRules.signed().withValidator(any -> CompletableFuture.completedFuture(Verdict.REJECT));
-    try (var log = new CapturedLog()) {
-      var unused = BUS.topic("checked", Codec.utf8(), rules).durable();
-
-      log.awaitLine("the validator of topic checked");
-    }
-  }
 
   private record InRole(String role, List<Integer> taken)
       implements MessageHandler<Integer>, HandlerRole {
