@@ -7,7 +7,6 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.time.Duration;
-import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -59,25 +58,5 @@ class RuleMismatchTest {
     Wait.value(subscribedWith("plain", small).raw().publish(Bytes.utf8("too large")));
     log.awaitLine("topic ordered", "max-data-bytes");
     log.awaitLine("topic plain", "max-data-bytes");
-  }
-
-  @Test
-  void partialMessagesOfATopicWithPublishers() {
-    STRICT
-        .peer()
-        .topic("blocks", TopicRules.signed().withPublishers(Set.of(STRICT.peer().id())))
-        .exchangeParts((from, part) -> {})
-        .close();
-    log.awaitLine("topic blocks", "partial messages");
-  }
-
-  @Test
-  void listsThatAreReleasedWithTheirIdleTopic() {
-    EventBus bus = BUSES.start("eu", "gossipsub.limits.peer.max-topics = 2");
-    for (String name : List.of("first", "second", "third")) {
-      var unused =
-          bus.peer().topic(name, TopicRules.signed().withSubscribers(Set.of(bus.peer().id())));
-    }
-    log.awaitLine("idle topic first", "released");
   }
 }

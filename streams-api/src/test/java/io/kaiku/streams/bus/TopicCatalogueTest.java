@@ -258,11 +258,9 @@ class TopicCatalogueTest {
     Wait.value(catalogue.declare(TopicDefinition.of("guarded")));
     TopicCatalogue denied = outsider.catalogue();
 
-    Stream.of(
-            denied.declare(TopicDefinition.of("own")),
-            denied.change("guarded", topic -> topic.withMaxAge(MONTH)),
-            denied.delete("guarded"))
-        .forEach(stage -> assertRefused(stage, true, "catalogue.managers"));
+    assertRefused(denied.declare(TopicDefinition.of("own")), true, "catalogue.managers");
+    Stream.of(denied.change("guarded", topic -> topic.withMaxAge(MONTH)), denied.delete("guarded"))
+        .forEach(stage -> assertRefused(stage, true, "lacks 'member may manage guarded'"));
   }
 
   @Test
