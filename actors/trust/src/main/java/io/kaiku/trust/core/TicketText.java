@@ -48,6 +48,11 @@ public final class TicketText {
     return text.contains(PREFIX);
   }
 
+  /** Returns a text without the tickets in it, also without those that are wrapped over lines. */
+  public static String redact(String text) {
+    return text.replaceAll(PREFIX + "[\\w-]{16,}+(?:\\s++[\\w-]{40,}+)*+", "<a ticket>");
+  }
+
   /** Parses a ticket, which may be wrapped over lines, quoted, or assigned to its variable. */
   public static TicketMessage parse(String pasted) throws MalformedException {
     String text = ASSIGNMENT.matcher(NOISE.matcher(pasted).replaceAll("")).replaceFirst("");

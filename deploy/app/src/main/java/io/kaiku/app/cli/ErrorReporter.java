@@ -6,6 +6,7 @@ import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.RecordException;
+import io.kaiku.trust.core.TicketText;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -128,6 +129,9 @@ public final class ErrorReporter {
    * @param message the cause and the remedy
    */
   private record Problem(int exitCode, String setting, String message) {
+    Problem {
+      message = TicketText.redact(message);
+    }
 
     static Problem of(Throwable cause) {
       return switch (cause) {

@@ -73,6 +73,17 @@ class TicketCommandTest {
   }
 
   @Test
+  void aTicketInTheWrongPlaceIsNotRepeatedInTheError() {
+    String ticket = succeed("KAIKU_SEED=127.0.0.1:1", "ticket billing").lines().getFirst();
+
+    for (String command : List.of("pub orders tea --seed ", "node ", "ping ")) {
+      assertThat(KaikuProcess.run(with("KAIKU_JSON=false", command + ticket)).stderr())
+          .contains("<a ticket>")
+          .doesNotContain(ticket.substring(40, 80));
+    }
+  }
+
+  @Test
   void tenProcessesThatFoundANetworkAtOnceEndWithOneCa() throws Exception {
     List<KaikuProcess> founders =
         Stream.generate(() -> KaikuProcess.start(with("KAIKU_SEED=127.0.0.1:1", "ticket")))
