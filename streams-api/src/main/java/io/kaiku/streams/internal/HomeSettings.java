@@ -56,7 +56,7 @@ public final class HomeSettings {
     } else if (isKeeper(all) || mayBeListedKeeper(all)) {
       return "keeper";
     }
-    return all.getBoolean("kaiku.border.enabled") ? "border" : "member";
+    return all.getBoolean("kaiku.border.enabled") ? "border" : ServiceNames.DEFAULT;
   }
 
   private static boolean isKeeper(Config all) {

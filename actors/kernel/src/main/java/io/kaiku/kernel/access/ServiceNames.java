@@ -7,6 +7,9 @@ public final class ServiceNames {
   /** The longest name. It fits into the header of a batch beside the other fields. */
   public static final int MAX_BYTES = 150;
 
+  /** The service of all peers whose ticket names none. */
+  public static final String DEFAULT = "member";
+
   /** Describes valid names, for error messages. */
   public static final String SYNTAX =
       "a service name is a DNS name in lower case, such as billing, or a SPIFFE ID, and has at"

@@ -56,7 +56,7 @@ public final class TicketCommand implements Callable<Integer> {
       description =
           "The name of the service (default: member). The names keeper, border and admin have the"
               + " rights of those roles.")
-  private String service = "member";
+  private String service = ServiceNames.DEFAULT;
 
   @Option(
       names = "--network",

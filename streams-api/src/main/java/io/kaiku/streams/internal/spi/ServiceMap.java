@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.spi;
 
+import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.OperationReport;
@@ -125,9 +126,10 @@ public record ServiceMap(
     Map<Label, List<String>> replicas = new TreeMap<>(Label.ORDER);
     for (Member member : members) {
       String verified = verifiedName.apply(member.id());
-      var label =
-          new Label(
-              verified == null ? member.name() : verified, member.dataCentre(), verified != null);
+      Label label =
+          verified == null || verified.equals(ServiceNames.DEFAULT)
+              ? new Label(member.name(), member.dataCentre(), /* verified= */ false)
+              : new Label(verified, member.dataCentre(), /* verified= */ true);
       replicas.computeIfAbsent(label, first -> new ArrayList<>()).add(member.id());
     }
     List<Service> services = new ArrayList<>();
