@@ -46,6 +46,8 @@ final class ProbeProcess implements AutoCloseable {
     command.addAll(arguments);
     this.name = name;
     var builder = new ProcessBuilder(command).redirectErrorStream(true);
+    // The release is open by default, and so are the programs and the data that stem from it.
+    builder.environment().put("KAIKU_OPEN", "true");
     builder.environment().putAll(environment);
     child = new ChildProcess(builder);
     lines.endWith(child.readOutput(lines::add));
