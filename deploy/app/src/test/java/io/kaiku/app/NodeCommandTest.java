@@ -15,6 +15,8 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -37,6 +39,7 @@ class NodeCommandTest {
             KaikuProcess.LOOPBACK,
             KaikuProcess.LOOPBACK,
             "--echo",
+            "--print-events",
             "--topic",
             "news",
             "sport",
@@ -252,13 +255,13 @@ class NodeCommandTest {
       assertThat(sub.lines())
           .map(line -> line.replaceFirst("epoch [0-9a-f]{32}", "epoch E"))
           .containsExactly(
-              "# orders from " + bus.id() + ", epoch E, sequence 1",
+              "# orders from " + bus.id() + " (member), epoch E, sequence 1",
               "# key 4\\u000d\\u000a2",
               "# subject eu.placed",
               "# header a=\\u001b[2J",
               "# header content-type=text/plain; charset=utf-8",
               "one",
-              "# orders from " + bus.id() + ", epoch E, sequence 3",
+              "# orders from " + bus.id() + " (member), epoch E, sequence 3",
               "# subject us.paid",
               "# header content-type=text/plain; charset=utf-8",
               "two",
@@ -370,7 +373,10 @@ class NodeCommandTest {
 
   private static HttpResponse<String> get(HttpClient client, URI url)
       throws IOException, InterruptedException {
-    return client.send(HttpRequest.newBuilder(url).build(), HttpResponse.BodyHandlers.ofString());
+    String token = Files.readString(Path.of(node.await("token").path("file").asText())).strip();
+    return client.send(
+        HttpRequest.newBuilder(url).header("Authorization", "Bearer " + token).build(),
+        HttpResponse.BodyHandlers.ofString());
   }
 
   /** Returns the node's address as host:port. */

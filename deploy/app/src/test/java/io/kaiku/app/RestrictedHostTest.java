@@ -29,7 +29,14 @@ class RestrictedHostTest {
     Path log = directory.resolve("log");
     var node = new ProcessBuilder(Jvm.command(Jvm.shortLived("-Xmx256m"), Main.class));
     node.command()
-        .addAll(List.of("node", "--listen", KaikuProcess.LOOPBACK, "--data-dir", data.toString()));
+        .addAll(
+            List.of(
+                "node",
+                "--open",
+                "--listen",
+                KaikuProcess.LOOPBACK,
+                "--data-dir",
+                data.toString()));
     if (Files.isWritable(database)) {
       // Permissions stop root only without this capability.
       node.command().addAll(0, List.of("setpriv", "--bounding-set=-dac_override"));

@@ -23,8 +23,8 @@ class StandbyCommandsTest {
                 "--standby",
                 "--dht",
                 "client",
-                "--admin",
-                "0",
+                "--admin=0",
+                "--admin-auth=api",
                 "--listen",
                 KaikuProcess.LOOPBACK);
         var member =

@@ -66,7 +66,7 @@ class LoneCatalogueTest {
 
   @Test
   void aDeletedTopicIsReportedAndCanBeCreatedAgain() {
-    EventBus shop = BUSES.start("eu", "", BUSES.start("eu", keeperIn(directory)));
+    EventBus shop = BUSES.start("eu", TestBuses.ADMIN, BUSES.start("eu", keeperIn(directory)));
     assertThat(Orders.failureOf(Orders.of(shop).publish(1))).hasMessageContaining("does not exist");
     Wait.value(declare(shop, "orders"));
     Orders.publish(shop, 1, 5);
@@ -97,8 +97,9 @@ class LoneCatalogueTest {
 
   @Test
   void theDefaultManagersDependOnTheNetworkAndTheAccessLists() {
-    String settings = keeperIn(directory) + "durable.catalogue.managers = auto\n";
-    EventBus shop = BUSES.start("eu", "");
+    String settings =
+        keeperIn(directory) + "node.access = open, durable.catalogue.managers = auto\n";
+    EventBus shop = BUSES.start("eu", TestBuses.OPEN);
     String closed = settings + "swarm.gater.allow-peers = " + idsOf(shop);
     try (EventBus open = BUSES.start("eu", settings, shop)) {
       assertDenied(declare(shop, "a"));
@@ -111,7 +112,7 @@ class LoneCatalogueTest {
         catalogueOf(shop).declare("secret", spec -> spec.withAccess(closedToAll), List.of()));
     assertDenied(catalogueOf(shop).delete("secret"));
     assertDenied(change(shop, "secret", spec -> spec.withAccess(Manifest.Access.OPEN)));
-    assertThat(Wait.value(catalogueOf(shop).delete("b"))).isTrue();
+    assertDenied(catalogueOf(shop).delete("b"));
     Wait.value(unrestricted.stop());
 
     BUSES.start("eu", closed + "durable.topics.a.readers = []", shop);

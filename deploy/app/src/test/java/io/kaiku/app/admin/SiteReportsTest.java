@@ -72,7 +72,7 @@ class SiteReportsTest {
 
   private static KaikuProcess node(String name, String... more) {
     var arguments = new ArrayList<>(List.of("node", "--name", name, "--json", "--admin", "0"));
-    arguments.addAll(List.of("--data-centre", name.substring(0, 2)));
+    arguments.addAll(List.of("--admin-auth", "api", "--data-centre", name.substring(0, 2)));
     arguments.addAll(List.of("--listen", KaikuProcess.LOOPBACK));
     arguments.addAll(List.of("--log-level", "io.kaiku.sites=INFO"));
     arguments.addAll(List.of(more));

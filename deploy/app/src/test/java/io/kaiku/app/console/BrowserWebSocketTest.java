@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class BrowserWebSocketTest {
   @Test
   void aBrowserNegotiatesNoiseOverWebSocket() throws Exception {
-    try (var peer = Peer.builder().listen("/ip4/127.0.0.1/tcp/0/ws").startBlocking();
+    try (var peer = Peer.builder().open().listen("/ip4/127.0.0.1/tcp/0/ws").startBlocking();
         var browser = Browser.start()) {
       int port = peer.addresses().getFirst().port(Protocol.TCP).orElseThrow();
 

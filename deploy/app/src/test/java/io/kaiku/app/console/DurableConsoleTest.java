@@ -54,7 +54,8 @@ class DurableConsoleTest {
     browser = Browser.start();
     admin = new AdminService();
     var token = Files.writeString(directory.resolve("token"), TOKEN);
-    new CommandLine(admin).parseArgs("--admin", "0", "--admin-token-file", token.toString());
+    new CommandLine(admin)
+        .parseArgs("--admin=0", "--admin-auth=writes", "--admin-token-file", token.toString());
     admin.prepare();
     keeper =
         CommandPeer.start(

@@ -51,7 +51,7 @@ class ServicesConsoleTest {
   @Test
   void itShowsWhichServiceCallsWhichAndWhere() throws Exception {
     var admin = new AdminService();
-    new CommandLine(admin).parseArgs("--admin", "0");
+    new CommandLine(admin).parseArgs("--admin=0", "--admin-auth=writes");
     admin.prepare();
     try (admin;
         var node = CommandPeer.start(Peer.builder().name("seed").listen(CommandPeer.LOOPBACK));

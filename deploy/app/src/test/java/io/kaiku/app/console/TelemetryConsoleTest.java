@@ -34,7 +34,7 @@ class TelemetryConsoleTest {
   @Test
   void theLeaderShowsEachPeriodWithItsErrorBound() throws Exception {
     var admin = new AdminService();
-    new CommandLine(admin).parseArgs("--admin", "0");
+    new CommandLine(admin).parseArgs("--admin=0", "--admin-auth=writes");
     admin.prepare();
     try (admin;
         var leader = CommandPeer.start(aggregator("leader"));
@@ -106,6 +106,7 @@ class TelemetryConsoleTest {
 
   private PeerBuilder aggregator(String name) {
     return Peer.builder()
+        .open()
         .listen(CommandPeer.LOOPBACK)
         .dataFolder(directory.resolve(name))
         .config("streams.overlay = off");

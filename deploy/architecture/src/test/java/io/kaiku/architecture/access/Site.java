@@ -86,8 +86,8 @@ final class Site {
                             .toArray(String[]::new)));
     Stream.of(member.bus.peer(), outsider.bus.peer(), witness)
         .forEach(peer -> Wait.value(peer.connect(address())));
-    if (order.equals("topic") && source != ListSource.POLICY) {
-      // Without a list of its own, a publisher sends no live events of an ordered topic whose
+    if (source != ListSource.POLICY) {
+      // Without a list of its own, a publisher sends no live events of a topic whose
       // readers are restricted. This one includes the outsider, so that only the owner can stop it.
       Set<PeerId> all =
           Stream.concat(listed.stream(), outsider.ids().stream())
