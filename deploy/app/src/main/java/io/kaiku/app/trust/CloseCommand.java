@@ -94,7 +94,7 @@ public final class CloseCommand implements Callable<Integer> {
     var members = new CompletableFuture<List<Overlay.Member>>();
     var mostReporting = new AtomicInteger();
     var quiet = new AtomicInteger();
-    try (var unused =
+    var watch =
         peer.overlay()
             .watch(
                 overlay -> {
@@ -105,7 +105,8 @@ public final class CloseCommand implements Callable<Integer> {
                   } else if (quiet.incrementAndGet() == QUIET_SNAPSHOTS) {
                     members.complete(overlay.peers());
                   }
-                })) {
+                });
+    try (watch) {
       return CommandFutures.await(members, "listing the peers", TIMEOUT_S);
     }
   }

@@ -39,9 +39,11 @@ final class SitePolicy {
   private static String textOf(Site site) {
     var text =
         new StringBuilder(
-            "admin may keep *\n"
-                + "* may subscribe marker-*\n"
-                + "@members may subscribe marker-*, kaiku.overlay\n");
+            """
+            admin may keep *
+            * may subscribe marker-*
+            @members may subscribe marker-*, kaiku.overlay
+            """);
     text.append("admin, ")
         .append(String.join(", ", site.listed))
         .append(" may publish, consume, manage, call, serve * as *\n");
