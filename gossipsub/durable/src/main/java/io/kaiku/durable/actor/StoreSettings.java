@@ -110,7 +110,8 @@ public record StoreSettings(
     return open();
   }
 
-  private PostgresStore.Connector connector() {
+  /** Returns what connects to the database, and throws if no driver accepts its URL. */
+  public PostgresStore.Connector connector() {
     try {
       var unused = DriverManager.getDriver(url);
     } catch (SQLException e) {

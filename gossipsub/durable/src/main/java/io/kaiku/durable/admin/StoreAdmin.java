@@ -27,8 +27,7 @@ import java.util.stream.Stream;
 
 /**
  * Lists, verifies and copies stores, and removes their topics. A store is named by its directory,
- * by the data directory that contains it, or by a JDBC URL. A log store is read from a {@link
- * FileSnapshot}, so only a removal changes it. All methods block, and throw {@link StoreException}.
+ * by the data directory that contains it, or by a JDBC URL. Only a removal changes it. All methods block, and throw {@link StoreException}.
  */
 public final class StoreAdmin {
   /**
@@ -95,7 +94,7 @@ public final class StoreAdmin {
     if (!location.isDatabase()) {
       return auditSnapshot(location, copying);
     }
-    try (EventStore source = location.openExisting()) {
+    try (EventStore source = location.snapshotOfDatabase()) {
       var audit = new StoreAudit(source);
       copying.accept(source);
       return audit.report(

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileDisk;
 import io.kaiku.durable.file.FileSnapshot;
+import io.kaiku.durable.postgres.PostgresStore;
 import io.kaiku.kernel.error.Causes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -69,6 +70,11 @@ record StoreLocation(String text) {
     // The keeper's options keep its reserve, which a change may need on a full disk.
     return LogStore.open(
         FileDisk.open(existingDirectory()), new SecureRandom(), LogStore.Options.DEFAULT);
+  }
+
+  /** Locks and opens a database, which stays unchanged. */
+  EventStore snapshotOfDatabase() {
+    return PostgresStore.openSnapshot(database().connector());
   }
 
   private StoreSettings database() {

@@ -70,18 +70,26 @@ public final class PostgresStore implements EventStore {
    *     unreachable or runs with {@code fsync=off}
    */
   public static PostgresStore open(Connector connector) {
-    return connect(connector, true);
+    return connect(connector, true, true);
   }
 
   /** Opens the store as {@link #open} does, but fails if it has no tables. */
   public static PostgresStore openExisting(Connector connector) {
-    return connect(connector, false);
+    return connect(connector, false, true);
   }
 
-  private static PostgresStore connect(Connector connector, boolean creates) {
+  /**
+   * Opens the store as {@link #openExisting} does, but discards all changes when it closes. Damaged
+   * rows therefore stay in the database, and its keeper still notices them.
+   */
+  public static PostgresStore openSnapshot(Connector connector) {
+    return connect(connector, false, false);
+  }
+
+  private static PostgresStore connect(Connector connector, boolean creates, boolean commits) {
     StoreSession session;
     try {
-      session = new StoreSession(connector.connect());
+      session = new StoreSession(connector.connect(), commits);
     } catch (SQLException e) {
       throw new StoreException.Failed("the store cannot connect to PostgreSQL (" + e + ")", e);
     }

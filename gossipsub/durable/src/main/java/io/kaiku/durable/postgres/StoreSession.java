@@ -70,14 +70,17 @@ final class StoreSession {
   }
 
   private final Connection connection;
+  private final boolean commits;
   private final Map<String, List<List<Object>>> deferred = new LinkedHashMap<>();
   private String location = "PostgreSQL";
   private int backend;
   private @Nullable Integer lockedSchema;
   private StoreException.@Nullable Failed failure;
 
-  StoreSession(Connection connection) {
+  /** Unless it commits, all its transactions form one, which {@link #close} rolls back. */
+  StoreSession(Connection connection, boolean commits) {
     this.connection = connection;
+    this.commits = commits;
   }
 
   /** Takes the lock on the current schema. */
@@ -195,8 +198,10 @@ final class StoreSession {
             updateEach(statement.getKey(), statement.getValue());
           }
           deferred.clear();
-          connection.commit();
-          connection.setAutoCommit(true);
+          if (commits) {
+            connection.commit();
+            connection.setAutoCommit(true);
+          }
         });
   }
 

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.kaiku.durable.admin.StoreAdmin;
 import io.kaiku.durable.core.store.Batches;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.EventStoreContract;
@@ -169,7 +170,7 @@ class PostgresStoreTest extends EventStoreContract {
       store.topic(TOPIC).dropBefore(1);
     }
 
-    var session = new StoreSession(connection);
+    var session = new StoreSession(connection, true);
     String name =
         session
             .query(
@@ -318,6 +319,25 @@ class PostgresStoreTest extends EventStoreContract {
   }
 
   @Test
+  void aBackupLeavesDamagedRowsForTheKeeperToNotice(@TempDir Path backup) throws Exception {
+    appendEvents(topic, A, 1, 3);
+    topic.put(KEY, Bytes.utf8("position"));
+    topic.sync();
+    store.close();
+    execute("UPDATE kaiku_batches SET crc = ~crc WHERE first = 2");
+    execute("UPDATE kaiku_state SET crc = ~crc");
+
+    String url = server.dataSource(schema).getUrl() + "&user=kaiku";
+    StoreAdmin.Report report = new StoreAdmin(done -> {}).copy(url, backup.toString());
+    assertThat(report.damagedFiles()).containsExactly("kaiku_state");
+
+    execute("UPDATE kaiku_batches SET crc = ~crc WHERE first = 2");
+    openTopic();
+    assertThat(topic.damagedState()).isPresent();
+    assertThat(readAll(topic)).hasSize(3);
+  }
+
+  @Test
   void aDamagedSummaryIsComputedAgain() throws Exception {
     appendEvents(topic, A, 1, 10);
     long bytes = topic.bytes();
@@ -342,7 +362,7 @@ class PostgresStoreTest extends EventStoreContract {
   }
 
   private static List<String> sessionSettings(Connection connection) throws SQLException {
-    return new StoreSession(connection)
+    return new StoreSession(connection, true)
         .query(
             "SELECT name || '=' || setting FROM pg_settings WHERE source = 'session'",
             row -> row.getString(1));
@@ -356,7 +376,7 @@ class PostgresStoreTest extends EventStoreContract {
 
   private int count(String selection) throws SQLException {
     try (Connection connection = server.dataSource(schema).getConnection()) {
-      return new StoreSession(connection).query("SELECT " + selection, row -> true).size();
+      return new StoreSession(connection, true).query("SELECT " + selection, row -> true).size();
     }
   }
 
