@@ -11,7 +11,6 @@ import io.kaiku.node.carrier.UnaryProtocol;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
-import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
@@ -169,32 +168,18 @@ public final class DirectoryModule
    * Asks the neighbours for the providers of a service, and completes when they are in the {@link
    * #index}.
    *
-   * @return false if the neighbours have not responded in time, or are still joining the network
+   * @return false if the neighbours have not responded in time or are still joining the network, or if the credential of a provider has not arrived
    */
   public CompletionStage<Boolean> lookUp(PeerHandle peer, Claim claim) {
     String protocol = claim.protocol();
     CompletableFuture<Boolean> done = await(lookups, protocol);
     peer.protocol(this).tell(new ServiceDirectory.Lookup(protocol));
-    return done.thenCompose(answered -> awaitCredentials(peer, claim, answered));
-  }
-
-  /** A peer that has just joined may learn of a provider before it has its credential. */
-  private CompletionStage<Boolean> awaitCredentials(PeerHandle peer, Claim claim, boolean result) {
-    var known = new CompletableFuture<Boolean>();
-    Runnable check =
-        () -> {
-          Authorizer authorizer = Authorizers.of(peer.swarm());
-          if (!authorizer.needsPolicy()
-              || index.possibleProvidersOf(claim).stream()
-                  .allMatch(offer -> authorizer.admits(offer.peer()))) {
-            known.complete(result);
-          }
-        };
-    Registration watch = Authorizers.onChange(peer.swarm(), check);
-    check.run();
-    return known
-        .completeOnTimeout(result, TIMEOUT_MS, TimeUnit.MILLISECONDS)
-        .whenComplete((answered, failure) -> watch.close());
+    return done.thenCompose(
+        answered ->
+            index
+                .awaitCredentials(
+                    claim, TIMEOUT_MS, check -> Authorizers.onChange(peer.swarm(), check))
+                .thenApply(known -> answered && known));
   }
 
   /** Reports that a provider could not be dialed. Its offer then expires unless it is renewed. */

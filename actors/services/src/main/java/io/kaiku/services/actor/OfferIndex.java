@@ -12,7 +12,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import io.kaiku.node.protocol.Registration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -55,6 +60,36 @@ public final class OfferIndex {
     Authorizer current = authorizer.get();
     return select(
         claim, current, peer -> current.ruleOut(peer, names.get(peer), claim.permission()) == null);
+  }
+
+  /**
+   * Waits for the credentials of the possible providers, which a peer that has just joined may get
+   * after their offers.
+   *
+   * @param watcher registers a listener for changes of the authorizer
+   * @return false if one is still missing after the timeout
+   */
+  CompletionStage<Boolean> awaitCredentials(
+      Claim claim, long timeoutMs, Function<Runnable, Registration> watcher) {
+    var known = new CompletableFuture<Boolean>();
+    Runnable check =
+        () -> {
+          if (!lacksCredentials(claim)) {
+            known.complete(true);
+          }
+        };
+    Registration watch = watcher.apply(check);
+    check.run();
+    return known
+        .completeOnTimeout(false, timeoutMs, TimeUnit.MILLISECONDS)
+        .whenComplete((result, failure) -> watch.close());
+  }
+
+  /** Returns whether a peer makes a claim that cannot be judged until its credential arrives. */
+  public boolean lacksCredentials(Claim claim) {
+    Authorizer current = authorizer.get();
+    return current.needsPolicy()
+        && !possibleProvidersOf(claim).stream().allMatch(offer -> current.admits(offer.peer()));
   }
 
   /** Returns why the other peers that make a claim are ignored, for an error message. */

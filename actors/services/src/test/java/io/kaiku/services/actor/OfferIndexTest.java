@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -31,17 +32,7 @@ class OfferIndexTest {
       throws MalformedException {
     List<String> observed = new ArrayList<>();
     index.observeUnchecked((offer, name) -> observed.add(name));
-    index.set(
-        PEER,
-        new ServiceOffer(
-            PEER,
-            1,
-            "",
-            List.of(),
-            Map.of("/hash", 0),
-            TopicFilter.EMPTY,
-            TopicFilter.EMPTY,
-            Bytes.EMPTY));
+    offer();
     assertCounts(0, 1);
 
     authorizer =
@@ -55,6 +46,45 @@ class OfferIndexTest {
     authorizer = authorizer.withPeers(Map.of(), Set.of());
     assertCounts(0, rightful);
     assertThat(observed).containsExactly(null, service);
+  }
+
+  @Test
+  void aLookUpIsInconclusiveUntilTheCredentialOfAProviderArrives() throws MalformedException {
+    authorizer =
+        Authorizer.of(Policy.parse(Bytes.utf8("keeper may keep *")), (denial, isEnforced) -> {});
+    offer();
+    assertThat(index.awaitCredentials(CLAIM, 1, check -> () -> {}).toCompletableFuture().join())
+        .isFalse();
+
+    List<Runnable> listeners = new ArrayList<>();
+    var known =
+        index.awaitCredentials(
+            CLAIM,
+            Long.MAX_VALUE,
+            check -> {
+              listeners.add(check);
+              return listeners::clear;
+            });
+    assertThat(known).isNotDone();
+
+    authorizer = authorizer.withPeers(Map.of(PEER, "keeper"), Set.of());
+    listeners.getFirst().run();
+    assertThat(known).isCompletedWithValue(true);
+    assertThat(listeners).isEmpty();
+  }
+
+  private void offer() {
+    index.set(
+        PEER,
+        new ServiceOffer(
+            PEER,
+            1,
+            "",
+            List.of(),
+            Map.of("/hash", 0),
+            TopicFilter.EMPTY,
+            TopicFilter.EMPTY,
+            Bytes.EMPTY));
   }
 
   private void assertCounts(int providers, int possible) {
