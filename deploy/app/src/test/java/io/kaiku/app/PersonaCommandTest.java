@@ -26,6 +26,7 @@ class PersonaCommandTest {
     try (var seed =
         KaikuProcess.start(
             "node",
+            "--open",
             "--topic",
             "calls",
             "--signature-policy",

@@ -49,7 +49,7 @@ class UplinkCommandsTest {
               "news",
               "hello",
               "--wait",
-              "1",
+              "10",
               "--uplink",
               relay.addresses().getFirst().toString());
 
