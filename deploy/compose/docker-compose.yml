@@ -211,8 +211,9 @@ services:
       KAIKU_ADMIN: ""
       KAIKU_DATA_CENTRE: eu
       KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS} -Dconfig.file=/run/kaiku/network.conf
-      KAIKU_TICKET_FILE: /var/lib/kaiku/admin.ticket
-    volumes: [*secrets, "founder:/var/lib/kaiku"]
+      KAIKU_TICKET_FILE: /run/kaiku-founder/admin.ticket
+      KAIKU_TRUST_HOME: /run/kaiku-founder
+    volumes: [*secrets, "founder:/run/kaiku-founder"]
     networks: [eu]
 
   # On the first run, founds the network, and creates the tickets and the tokens of the nodes.
@@ -221,8 +222,9 @@ services:
     network_mode: none
     read_only: true
     tmpfs: ["/tmp:exec,size=64m"]
-    environment: {KAIKU_JAVA_OPTS: "${KAIKU_JAVA_OPTS}"}
-    volumes: ["secrets:/run/kaiku", "founder:/var/lib/kaiku"]
+    environment: {KAIKU_JAVA_OPTS: "${KAIKU_JAVA_OPTS}", KAIKU_TRUST_HOME: /run/kaiku-founder}
+    # The CA must not be at the image's own volume, where Compose 1 mounts whatever the previous container had there.
+    volumes: ["secrets:/run/kaiku", "founder:/run/kaiku-founder"]
     entrypoint: [bash, -euc]
     command:
       - |
@@ -235,10 +237,10 @@ services:
         # A cluster that has a network key keeps it, and admits peers without a ticket until `kaiku close`.
         if [ -s network.key ]; then
           echo 'kaiku.node.network-key-file = /run/kaiku/network.key' > network.conf
-          issue /var/lib/kaiku/admin --seed eu-1:4001,eu-2:4001 --open-for 30d
+          issue /run/kaiku-founder/admin --seed eu-1:4001,eu-2:4001 --open-for 30d
         else
           touch network.conf
-          issue /var/lib/kaiku/admin --seed eu-1:4001,eu-2:4001
+          issue /run/kaiku-founder/admin --seed eu-1:4001,eu-2:4001
         fi
         issue relay --seed 127.0.0.1:4001
         for service in keeper border gateway member; do issue $$service --seed eu-1:4001,eu-2:4001; done

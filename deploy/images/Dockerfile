@@ -27,6 +27,7 @@ COPY --from=release --chown=65532:65532 /var/lib/kaiku /var/lib/kaiku
 # a new volume gets the owner of its mount point, so that kaiku-keepers and the job of Compose can write to these
 COPY --from=release --chown=65532:65532 /var/lib/kaiku /run/kaiku
 COPY --from=release --chown=65532:65532 /var/lib/kaiku /run/kaiku-keepers
+COPY --from=release --chown=65532:65532 /var/lib/kaiku /run/kaiku-founder
 ENV PATH=/opt/kaiku/bin:/usr/local/bin:/usr/bin:/bin \
     KAIKU_JAVA_OPTS="-XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError" \
     KAIKU_CONFIG=/etc/kaiku/node.conf \
