@@ -57,6 +57,8 @@ class AdminCommandsTest {
             file("password"),
             "--admin",
             "0",
+            "--admin-auth",
+            "writes",
             "--admin-token-file",
             token.toString(),
             "--log-level",

@@ -37,7 +37,7 @@ final class DemoConsole implements AutoCloseable {
         String.format(
             Locale.ROOT,
             """
-            fetch('api/overlay')
+            fetch('api/overlay', { headers: { Authorization: `Bearer ${sessionStorage.token}` } })
               .then((answer) => answer.json())
               .then(({ atMs, peers, notes }) => %s)
               .catch(() => false)\
@@ -70,7 +70,7 @@ final class DemoConsole implements AutoCloseable {
         String.format(
             Locale.ROOT,
             """
-            fetch('api/overlay')
+            fetch('api/overlay', { headers: { Authorization: `Bearer ${sessionStorage.token}` } })
               .then((answer) => answer.json())
               .then(({ peers }) => {
                 location.hash = `peer=${peers.find(({ name }) => name === '%s').id}`;
