@@ -6,6 +6,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.ChildProcess;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.DurableTopic;
@@ -151,9 +152,10 @@ final class CatchUpDemo implements AutoCloseable {
             "--seed",
             keeper.addresses().getFirst().toString());
     Process process =
-        new ProcessBuilder(ChildJvm.command(DemoPeer.JVM_OPTIONS, arguments))
-            .redirectError(ProcessBuilder.Redirect.INHERIT)
-            .start();
+        new ChildProcess(
+                new ProcessBuilder(ChildJvm.command(DemoPeer.JVM_OPTIONS, arguments))
+                    .redirectError(ProcessBuilder.Redirect.INHERIT))
+            .process();
     consumer = process;
     receivedAtStart = received.cardinality();
     return Thread.ofPlatform()
