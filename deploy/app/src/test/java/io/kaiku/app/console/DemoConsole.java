@@ -81,8 +81,8 @@ final class DemoConsole implements AutoCloseable {
         String.format(
             Locale.ROOT,
             """
-            document.querySelector('.peer-page h2')?.textContent === '%s'
-              && [...document.querySelectorAll('form.demo option')].some(({ text }) => text === '%s')\
+            document.querySelector('.peer-page h2')?.textContent.endsWith('(%s)')
+              && [...document.querySelectorAll('form.demo option')].some(({ text }) => text.endsWith('(%s)'))\
             """,
             peer,
             other));
@@ -93,7 +93,7 @@ final class DemoConsole implements AutoCloseable {
             (() => {
               const { elements } = document.querySelector('form.demo');
               elements.answer.value = '';
-              [...elements.other.options].find(({ text }) => text === '%s').selected = true;
+              [...elements.other.options].find(({ text }) => text.endsWith('(%s)')).selected = true;
               [...elements].find(({ innerText }) => innerText === '%s').click();
             })()\
             """,
