@@ -168,7 +168,8 @@ public final class DirectoryModule
    * Asks the neighbours for the providers of a service, and completes when they are in the {@link
    * #index}.
    *
-   * @return false if the neighbours have not responded in time or are still joining the network, or if the credential of a provider has not arrived
+   * @return false if the neighbours have not responded in time or are still joining the network, or
+   *     if the credential of a provider has not arrived
    */
   public CompletionStage<Boolean> lookUp(PeerHandle peer, Claim claim) {
     String protocol = claim.protocol();

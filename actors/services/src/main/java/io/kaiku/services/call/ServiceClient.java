@@ -307,7 +307,8 @@ public final class ServiceClient {
           + (Authorizers.of(swarm).needsPolicy() ? "; a server needs the right serve" : "");
     }
     if (environment.directory().index().lacksCredentials(claim)) {
-      return "a peer offers it, but its certificate has not reached this peer, or is no longer valid";
+      return "a peer offers it, but its certificate has not reached this peer, or is no longer"
+          + " valid";
     }
     if (!offers.isEmpty()) {
       return "no replica has the minor version " + request.minVersion() + " or a later one";

@@ -45,7 +45,8 @@ class TelemetryCommandsTest {
             + " @helper.key.pub --period 2s --min-batch 2 --json";
     String id = run(create).event("task").path("id").asText();
     assertThat(run(create).event("error").path("message").asText()).contains("already exists");
-    KaikuProcess withoutDirectory = run("node --open --listen " + LOOPBACK + " --aggregate @nat.task");
+    KaikuProcess withoutDirectory =
+        run("node --open --listen " + LOOPBACK + " --aggregate @nat.task");
     assertThat(withoutDirectory.exitCode()).isEqualTo(ExitCode.USAGE);
     assertThat(withoutDirectory.stderr()).contains("--data-dir");
 
@@ -103,7 +104,8 @@ class TelemetryCommandsTest {
   }
 
   private KaikuProcess node(String options) {
-    nodes.add(KaikuProcess.start(arguments("node --open --json --listen " + LOOPBACK + " " + options)));
+    nodes.add(
+        KaikuProcess.start(arguments("node --open --json --listen " + LOOPBACK + " " + options)));
     return nodes.getLast();
   }
 

@@ -27,7 +27,8 @@ import java.util.stream.Stream;
 
 /**
  * Lists, verifies and copies stores, and removes their topics. A store is named by its directory,
- * by the data directory that contains it, or by a JDBC URL. Only a removal changes it. All methods block, and throw {@link StoreException}.
+ * by the data directory that contains it, or by a JDBC URL. Only a removal changes it. All methods
+ * block, and throw {@link StoreException}.
  */
 public final class StoreAdmin {
   /**
