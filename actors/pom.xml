@@ -33,8 +33,5 @@
     <module>discovery</module>
     <module>nat</module>
     <module>services</module>
-    <module>relocations/peers</module>
-    <module>relocations/reach</module>
-    <module>relocations/traversal</module>
   </modules>
 </project>

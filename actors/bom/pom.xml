@@ -231,22 +231,6 @@
         <artifactId>kaiku-spring-boot3-starter</artifactId>
         <version>${project.version}</version>
       </dependency>
-      <!-- Released names; see actors/relocations. -->
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-peers</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-reach</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-traversal</artifactId>
-        <version>${project.version}</version>
-      </dependency>
       <dependency>
         <groupId>org.apache.pekko</groupId>
         <artifactId>pekko-actor-typed_2.13</artifactId>
@@ -277,12 +261,6 @@
         <artifactId>pekko-protobuf-v3_2.13</artifactId>
         <version>${pekko.version}</version>
       </dependency>
-      <!-- Not used here; applications that import this BOM may rely on its version. -->
-      <dependency>
-        <groupId>org.apache.pekko</groupId>
-        <artifactId>pekko-stream-testkit_2.13</artifactId>
-        <version>${pekko.version}</version>
-      </dependency>
       <dependency>
         <groupId>org.apache.pekko</groupId>
         <artifactId>pekko-slf4j_2.13</artifactId>
@@ -308,12 +286,6 @@
         <artifactId>kamon-system-metrics_2.13</artifactId>
         <version>${kamon.version}</version>
       </dependency>
-      <!-- Not used here; applications that import this BOM may rely on its version. -->
-      <dependency>
-        <groupId>io.kamon</groupId>
-        <artifactId>kamon-opentelemetry_2.13</artifactId>
-        <version>${kamon.version}</version>
-      </dependency>
       <dependency>
         <groupId>io.opentelemetry</groupId>
         <artifactId>opentelemetry-exporter-otlp</artifactId>
@@ -323,12 +295,6 @@
         <groupId>io.opentelemetry</groupId>
         <artifactId>opentelemetry-sdk-extension-autoconfigure</artifactId>
         <version>${opentelemetry.version}</version>
-      </dependency>
-      <!-- Not used here; applications that import this BOM may rely on its version. -->
-      <dependency>
-        <groupId>io.kamon</groupId>
-        <artifactId>kamon-testkit_2.13</artifactId>
-        <version>${kamon.version}</version>
       </dependency>
       <dependency>
         <groupId>org.scala-lang</groupId>
@@ -422,11 +388,6 @@
             <artifactId>*</artifactId>
           </exclusion>
         </exclusions>
-      </dependency>
-      <dependency>
-        <groupId>com.github.ben-manes.caffeine</groupId>
-        <artifactId>caffeine</artifactId>
-        <version>3.3.1</version>
       </dependency>
       <dependency>
         <groupId>io.nats</groupId>

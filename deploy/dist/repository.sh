@@ -8,7 +8,7 @@ copy_libraries() {
   local version published pom target artifact directory suffix
   version=$("$1/deploy/dist/version")
   published=" kaiku-bom $(kaiku_dependencies "$1/actors/bom/pom.xml" | tr '\n' ' ')"
-  for pom in "$1"/{*,{actors,gossipsub,streams-api}/*,actors/relocations/*}/pom.xml; do
+  for pom in "$1"/{*,{actors,gossipsub,streams-api}/*}/pom.xml; do
     artifact=$(element artifactId "$pom")
     [[ $published == *" $artifact "* ]] || continue
     target=${pom%/*}/target directory=$2/io/kaiku/$artifact/$version

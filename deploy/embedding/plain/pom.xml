@@ -28,11 +28,6 @@
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-streams-api</artifactId>
     </dependency>
-    <!-- A released name, which Maven must redirect. -->
-    <dependency>
-      <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-peers</artifactId>
-    </dependency>
   </dependencies>
 
   <build>

@@ -202,7 +202,7 @@ public abstract sealed class KaikuException extends RuntimeException {
 
   /** A request failed or timed out. */
   public static sealed class Unanswered extends KaikuException
-      permits NotHeard, CallException, DurableException, RecordException {
+      permits CallException, DurableException, RecordException {
     /** Creates the exception for an operation, such as {@code "ping to 12D3…"}. */
     public Unanswered(String setting, String operation, Throwable cause) {
       super(
@@ -214,25 +214,6 @@ public abstract sealed class KaikuException extends RuntimeException {
 
     Unanswered(String setting, String problem, String remedy) {
       super(setting, problem, remedy);
-    }
-  }
-
-  /**
-   * No peer received an event. This class extends {@link Unanswered} so that an exhaustive {@code
-   * switch} over {@code KaikuException} needs no case for it.
-   *
-   * @deprecated Never thrown: {@code publish} succeeds when no other peer subscribes. Check whether
-   *     {@code received()} and {@code sent()} of its result are empty.
-   */
-  @Deprecated
-  public static final class NotHeard extends Unanswered {
-    /** Creates the exception for a topic and the time that was spent waiting for a peer. */
-    public NotHeard(String topic, long waitedMs, String reason) {
-      super(
-          "kaiku.streams.publish.max-wait",
-          "no peer received an event of topic " + topic + " within " + waitedMs + " ms: " + reason,
-          "check that a peer of the same network subscribes to it and that seeds are reachable, or"
-              + " wait longer");
     }
   }
 
@@ -320,19 +301,6 @@ public abstract sealed class KaikuException extends RuntimeException {
               + " events and "
               + bytes
               + " bytes");
-    }
-
-    /**
-     * Creates the exception with a description of the exceeded limits.
-     *
-     * @deprecated Use {@link #Overflowed(String, int, long)}.
-     */
-    @Deprecated
-    public Overflowed(String topic, String reason) {
-      super(
-          "kaiku.streams.subscription",
-          "the subscription to topic " + topic + " has ended: " + reason,
-          "read faster, enlarge the buffer, or choose an overflow policy that drops events");
     }
   }
 

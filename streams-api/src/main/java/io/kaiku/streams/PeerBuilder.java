@@ -464,17 +464,6 @@ public final class PeerBuilder {
   }
 
   /**
-   * Enables the DHT in server mode if the argument is true, and in client mode if it is false.
-   *
-   * @deprecated {@code dht(false)} does not disable the DHT. Use {@link #dhtServer()} or {@link
-   *     #dhtClient()}.
-   */
-  @Deprecated
-  public PeerBuilder dht(boolean server) {
-    return server ? dhtServer() : dhtClient();
-  }
-
-  /**
    * Enables the DHT in server mode: the peer also stores records and responds to requests. Other
    * peers must be able to dial it.
    */

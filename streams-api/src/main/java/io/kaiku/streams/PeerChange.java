@@ -1,6 +1,5 @@
 package io.kaiku.streams;
 
-import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.End;
 
@@ -27,15 +26,5 @@ public sealed interface PeerChange {
    * @param how which side closed the connection, and the error code, such as {@code SHUTDOWN} from
    *     a peer that stops
    */
-  record Disconnected(PeerId peer, End how) implements PeerChange {
-    /**
-     * Creates the change for a connection that was lost for an unknown reason.
-     *
-     * @deprecated Use the constructor that takes an {@link End}.
-     */
-    @Deprecated
-    public Disconnected(PeerId peer) {
-      this(peer, new End(End.By.NETWORK, ErrorCode.NO_ERROR, ""));
-    }
-  }
+  record Disconnected(PeerId peer, End how) implements PeerChange {}
 }

@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.streams.internal.flow.ApiFutures;
@@ -46,24 +47,6 @@ public final class PeerSubstream {
 
   PeerSubstream(Substream substream) {
     this.substream = substream;
-  }
-
-  /**
-   * How a substream ended.
-   *
-   * @param finished whether both sides had finished writing
-   * @param code the error code of the reset, or of the end of the connection
-   * @param sentence a description for logs
-   * @param byRemote whether the remote peer or the network ended it
-   * @deprecated {@link #closed()} returns {@link io.kaiku.kernel.net.End}, which has the same
-   *     accessors.
-   */
-  @Deprecated
-  public record End(boolean finished, ErrorCode code, String sentence, boolean byRemote) {
-    /** Converts the result of {@link #closed()}. */
-    public static End of(io.kaiku.kernel.net.End end) {
-      return new End(end.finished(), end.code(), end.sentence(), end.byRemote());
-    }
   }
 
   /** Returns the authenticated ID of the remote peer. */
@@ -152,7 +135,7 @@ public final class PeerSubstream {
   /**
    * Returns a stage that completes with the reason when both directions have ended. It never fails.
    */
-  public CompletionStage<io.kaiku.kernel.net.End> closed() {
+  public CompletionStage<End> closed() {
     return ApiFutures.translated(
         substream.closed(), cause -> new KaikuException.Stopped("a substream"));
   }

@@ -44,10 +44,10 @@ class IncompatibleChangesTest {
   @Tag("long")
   @Test
   void aMethodThatTheDocumentationDoesNotShowMayBeRemoved() throws Exception {
-    Build build = renamed("withOwn", "withOwX");
+    Build build = renamed("receivedAtMs", "receivedAtMX");
 
     assertThat(descriptions(RELEASE.offered(new JavaSurface()), build))
-        .contains("io.kaiku.streams.topic.Buffer#withOwn(): METHOD_REMOVED");
+        .contains("io.kaiku.streams.topic.TopicMessage#receivedAtMs(): METHOD_REMOVED");
     assertThat(failures(new JavaSurface(), build)).isEmpty();
   }
 

@@ -40,26 +40,6 @@ public record Published(
     this(received, sent, dataCentres, millis, Optional.empty());
   }
 
-  /**
-   * Creates a result from a number of peers. Their ids are empty strings.
-   *
-   * @deprecated Use the constructor that takes the ids.
-   */
-  @Deprecated
-  public Published(int peers, SortedSet<String> dataCentres, long millis) {
-    this(List.of(), Collections.nCopies(peers, ""), dataCentres, millis);
-  }
-
-  /**
-   * Returns the number of peers that the event was sent to directly, acknowledged or not.
-   *
-   * @deprecated Use {@link #received()} and {@link #sent()}.
-   */
-  @Deprecated
-  public int peers() {
-    return received.size() + sent.size();
-  }
-
   /** Returns a summary for logs, such as "received by 5 peers in ap, eu, us". */
   @Override
   public String toString() {

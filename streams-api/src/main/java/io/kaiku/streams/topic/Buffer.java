@@ -60,9 +60,8 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
    * evicted first. Further plain messages are dropped. All losses are reported as missed.
    * Publishers are never slowed down.
    */
-  @SuppressWarnings("deprecation") // Only the name of the constant is deprecated.
   public static Buffer spilling() {
-    return of(Overflow.BACKPRESSURE);
+    return of(Overflow.SPILL);
   }
 
   /** Returns a copy with this capacity in events. */
@@ -78,15 +77,5 @@ public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
   /** Returns a copy that excludes the events that the subscriber's own peer publishes. */
   public Buffer withoutOwn() {
     return new Buffer(overflow, events, bytes, false);
-  }
-
-  /**
-   * Returns this buffer with the events that its own peer publishes.
-   *
-   * @deprecated {@link #of} includes them already.
-   */
-  @Deprecated
-  public Buffer withOwn() {
-    return new Buffer(overflow, events, bytes, true);
   }
 }

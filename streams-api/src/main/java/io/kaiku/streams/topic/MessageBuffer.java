@@ -85,11 +85,10 @@ final class MessageBuffer {
    * Adds the events of a batch or records them as missed. Returns their number, which is less than
    * that of all only if the policy is {@code FAIL} and the buffer is full.
    */
-  @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
   int offer(OrderingEvent.Deliver events, long nowMs) {
     Batch batch = events.batch();
     var origin = NumberedEvent.Origin.of(batch, events.from(), nowMs);
-    if (options.overflow() == Overflow.BACKPRESSURE) {
+    if (options.overflow() == Overflow.SPILL) {
       return offerWhole(events, origin);
     }
     int count = 0;
@@ -118,7 +117,6 @@ final class MessageBuffer {
     return count;
   }
 
-  @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
   private boolean offer(Entry entry) {
     Overflow policy = options.overflow();
     while (policy == Overflow.DROP_OLDEST
@@ -128,7 +126,7 @@ final class MessageBuffer {
       Entry oldest = entries.remove();
       addGapAtFront(drop(oldest));
     }
-    if (fits(entry) || (policy == Overflow.BACKPRESSURE && spill(entry))) {
+    if (fits(entry) || (policy == Overflow.SPILL && spill(entry))) {
       add(entry);
     } else if (policy == Overflow.FAIL) {
       return false;

@@ -6,13 +6,10 @@ package io.kaiku.streams.topic;
  */
 public enum Overflow {
   /**
-   * Spills to a bounded area in memory, and then drops the newest events.
-   *
-   * @deprecated Despite its name, this policy does not slow down publishers and can drop events.
-   *     Use {@link Buffer#spilling()}, which behaves the same.
+   * Spills to a bounded area in memory, and then drops the newest events; see {@link
+   * Buffer#spilling()}.
    */
-  @Deprecated
-  BACKPRESSURE,
+  SPILL,
   /** Drops the oldest buffered events to make room. */
   DROP_OLDEST,
   /** Drops the arriving event. */

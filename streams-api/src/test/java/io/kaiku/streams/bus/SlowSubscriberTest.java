@@ -24,7 +24,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** One subscriber stops reading, while others continue. */
-@SuppressWarnings("deprecation") // Covers every overflow policy, including BACKPRESSURE.
 @Tag("system")
 class SlowSubscriberTest {
   private static final int EVENTS = 500;
@@ -39,7 +38,7 @@ class SlowSubscriberTest {
   static void start() {
     network = new TestBuses();
     // A spilling subscriber would read numbered events on from the cache; see NumberedEventsTest.
-    writer = network.onLoopback("eu", "kaiku.streams.topics.slow-BACKPRESSURE.ordered = off");
+    writer = network.onLoopback("eu", "kaiku.streams.topics.slow-SPILL.ordered = off");
     reader =
         network.onLoopback(
             "us",
@@ -95,7 +94,7 @@ class SlowSubscriberTest {
         sequence.add("missed " + missed);
         sequence.addAll(texts(missed, EVENTS));
       }
-      case DROP_NEWEST, BACKPRESSURE -> {
+      case DROP_NEWEST, SPILL -> {
         sequence.addAll(texts(0, EVENTS - missed));
         sequence.add("missed " + missed);
       }
@@ -106,7 +105,7 @@ class SlowSubscriberTest {
 
   private static long bound(Overflow overflow) {
     long own = BUFFER * (BYTES + 256L + 43); // with the content-type header
-    return overflow == Overflow.BACKPRESSURE ? own + 100_000 : own;
+    return overflow == Overflow.SPILL ? own + 100_000 : own;
   }
 
   private static String text(int i) {

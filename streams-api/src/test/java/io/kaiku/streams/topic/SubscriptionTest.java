@@ -173,7 +173,7 @@ class SubscriptionTest {
   @ParameterizedTest
   @EnumSource(
       value = Overflow.class,
-      names = {"DROP_OLDEST", "DROP_NEWEST", "BACKPRESSURE"})
+      names = {"DROP_OLDEST", "DROP_NEWEST", "SPILL"})
   void everyMessageIsDeliveredOrMissed(Overflow overflow) {
     ManualSubscriber slow = new ManualSubscriber(0);
     ManualSubscriber fast = ManualSubscriber.eager();

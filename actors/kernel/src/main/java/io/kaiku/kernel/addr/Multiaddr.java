@@ -6,7 +6,6 @@ import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
 import java.net.InetAddress;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -250,20 +249,6 @@ public final class Multiaddr implements Comparable<Multiaddr> {
     combined.addAll(components);
     combined.addAll(inner.components);
     return new Multiaddr(List.copyOf(combined), bytes.concat(inner.bytes));
-  }
-
-  /**
-   * Returns the part before the last occurrence of {@code inner}, or this address if there is none.
-   *
-   * @deprecated Use {@link #decapsulate(Protocol)}.
-   */
-  @Deprecated
-  public Multiaddr decapsulate(Multiaddr inner) {
-    int at =
-        inner.components.isEmpty()
-            ? -1
-            : Collections.lastIndexOfSubList(components, inner.components);
-    return at < 0 ? this : of(components.subList(0, at));
   }
 
   /**

@@ -1,7 +1,6 @@
 package io.kaiku.reach.dcutr;
 
 import io.kaiku.kernel.belief.Odds;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 
 /** The results of upgrading relayed connections to direct ones (libp2p specs: relay/DCUtR.md). */
@@ -17,8 +16,7 @@ public final class Upgrades {
    * @param odds the estimated probability of success, on which the decision to try was based
    */
   public record Attempt(
-      PeerId peer, Outcome outcome, int number, long tookMs, String detail, Odds odds)
-      implements Event {
+      PeerId peer, Outcome outcome, int number, long tookMs, String detail, Odds odds) {
     @Override
     public String toString() {
       String result =
@@ -46,19 +44,4 @@ public final class Upgrades {
     /** The attempt was skipped, because too many have failed in the last five minutes. */
     THROTTLED
   }
-
-  /** The supertype of {@link Attempt}. The API never returns its other subtypes. */
-  public sealed interface Event {}
-
-  /** Unused; remains for compatibility. */
-  public record Look(PeerId peer) implements Event {}
-
-  /** Unused; remains for compatibility. */
-  public record Begin(Punch.Plan plan, Bytes ours, Bytes theirs) implements Event {}
-
-  /** Unused; remains for compatibility. */
-  public record Tell(PeerId peer, Punch.Command command) implements Event {}
-
-  /** Unused; remains for compatibility. */
-  public record DialKnown(PeerId peer, boolean near) implements Event {}
 }
