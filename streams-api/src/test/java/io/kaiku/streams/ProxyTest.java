@@ -225,7 +225,6 @@ class ProxyTest {
       textBlock =
           """
           mdns.enabled = on                                | mdns.enabled
-          mdns.mode = on                                   | mdns.enabled
           reach.port-mapping = on                          | reach.port-mapping
           reach.stun-servers = ["127.0.0.1"]               | reach.stun-servers
           reach.hole-punching.enabled = on                 | reach.hole-punching.enabled

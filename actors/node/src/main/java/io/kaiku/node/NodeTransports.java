@@ -12,7 +12,7 @@ import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.RefusingResolver;
 import io.kaiku.netty.engine.AllocatorEvents;
-import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.TransportConfigParser;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
@@ -62,7 +62,7 @@ public final class NodeTransports implements TransportFactory {
    * reference.conf} for defaults.
    */
   public static NodeTransports start(Config settings) {
-    Config all = DeprecatedSettings.resolve(settings);
+    Config all = ConfigValues.withDefaults(settings);
     Config netty = all.getConfig("kaiku.netty");
     NettyConfig config = TransportConfigParser.transports(netty);
     return new NodeTransports(

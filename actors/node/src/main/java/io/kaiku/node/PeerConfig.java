@@ -6,7 +6,6 @@ import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.node.config.ConfigValues;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.UnknownSettings;
 import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.swarm.peers.PeerLabels;
@@ -136,7 +135,7 @@ public record PeerConfig(
    * @throws com.typesafe.config.ConfigException if a value has the wrong type
    */
   public static PeerConfig parse(Config settings) {
-    Config all = DeprecatedSettings.resolve(settings);
+    Config all = ConfigValues.withDefaults(settings);
     UnknownSettings.reject(all);
     Config node = all.getConfig("kaiku.node");
     return new PeerConfig(

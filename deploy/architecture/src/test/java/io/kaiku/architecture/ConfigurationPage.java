@@ -5,7 +5,6 @@ import com.typesafe.config.ConfigList;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
-import io.kaiku.node.config.DeprecatedSettings;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -48,13 +47,11 @@ final class ConfigurationPage {
   /** Returns the tables of the page for experts, or those of the main page. */
   String markdown(boolean isForExperts) {
     return tables.entrySet().stream()
-            .filter(
-                table ->
-                    FOR_EXPERTS.contains(table.getKey().substring("kaiku.".length()))
-                        == isForExperts)
-            .map(Map.Entry::getValue)
-            .collect(Collectors.joining())
-        + (isForExperts ? deprecatedSettings() : "");
+        .filter(
+            table ->
+                FOR_EXPERTS.contains(table.getKey().substring("kaiku.".length())) == isForExperts)
+        .map(Map.Entry::getValue)
+        .collect(Collectors.joining());
   }
 
   private void addSection(String name, ConfigObject section) {
@@ -102,25 +99,6 @@ final class ConfigurationPage {
       followsComment = true;
       previousLine = line(value);
     }
-  }
-
-  private static String deprecatedSettings() {
-    var table =
-        new StringBuilder(
-            """
-
-            ## Deprecated settings
-
-            These keys are still accepted, with a warning. If a key and its successor are both set, a builder call
-            or system property overrides the sources below it as usual; otherwise the successor wins.
-
-            | deprecated key | successor |
-            |---|---|
-            """);
-    DeprecatedSettings.table().stream()
-        .sorted(Comparator.comparing(DeprecatedSettings.Entry::key))
-        .forEach(entry -> table.append(row(code(List.of(entry.key())), code(entry.successors()))));
-    return table.toString();
   }
 
   /** Joins the lines of a comment. An indented line is an example, and an empty one a break. */

@@ -81,7 +81,7 @@ class ManualFaultsTest {
         arguments(block("hocon", "kaiku.elsewhere.a = 1"), "unknown"),
         arguments(block("hocon", "node.network = a"), "have no effect"),
         arguments(block("hocon", "kaiku.options.none = a"), "unknown"),
-        arguments(block("hocon", "kaiku.peers.network = a"), "deprecated"),
+        arguments(block("hocon", "kaiku.peers.network = a"), "is not a setting"),
         arguments(block("hocon", "kaiku.dht.mode = sometimes"), "sometimes"),
         arguments(block("sh", "kaiku none"), "none"),
         arguments(block("sh", "echo a | kaiku pub t \\\n --none"), "--none"),

@@ -23,8 +23,8 @@ final class ManualSettingKeys {
   private ManualSettingKeys() {}
 
   /**
-   * Reports the keys that do not exist or are deprecated. Names outside the sections of {@code
-   * reference.conf}, such as system properties, are accepted.
+   * Reports the keys that do not exist. Names outside the sections of {@code reference.conf}, such
+   * as system properties, are accepted.
    */
   static List<String> unknownKeys(Manual manual) {
     Config reference = ConfigFactory.defaultReference();

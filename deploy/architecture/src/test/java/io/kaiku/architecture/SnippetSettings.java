@@ -38,7 +38,7 @@ final class SnippetSettings {
     this.scratch = scratch;
   }
 
-  /** Throws an exception that describes the first unknown, deprecated or invalid setting. */
+  /** Throws an exception that describes the first unknown or invalid setting. */
   void check(String hocon) throws IOException {
     Config snippet =
         ConfigFactory.parseString(hocon).resolveWith(reference, ConfigResolveOptions.noSystem());
@@ -58,10 +58,10 @@ final class SnippetSettings {
             TrafficControl.withoutHooks(kaiku),
             List.of());
 
-    // A peer ignores what may belong to the application, and translates deprecated keys.
+    // A peer ignores what may belong to the application.
     for (var entry : snippet.entrySet()) {
       if (!all.hasPath(entry.getKey()) || !isInKnownSection(entry.getKey())) {
-        throw new IllegalArgumentException(entry.getKey() + " is unknown or deprecated");
+        throw new IllegalArgumentException(entry.getKey() + " is unknown");
       }
     }
   }

@@ -4,14 +4,13 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 
 /**
  * The settings below {@code kaiku}. A snapshot holds their defaults and is valid HOCON. A released
- * setting must keep its default, and remain in a {@code reference.conf} or in the table of
- * deprecated settings.
+ * setting must keep its default. Keys in files that a {@code reference.conf} includes are aliases,
+ * and do not count.
  */
 final class SettingsSurface implements Surface {
   /** Its default contains the version. */
@@ -30,6 +29,7 @@ final class SettingsSurface implements Surface {
           .resolve()
           .entrySet()
           .stream()
+          .filter(one -> "reference.conf".equals(one.getValue().origin().resource()))
           .map(one -> one.getKey() + " = " + one.getValue().render(ConfigRenderOptions.concise()))
           .sorted()
           .toList();
@@ -52,15 +52,10 @@ final class SettingsSurface implements Surface {
   @Override
   public List<Break> breaks(List<String> released, Build current) throws Exception {
     List<String> offered = describe(current);
-    Collection<?> deprecated;
-    try (var loader = current.newClassLoader()) {
-      Class<?> table = loader.loadClass("io.kaiku.node.config.DeprecatedSettings");
-      deprecated = (Collection<?>) InternalMethodInvoker.call(table, "keys");
-    }
     List<Break> breaks = new ArrayList<>();
     for (String line : released) {
       String key = keyOf(line);
-      if (!offered.contains(line) && !deprecated.contains(key) && !key.equals(AGENT_VERSION)) {
+      if (!offered.contains(line) && !key.equals(AGENT_VERSION)) {
         breaks.add(
             offered.stream()
                 .filter(now -> keyOf(now).equals(key))

@@ -120,9 +120,10 @@ class PersonaTest {
   @Test
   void settingsThatWouldRevealAPersonaAreOverridden() {
     String revealing =
-        "kaiku { dht.more.lan { mode = server, protocol = \"/lan/kad/1.0.0\" }, dht.instances.wan {"
-            + " mode = server, protocol = \"/wan/kad/1.0.0\" }, relay.find = 2, relay.serve.mode ="
-            + " on, uplink.relays = [\"127.0.0.1:1\"] }";
+        "kaiku { dht.instances.lan { mode = server, protocol = \"/lan/kad/1.0.0\" },"
+            + " dht.instances.wan { mode = server, protocol = \"/wan/kad/1.0.0\" },"
+            + " relay.auto-relays = 2, relay.serve.enabled = on, uplink.relays = [\"127.0.0.1:1\"]"
+            + " }";
     Channel topic = Channel.topic("calls", fixture.address);
     Peer transport =
         fixture

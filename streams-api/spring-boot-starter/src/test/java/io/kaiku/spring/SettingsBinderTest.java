@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.node.config.DeprecatedSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -132,8 +131,9 @@ class SettingsBinderTest {
   @Test
   void everySettingHasAnEnvironmentVariable() {
     List<String> paths =
-        DeprecatedSettings.strip(
-                ConfigFactory.defaultReferenceUnresolved().withOnlyPath("kaiku").resolve())
+        ConfigFactory.defaultReferenceUnresolved()
+            .withOnlyPath("kaiku")
+            .resolve()
             .getConfig("kaiku")
             .entrySet()
             .stream()

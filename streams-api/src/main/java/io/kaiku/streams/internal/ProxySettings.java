@@ -8,7 +8,7 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.PeerConfig;
-import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Optional;
@@ -162,7 +162,7 @@ public final class ProxySettings {
   }
 
   private static Config withDefault(Config settings, String key, Object value) {
-    return DeprecatedSettings.isDefault(settings, key)
+    return ConfigValues.isDefault(settings, key)
         ? settings.withValue(key, ConfigValueFactory.fromAnyRef(value))
         : settings;
   }

@@ -10,13 +10,10 @@ import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.nat.border.actor.BorderSettings;
 import io.kaiku.node.CertificateModule;
 import io.kaiku.node.PeerConfig;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
 import io.kaiku.trust.TrustFiles;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,9 +56,6 @@ public final class ReloadableSettings {
   private final List<Config> overrides;
   private final UnaryOperator<Config> additions;
 
-  /** The deprecated keys that the user has set, by successor. Changes are reported under them. */
-  private final Map<String, String> aliasesInUse = new HashMap<>();
-
   private @Nullable Ticket ticket;
   private Optional<HomeNetwork> home = Optional.empty();
   private boolean hasStarted;
@@ -96,8 +90,7 @@ public final class ReloadableSettings {
 
   /**
    * Returns the values in effect as JSON, by key. Only keys defined in {@code reference.conf} are
-   * included, so that unrelated system properties are not exposed. A renamed setting is also listed
-   * under its old key, which applications may read.
+   * included, so that unrelated system properties are not exposed.
    */
   public synchronized SortedMap<String, String> effective() {
     Config known = ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath("kaiku").resolve();
@@ -112,11 +105,6 @@ public final class ReloadableSettings {
         Ticket.SETTING,
         withoutTicket(initial).getValue(Ticket.SETTING).render(ConfigRenderOptions.concise()));
     all.computeIfPresent(ProxyUrl.SETTING, (key, url) -> ProxyUrl.redact(url));
-    for (var entry : DeprecatedSettings.table()) {
-      if (entry.isAlias() && known.hasPath(entry.key())) {
-        all.put(entry.key(), all.get(entry.successors().getFirst()));
-      }
-    }
     return all;
   }
 
@@ -140,7 +128,7 @@ public final class ReloadableSettings {
       for (String key : keys) {
         ConfigValue value = values.get(key);
         if (!Objects.equals(value, effective.get(key))) {
-          changed.put(aliasesInUse.getOrDefault("kaiku." + key, "kaiku." + key), isReloadable(key));
+          changed.put("kaiku." + key, isReloadable(key));
           if (isReloadable(key)) {
             effective.compute(key, (unusedKey, unusedValue) -> value);
           }
@@ -207,18 +195,11 @@ public final class ReloadableSettings {
   }
 
   private Config read() {
-    List<Config> sources = new ArrayList<>(overrides);
-    sources.add(ConfigFactory.defaultOverrides(loader));
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
     Config all = additions.apply(merged.withFallback(load()).resolve());
     Config reference = ConfigFactory.defaultReference(loader);
     MisplacedSettings.check(all, reference.getObject("kaiku"), LOG::warn);
-    for (var entry : DeprecatedSettings.table()) {
-      if (entry.isAlias() && DeprecatedSettings.isSet(all, entry.key())) {
-        aliasesInUse.put(entry.successors().getFirst(), entry.key());
-      }
-    }
-    Config current = withNetworkOfTicket(DeprecatedSettings.translate(all, sources, LOG::warn));
+    Config current = withNetworkOfTicket(all);
     RoundedSettings.check(current, reference);
     return withHomeTicket(
         ProxySettings.apply(

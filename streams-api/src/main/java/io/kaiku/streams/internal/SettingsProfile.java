@@ -3,7 +3,7 @@ package io.kaiku.streams.internal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigParseOptions;
-import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
 
 /** Applies the defaults that {@code kaiku.node.profile} selects. */
@@ -29,7 +29,7 @@ final class SettingsProfile {
             SettingsProfile.class, resource, ConfigParseOptions.defaults().setAllowMissing(false));
     Config result = all;
     for (var entry : profile.entrySet()) {
-      if (DeprecatedSettings.isDefault(all, entry.getKey())) {
+      if (ConfigValues.isDefault(all, entry.getKey())) {
         result = result.withValue(entry.getKey(), entry.getValue());
       }
     }

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import java.util.List;
@@ -21,7 +20,6 @@ class RoundedSettingsTest {
         ConfigFactory.defaultReference().withOnlyPath("kaiku").entrySet().stream()
             .filter(entry -> entry.getValue().unwrapped().toString().matches("-?[\\d.]+ ?\\p{L}*"))
             .map(Map.Entry::getKey)
-            .filter(key -> !DeprecatedSettings.keys().contains(key))
             .filter(
                 key ->
                     !key.matches(

@@ -11,7 +11,6 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
@@ -183,17 +182,14 @@ public final class Requests<M> implements Carrier<M> {
 
     /**
      * Reads the settings {@code timeout}, {@code serve.max-per-peer} and {@code serve.max-total}.
-     * The key {@code deadline} is an alias of {@code timeout}, and takes precedence so that it
-     * overrides a default.
      *
      * @param section the path of {@code config}, for error messages
      * @throws IllegalArgumentException if a value is out of range
      */
     public static Bounds parse(Config config, String section) {
-      String key = DeprecatedSettings.timeoutKey(config);
-      long deadlineMs = config.getDuration(key).toMillis();
+      long deadlineMs = config.getDuration("timeout").toMillis();
       if (deadlineMs < 1) {
-        throw new IllegalArgumentException(section + "." + key + " must be positive");
+        throw new IllegalArgumentException(section + ".timeout must be positive");
       }
       return new Bounds(deadlineMs, PeerQuota.Bounds.parse(config, section));
     }

@@ -1,6 +1,7 @@
 package io.kaiku.node.config;
 
 import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,19 @@ public final class ConfigValues {
   }
 
   private ConfigValues() {}
+
+  /** Adds the values of {@code reference.conf}, and resolves the substitutions. */
+  public static Config withDefaults(Config settings) {
+    return settings
+        .withFallback(ConfigFactory.defaultReference(ConfigValues.class.getClassLoader()))
+        .resolve();
+  }
+
+  /** Returns whether a key has no value, or the one from {@code reference.conf}. */
+  public static boolean isDefault(Config settings, String key) {
+    return !settings.hasPath(key)
+        || "reference.conf".equals(settings.getValue(key).origin().resource());
+  }
 
   /**
    * Parses a list of strings.

@@ -61,9 +61,7 @@ public final class UnknownSettings {
   public static void reject(Config settings) {
     ClassLoader loader = UnknownSettings.class.getClassLoader();
     Set<String> known =
-        keys(
-            DeprecatedSettings.strip(
-                ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath(ROOT).resolve()));
+        keys(ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath(ROOT).resolve());
     Set<String> sections =
         known.stream().map(UnknownSettings::section).collect(Collectors.toCollection(TreeSet::new));
     for (String given : keys(settings)) {

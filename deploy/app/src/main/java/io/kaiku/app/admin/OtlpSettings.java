@@ -1,8 +1,6 @@
 package io.kaiku.app.admin;
 
-import com.typesafe.config.Config;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -27,30 +25,9 @@ final class OtlpSettings {
             .anyMatch(exporter -> exporter.strip().equalsIgnoreCase("otlp"));
   }
 
-  /** Returns the properties from the environment, overridden by those below {@code kamon.otel}. */
-  static Map<String, String> properties(Map<String, String> environment, Config config) {
+  /** Returns the properties from the environment, with the default protocol. */
+  static Map<String, String> properties(Map<String, String> environment) {
     var properties = fromEnvironment(environment);
-    var deprecated = new HashMap<String, String>();
-    for (var name : List.of("protocol", "headers", "compression", "timeout")) {
-      deprecated.put(name, ALL_SIGNALS + name);
-      deprecated.put("trace." + name, TRACES + name);
-    }
-    deprecated.put("trace.full-endpoint", TRACES + "endpoint");
-    deprecated.put("attributes", "otel.resource.attributes");
-    deprecated.put(
-        config.hasPath("kamon.otel.trace.endpoint") ? "trace.endpoint" : "endpoint",
-        ALL_SIGNALS + "endpoint");
-    deprecated.forEach(
-        (setting, property) -> {
-          var path = "kamon.otel." + setting;
-          if (config.hasPath(path) && !config.getString(path).isBlank()) {
-            properties.put(
-                property,
-                setting.endsWith("timeout")
-                    ? config.getDuration(path).toMillis() + "ms"
-                    : config.getString(path));
-          }
-        });
     // gRPC stays the default, except for an endpoint with the port or path of OTLP/HTTP.
     boolean http = endpoint(properties).matches(".*(:4318(/.*)?|/v1/traces/?)");
     properties.putIfAbsent(ALL_SIGNALS + "protocol", http ? "http/protobuf" : "grpc");

@@ -35,15 +35,13 @@ final class Telemetry implements AutoCloseable {
           }
           """);
 
-  private final Config config;
   private final PrometheusReporter reporter;
   private final Counter cpu =
       Kamon.counter("jvm.cpu", MeasurementUnit.time().nanoseconds()).withoutTags();
   private long countedNanos;
   private @Nullable TraceExporter traces;
 
-  private Telemetry(Config config, PrometheusReporter reporter) {
-    this.config = config;
+  private Telemetry(PrometheusReporter reporter) {
     this.reporter = reporter;
   }
 
@@ -52,7 +50,7 @@ final class Telemetry implements AutoCloseable {
     Kamon.initWithoutAttaching(config);
     var reporter = new PrometheusReporter("kamon.prometheus", config);
     var unused = Kamon.addReporter("kaiku", reporter);
-    return new Telemetry(config, reporter);
+    return new Telemetry(reporter);
   }
 
   synchronized String scrape() {
@@ -68,7 +66,7 @@ final class Telemetry implements AutoCloseable {
    */
   void observe(Peer peer) {
     if (OtlpSettings.isEnabled(System.getenv())) {
-      traces = new TraceExporter(peer, System.getenv(), config);
+      traces = new TraceExporter(peer, System.getenv());
     }
     var unused =
         PeerAccess.observe(

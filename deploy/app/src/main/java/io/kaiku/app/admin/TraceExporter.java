@@ -1,6 +1,5 @@
 package io.kaiku.app.admin;
 
-import com.typesafe.config.Config;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.Bytes;
@@ -60,12 +59,12 @@ final class TraceExporter implements AutoCloseable {
   /**
    * Starts exporting.
    *
-   * @throws CommandException if a variable or setting is invalid
+   * @throws CommandException if a variable is invalid
    */
-  TraceExporter(Peer peer, Map<String, String> environment, Config config) {
+  TraceExporter(Peer peer, Map<String, String> environment) {
     this.self = peer.id().toString();
     this.dataCentre = peer.dataCentre(peer.id());
-    SdkTracerProviderBuilder builder = builder(OtlpSettings.properties(environment, config));
+    SdkTracerProviderBuilder builder = builder(OtlpSettings.properties(environment));
     this.operations = builder.build();
     this.provider = builder.setIdGenerator(ids).build();
     this.tracer = provider.get("kaiku");

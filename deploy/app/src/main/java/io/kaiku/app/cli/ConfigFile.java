@@ -11,7 +11,6 @@ import com.typesafe.config.ConfigValue;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.text.TextReader;
-import io.kaiku.node.config.DeprecatedSettings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -160,7 +159,7 @@ public final class ConfigFile {
    */
   private static void rejectUnknown(Config file, Set<String> options) {
     var reference = ConfigFactory.defaultReferenceUnresolved();
-    var kaiku = DeprecatedSettings.strip(reference.withOnlyPath(ROOT).resolve());
+    var kaiku = reference.withOnlyPath(ROOT).resolve();
     for (var key : keys(file)) {
       var path = ConfigUtil.splitPath(key);
       var section = path.size() < 2 ? "" : path.get(1);

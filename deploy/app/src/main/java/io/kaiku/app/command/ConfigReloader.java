@@ -7,7 +7,6 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.proxy.ProxyUrl;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.spi.PeerAccess;
@@ -107,7 +106,6 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
    */
   synchronized List<String> settings() {
     var all = new TreeMap<>(peer.settings());
-    DeprecatedSettings.keys().forEach(all::remove);
     effective.forEach(
         (name, value) -> {
           if (value != null) {

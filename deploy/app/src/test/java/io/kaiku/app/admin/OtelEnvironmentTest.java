@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.harness.Wait;
@@ -81,7 +80,7 @@ class OtelEnvironmentTest {
   void theDefaultProtocolFollowsTheEndpoint(String endpoint, String given, String protocol) {
     var environment = Map.of(ENDPOINT, endpoint, "OTEL_EXPORTER_OTLP_PROTOCOL", given);
 
-    assertThat(OtlpSettings.properties(environment, ConfigFactory.empty()))
+    assertThat(OtlpSettings.properties(environment))
         .containsEntry("otel.exporter.otlp.protocol", protocol);
   }
 
@@ -165,7 +164,7 @@ class OtelEnvironmentTest {
   }
 
   private static TraceExporter traces(Map<String, String> environment) {
-    return new TraceExporter(publisher, environment, ConfigFactory.empty());
+    return new TraceExporter(publisher, environment);
   }
 
   private static void publish() {

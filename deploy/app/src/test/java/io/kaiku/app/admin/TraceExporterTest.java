@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnknownFieldSet;
 import com.sun.net.httpserver.HttpServer;
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
@@ -35,14 +34,12 @@ class TraceExporterTest {
   @Test
   void theSpansOfSeparatePeersFormOneTree() throws Exception {
     var collector = collector();
-    var config =
-        ConfigFactory.parseMap(
-                Map.of(
-                    "kamon.otel.trace.endpoint",
-                    "http://127.0.0.1:" + collector.getAddress().getPort(),
-                    "kamon.otel.trace.protocol",
-                    "http/protobuf"))
-            .withFallback(ConfigFactory.load());
+    var environment =
+        Map.of(
+            "OTEL_EXPORTER_OTLP_ENDPOINT",
+            "http://127.0.0.1:" + collector.getAddress().getPort(),
+            "OTEL_EXPORTER_OTLP_PROTOCOL",
+            "http/protobuf");
     try (var publisher = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking();
         var subscriber =
             Peer.builder()
@@ -51,8 +48,8 @@ class TraceExporterTest {
                 .startBlocking()) {
       var traces =
           List.of(
-              new TraceExporter(publisher, Map.of(), config),
-              new TraceExporter(subscriber, Map.of(), config));
+              new TraceExporter(publisher, environment),
+              new TraceExporter(subscriber, environment));
       subscriber.topic("orders").join();
       Wait.value(publisher.topic("orders").ready(1, Duration.ofSeconds(TIMEOUT_S)));
       Wait.value(publisher.topic("orders").publish(Bytes.utf8("first")));

@@ -7,7 +7,6 @@ import com.typesafe.config.ConfigResolveOptions;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.node.NettyVersionCheck;
 import io.kaiku.node.config.ApplicationClassLoader;
-import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Optional;
@@ -115,19 +114,12 @@ final class ClassPathChecks {
             failure));
   }
 
-  /** The defaults of renamed keys do not count, because one file has them for all modules. */
-  private static boolean hasDefaults(Config reference, String path) {
-    return reference.hasPath(path)
-        && !DeprecatedSettings.DEFAULTS_RESOURCE.equals(
-            reference.getValue(path).origin().resource());
-  }
-
   private static List<String> missingDefaults() {
     try {
       Config reference =
           ConfigFactory.parseResources(ApplicationClassLoader.get(), "reference.conf")
               .resolve(ConfigResolveOptions.defaults().setAllowUnresolved(true));
-      return DEFAULTS.stream().filter(path -> !hasDefaults(reference, path)).toList();
+      return DEFAULTS.stream().filter(path -> !reference.hasPath(path)).toList();
     } catch (ConfigException malformed) {
       return List.of(); // the original failure names the file and line
     }

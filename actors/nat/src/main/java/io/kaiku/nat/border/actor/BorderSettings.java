@@ -3,7 +3,7 @@ package io.kaiku.nat.border.actor;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.node.carrier.PeerQuota;
-import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.resume.ResumeSettings;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -118,7 +118,7 @@ public record BorderSettings(
     Config result = all;
     for (var entry : defaults.entrySet()) {
       String key = "kaiku." + entry.getKey();
-      if (DeprecatedSettings.isDefault(all, key)) {
+      if (ConfigValues.isDefault(all, key)) {
         result = result.withValue(key, ConfigValueFactory.fromAnyRef(entry.getValue()));
       }
     }
