@@ -8,7 +8,6 @@ import io.kaiku.app.admin.TraceCommand;
 import io.kaiku.app.cli.ArgumentFiles;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.CommandProvider;
-import io.kaiku.app.cli.DeprecatedNames;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ListOptions;
 import io.kaiku.app.cli.OptionDefaults;
@@ -185,7 +184,6 @@ public final class Kaiku {
     } else {
       commands.forEach(commandLine::addSubcommand);
     }
-    DeprecatedNames.addAliases(commandLine);
     CommandList.install(commandLine);
     return commandLine.setExpandAtFiles(false).setCaseInsensitiveEnumValuesAllowed(true);
   }

@@ -17,7 +17,7 @@ import java.util.function.Predicate;
 final class DhtCases {
   static final String[] SERVER = {"--dht", "server"};
   static final String[] CLIENT = {"--dht", "client"};
-  static final String[] KAIKU_SERVER = {"--dht", "server", "--dht-open", "text"};
+  static final String[] KAIKU_SERVER = {"--dht", "server", "--dht-open-namespace", "text"};
 
   /** The number of servers per foreign implementation in the mixed network. */
   private static final int SERVERS_PER_LANGUAGE = 9;

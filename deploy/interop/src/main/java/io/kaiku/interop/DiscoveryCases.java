@@ -23,7 +23,13 @@ final class DiscoveryCases {
     try (var lan = new VirtualLan();
         var kaiku =
             PeerProcess.startWrapped(
-                lan.execPrefix(1), "kaiku", "node", "--json", "--lan", "--listen", ALL_INTERFACES);
+                lan.execPrefix(1),
+                "kaiku",
+                "node",
+                "--json",
+                "--mdns",
+                "--listen",
+                ALL_INTERFACES);
         var foreign =
             PeerProcess.startWrapped(
                 lan.execPrefix(2),

@@ -44,7 +44,7 @@ final class GossipCases {
     try (var foreign = startForeign(language, policy)) {
       try (var kaiku =
           PeerProcess.kaiku(
-              "sub", TOPIC, "--json", "--policy", policy, "--seed", foreign.address())) {
+              "sub", TOPIC, "--json", "--signature-policy", policy, "--seed", foreign.address())) {
         awaitMesh(foreign, kaiku.peerId());
         publishFromForeign(burst("theirs", policy, foreign), foreign, kaiku);
       }
@@ -280,7 +280,7 @@ final class GossipCases {
    */
   private void publish(
       String seed, String policy, List<PeerProcess> subscribers, String... options) {
-    var pub = List.of("pub", TOPIC, "--json", "--policy", policy, "--seed", seed);
+    var pub = List.of("pub", TOPIC, "--json", "--signature-policy", policy, "--seed", seed);
     try (var kaiku = PeerProcess.kaiku(join(pub, options))) {
       var burst = burst("ours", policy, kaiku);
       kaiku.write(burst.lines());
@@ -334,7 +334,8 @@ final class GossipCases {
   }
 
   private PeerProcess kaikuNode(String policy) {
-    return PeerProcess.kaikuNode("--topic", TOPIC, "--policy", policy, "--listen", listenAddress);
+    return PeerProcess.kaikuNode(
+        "--topic", TOPIC, "--signature-policy", policy, "--listen", listenAddress);
   }
 
   private PeerProcess startForeign(String language, String policy, String... options) {

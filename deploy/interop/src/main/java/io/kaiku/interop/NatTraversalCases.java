@@ -90,7 +90,7 @@ public final class NatTraversalCases {
   private String punch(boolean kaikuDials) {
     PeerProcess relay =
         kaikuDials
-            ? startKaiku(1, "public", "--relay")
+            ? startKaiku(1, "public", "--relay-service")
             : startForeign(1, "public", "--relay", "on");
     String via = addressOf(1, relay);
     PeerProcess foreign =

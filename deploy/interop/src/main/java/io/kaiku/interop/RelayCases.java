@@ -17,7 +17,7 @@ final class RelayCases {
   /** A foreign dialer and a Kaiku dialer reach a Kaiku peer through a foreign relay. */
   static String throughForeignRelay(String language) {
     try (var relay = PeerProcess.foreignListener(language, "--relay", "on");
-        var kaiku = PeerProcess.kaikuNode("--echo", "--via", relay.address())) {
+        var kaiku = PeerProcess.kaikuNode("--echo", "--static-relay", relay.address())) {
       kaiku.await("a connection to the relay", is("connected"));
       return verifyReachable(language, relay.address() + CIRCUIT + kaiku.peerId());
     }
@@ -25,7 +25,7 @@ final class RelayCases {
 
   /** A foreign dialer and a Kaiku dialer reach a foreign peer through a Kaiku relay. */
   static String throughKaikuRelay(String language) {
-    try (var relay = PeerProcess.kaikuNode("--relay");
+    try (var relay = PeerProcess.kaikuNode("--relay-service");
         var foreign = PeerProcess.foreignListener(language, "--via", relay.address())) {
       foreign.await("a reservation", is("reserved"));
       return verifyReachable(language, relay.address() + CIRCUIT + foreign.peerId());

@@ -33,15 +33,6 @@ class LabCommandsTest {
   }
 
   @Test
-  void theOldNameOfTransportOverridesItsDefault() {
-    var arguments = "bench request --over quic".split(" ");
-    var command = Kaiku.commandLine(arguments).parseArgs(arguments).asCommandLineList().getLast();
-
-    assertThat(command.getCommandSpec().findOption("--transport").<String>getValue())
-        .isEqualTo("quic");
-  }
-
-  @Test
   @Tag("long")
   void aBenchmarkMeasuresItsBaselineInTheSameRun(@TempDir Path directory) throws IOException {
     writeJarThatReferencesThisBuild(directory.resolve("baseline.jar"));

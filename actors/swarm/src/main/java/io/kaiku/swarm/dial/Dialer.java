@@ -49,7 +49,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   /**
    * The maximum number of addresses per dial whose ranking is recorded for diagnostics ({@code
-   * kaiku peers --why}).
+   * kaiku peers --explain}).
    */
   private static final int MAX_EXPLAINED_ADDRESSES = 8;
 

@@ -13,11 +13,9 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.util.Arrays;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import picocli.CommandLine;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
@@ -86,7 +84,7 @@ public final class ErrorReporter {
       return ExitCode.FAILED; // a signal ended the command and determines the exit code
     }
     var cause = unwrap(e);
-    var problem = Problem.of(cause).withOptionNameInUse(line.getCommandSpec());
+    var problem = Problem.of(cause);
     print(problem, line);
     if (Logging.isVerbose() || cause.getMessage() == null) {
       cause.printStackTrace();
@@ -159,14 +157,6 @@ public final class ErrorReporter {
             new Problem(exitCode(known), option(known.setting()), message(known));
         default -> new Problem(ExitCode.FAILED, "", Causes.describe(cause));
       };
-    }
-
-    /** Replaces the name of a renamed option with its old name if the user has used that. */
-    Problem withOptionNameInUse(CommandSpec command) {
-      return Optional.ofNullable(command.optionsMap().get(setting))
-          .flatMap(option -> OptionDefaults.oldNameInUse(command, option))
-          .map(oldName -> new Problem(exitCode, oldName, message))
-          .orElse(this);
     }
 
     /** Returns the message, followed by the setting at fault. */

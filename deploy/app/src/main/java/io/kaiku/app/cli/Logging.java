@@ -9,7 +9,6 @@ import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.Context;
 import ch.qos.logback.core.encoder.Encoder;
 import ch.qos.logback.core.spi.ContextAwareBase;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -89,30 +88,20 @@ public final class Logging extends ContextAwareBase implements Configurator {
     CONFIGURED.forEach(logger -> context().getLogger(logger).setLevel(null));
     CONFIGURED.clear();
     context().getLogger(Logger.ROOT_LOGGER_NAME).setLevel(rootLevel);
-    // The level of STREAMS extends to the overlay package, whose own entry must override it.
-    var streamsFirst =
-        Comparator.comparing((String entry) -> !entry.startsWith(DeprecatedNames.STREAMS + "="));
-    for (var entry : levels.stream().sorted(streamsFirst).toList()) {
+    for (var entry : levels) {
       var logger = entry.substring(0, Math.max(0, entry.indexOf('=')));
       setLevel(
           logger.isEmpty() ? Logger.ROOT_LOGGER_NAME : logger,
           entry.substring(entry.indexOf('=') + 1));
       if (!logger.isEmpty() && !logger.equals(Logger.ROOT_LOGGER_NAME)) {
         CONFIGURED.add(logger);
-        DeprecatedNames.currentLogger(logger).ifPresent(CONFIGURED::add);
       }
     }
   }
 
-  /**
-   * Sets the level of a logger and its descendants. {@code ROOT} names the root logger. The name of
-   * a package that has moved also sets the level of its successor.
-   */
+  /** Sets the level of a logger and its descendants. {@code ROOT} names the root logger. */
   public static void setLevel(String logger, String level) {
-    var parsed = parseLevel(level);
-    context().getLogger(logger).setLevel(parsed);
-    DeprecatedNames.currentLogger(logger)
-        .ifPresent(current -> context().getLogger(current).setLevel(parsed));
+    context().getLogger(logger).setLevel(parseLevel(level));
   }
 
   private static Level parseLevel(String name) {

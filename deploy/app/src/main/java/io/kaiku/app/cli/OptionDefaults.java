@@ -33,9 +33,6 @@ import picocli.CommandLine.ParseResult;
  * Supplies the options that are not on the command line. For example, {@code --data-centre} comes
  * from the environment variable {@code KAIKU_DATA_CENTRE}, or else from {@code
  * kaiku.options.data-centre} in the file given by {@code --config}.
- *
- * <p>Within each source, an option's {@linkplain DeprecatedNames old name} takes precedence over
- * its current one, so that an existing deployment still overrides the defaults that Kaiku ships.
  */
 public final class OptionDefaults implements IDefaultValueProvider {
   private static final String PREFIX = "KAIKU_";
@@ -72,7 +69,6 @@ public final class OptionDefaults implements IDefaultValueProvider {
     // Without toggling, picocli sets a flag to the opposite of its default, so that --json would
     // turn off what KAIKU_JSON=true turns on.
     commandLine.setDefaultValueProvider(this).setToggleBooleanFlags(true);
-    DeprecatedNames.addAliases(commandLine);
     initialiseFlags(commandLine);
     installed = commandLine;
   }
@@ -106,20 +102,6 @@ public final class OptionDefaults implements IDefaultValueProvider {
       return null;
     }
     return values.isEmpty() ? null : values.getFirst();
-  }
-
-  /**
-   * Returns the old name of an option if the arguments, the environment or the file of a parsed
-   * command use that name. Output refers to an option by the name that the user has chosen, because
-   * scripts match on it.
-   */
-  public static Optional<String> oldNameInUse(CommandSpec command, OptionSpec option) {
-    return DeprecatedNames.of(option)
-        .filter(
-            flag ->
-                isTyped(command, flag)
-                    || (command.defaultValueProvider() instanceof OptionDefaults defaults
-                        && defaults.isSet(flag.substring("--".length()))));
   }
 
   /**
@@ -191,25 +173,14 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   private List<String> values(OptionSpec option) {
-    var names =
-        Stream.concat(
-                DeprecatedNames.of(option).map(flag -> flag.substring("--".length())).stream(),
-                Stream.of(name(option)))
-            .toList();
-    for (var name : names) {
-      var value = environment.getOrDefault(variable(name), "");
-      if (!value.isBlank()) {
-        sources.put(option, variable(name));
-        return fromVariable(option, variable(name), value);
-      }
+    var value = environment.getOrDefault(variable(option), "");
+    if (!value.isBlank()) {
+      sources.put(option, variable(option));
+      return fromVariable(option, variable(option), value);
     }
-    checkSpelling(option, names);
+    checkSpelling(option);
     var options = file(option.command());
-    return names.stream()
-        .filter(options::hasPath)
-        .findFirst()
-        .map(name -> fromFile(option, name, options))
-        .orElse(List.of());
+    return options.hasPath(name(option)) ? fromFile(option, name(option), options) : List.of();
   }
 
   private List<String> fromVariable(OptionSpec option, String variable, String value) {
@@ -260,20 +231,16 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   /**
    * Rejects a variable that no option reads and that looks like a misspelling of this option's
-   * variable, under its current or its old name. One that resembles a common word causes a warning
-   * instead.
+   * variable. One that resembles a common word causes a warning instead.
    */
-  private void checkSpelling(OptionSpec option, List<String> names) {
+  private void checkSpelling(OptionSpec option) {
     var suggestion = "; did you mean " + variable(option) + "?";
-    for (String name : names) {
-      var misspelt = similarUnknownVariable(option.command(), variable(name)).orElse(null);
-      if (misspelt != null && COMMON_WORDS.matcher(name).matches()) {
-        warnings.add("Ignoring the unknown environment variable " + misspelt + suggestion);
-      } else if (misspelt != null) {
-        throw new ParameterException(
-            option.command().commandLine(),
-            "unknown environment variable " + misspelt + suggestion);
-      }
+    var misspelt = similarUnknownVariable(option.command(), variable(option)).orElse(null);
+    if (misspelt != null && COMMON_WORDS.matcher(name(option)).matches()) {
+      warnings.add("Ignoring the unknown environment variable " + misspelt + suggestion);
+    } else if (misspelt != null) {
+      throw new ParameterException(
+          option.command().commandLine(), "unknown environment variable " + misspelt + suggestion);
     }
   }
 

@@ -40,16 +40,12 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   /** The effective value of each option, by name. */
   private final Map<String, @Nullable Object> effective;
 
-  /** The old name of each renamed option that the user has set under that name. */
-  private final Map<String, String> oldNames = new HashMap<>();
-
   /** Creates a reloader for a node that was started with this parsed command. */
   ConfigReloader(Peer peer, CommandSpec command) {
     this.peer = peer;
     this.isRelay = command.userObject() instanceof RelayCommand;
     this.arguments = command.commandLine().getParseResult().expandedArgs();
     this.effective = values(command);
-    recordOldNames(command);
   }
 
   /**
@@ -71,7 +67,6 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
       }
       throw invalid;
     }
-    recordOldNames(line.getCommandSpec());
     var changed = new TreeMap<String, Boolean>();
     try {
       changed.putAll(peer.reload());
@@ -93,7 +88,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
             (name, value) -> {
               if (!Objects.equals(value, effective.get(name))) {
                 boolean applied = apply(name, reparsed);
-                changed.put(key(name), applied);
+                changed.put(OPTIONS + name, applied);
                 if (applied) {
                   effective.put(name, value);
                 }
@@ -110,7 +105,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
         (name, value) -> {
           if (value != null) {
             all.put(
-                key(name),
+                OPTIONS + name,
                 name.equals("proxy") ? ProxyUrl.redact(value.toString()) : value.toString());
           }
         });
@@ -124,17 +119,6 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   synchronized boolean hasSeeds() {
     return (effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty())
         || PeerAccess.isIsolated(peer);
-  }
-
-  private void recordOldNames(CommandSpec command) {
-    for (OptionSpec option : command.options()) {
-      OptionDefaults.oldNameInUse(command, option)
-          .ifPresent(flag -> oldNames.put(option.longestName().substring(2), flag.substring(2)));
-    }
-  }
-
-  private String key(String option) {
-    return OPTIONS + oldNames.getOrDefault(option, option);
   }
 
   private boolean apply(String option, NodeCommand reparsed) {

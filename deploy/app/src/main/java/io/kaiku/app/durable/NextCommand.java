@@ -1,7 +1,6 @@
 package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import java.util.ArrayList;
@@ -32,8 +31,7 @@ final class NextCommand {
             .map(argument -> argument.split("=", 2)[0])
             .toList();
     for (OptionSpec option : peer.options()) {
-      if (typed.contains(option.longestName())
-          || OptionDefaults.oldNameInUse(running, option).isPresent()) {
+      if (typed.contains(option.longestName())) {
         Object given = option.getValue();
         for (Object value :
             given instanceof List<?> list ? list : Stream.ofNullable(given).toList()) {

@@ -82,7 +82,7 @@ record Contender(String name, List<String> command) {
     String security = transport.equals("tls") ? "tls" : "noise";
     String listen = transport.equals("quic") ? QUIC_LOOPBACK : CommandPeer.LOOPBACK;
     if (name.equals(KAIKU)) {
-      // A baseline gets the same command line, so it must use names that earlier releases accept.
+      // A baseline gets the same command line, so it must use names that the baseline accepts.
       return new Contender(
           name,
           ChildJvm.command(
