@@ -48,12 +48,6 @@ final class QueueGroupWarnings {
                   + type(local.type())
                   + ", so only a member for all types, or else the older one, gets events; unless"
                   + " one is replacing the other, use separate groups, or filter by subjects");
-      case UNDECLARED ->
-          warn(
-              "group.undeclared",
-              peer,
-              "runs Kaiku 1.0, which does not declare its subjects; if they differ from the local"
-                  + " ones, events are lost, so upgrade all members before you change them");
       case STALLED ->
           warn(
               "group.stalled",

@@ -126,7 +126,6 @@ final class Departure<E> {
   private Stream<QueueGroupJob<E>> owed() {
     List<RemoteMember> staying = roster.staying();
     return roster.all().stream()
-        .filter(owner -> !owner.isOldRelease())
         .flatMap(
             owner ->
                 backlog

@@ -15,7 +15,10 @@ public record QueueGroupFilter(String subjects, String type) {
   /** The filter of a member that handles all events. */
   public static final QueueGroupFilter ALL = new QueueGroupFilter("", "");
 
-  /** Replaces a filter that may be too long for the recipient. It matches no subject. */
+  /**
+   * Stands for a filter that is not known yet, and matches no subject. Release 1.2 sends it in
+   * place of a long one.
+   */
   static final QueueGroupFilter WITHHELD = new QueueGroupFilter(".", "");
 
   /** Returns the filter for some patterns, which contain no white space. */

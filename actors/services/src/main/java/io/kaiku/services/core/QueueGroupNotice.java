@@ -14,8 +14,6 @@ public record QueueGroupNotice(Kind kind, PeerId peer, String declared) implemen
     OTHER_SUBJECTS,
     /** The member's handler takes another subtype. */
     OTHER_TYPE,
-    /** The member runs release 1.0, which does not declare its filter. */
-    UNDECLARED,
     /** The member does not receive events that wait in its buckets. */
     STALLED,
     /** The member has stopped responding without leaving. */

@@ -1,6 +1,5 @@
 package io.kaiku.services.core;
 
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.core.QueueGroupNotice.Kind;
 import java.util.ArrayList;
@@ -27,11 +26,7 @@ final class QueueGroupRoster {
   /** How long the first member waits for others that start at the same time. */
   private static final long SETTLE_MS = 500;
 
-  /** Release 1.0 rejects a status that has more than 4 KiB of fields that it does not know. */
-  private static final int SHORT_FILTER_BYTES = 4_000;
-
-  private final QueueGroupFilter filter;
-  private final boolean filterIsShort;
+  final QueueGroupFilter filter;
   private final Function<List<String>, Predicate<String>> compiler;
   private final Map<PeerId, RemoteMember> members = new LinkedHashMap<>();
   private final List<QueueGroupNotice> notices = new ArrayList<>();
@@ -50,7 +45,6 @@ final class QueueGroupRoster {
 
   QueueGroupRoster(QueueGroupFilter filter, Function<List<String>, Predicate<String>> compiler) {
     this.filter = filter;
-    this.filterIsShort = Bytes.utf8(filter.subjects() + filter.type()).size() <= SHORT_FILTER_BYTES;
     this.compiler = compiler;
   }
 
@@ -94,11 +88,6 @@ final class QueueGroupRoster {
     return id == self.id;
   }
 
-  /** Returns whether a member runs release 1.0. */
-  boolean hasOldRelease() {
-    return all().stream().anyMatch(RemoteMember::isOldRelease);
-  }
-
   /** Returns the members that are neither leaving nor stuck, the oldest first. */
   List<RemoteMember> staying() {
     return all().stream()
@@ -115,26 +104,20 @@ final class QueueGroupRoster {
    */
   RemoteMember update(PeerId from, QueueGroupStatus status, long nowMs) {
     QueueGroupFilter declared = status.filter();
-    if (declared == null && !members.containsKey(from)) {
-      notice(Kind.UNDECLARED, from);
+    RemoteMember member = members.get(from);
+    if (member == null) {
+      member = new RemoteMember(from, status, nowMs);
+      members.put(from, member);
+      differing.add(member); // until it has declared its filter
     }
-    RemoteMember member =
-        members.computeIfAbsent(from, peer -> new RemoteMember(peer, status, nowMs));
     member.update(status, nowMs);
-    if (declared != null && !declared.equals(member.filter)) {
+    if (!declared.equals(QueueGroupFilter.WITHHELD) && !declared.equals(member.filter)) {
       setFilter(member, declared);
     }
     return member;
   }
 
   private void setFilter(RemoteMember member, QueueGroupFilter declared) {
-    if (declared.equals(QueueGroupFilter.WITHHELD)) {
-      if (member.filter == null) {
-        member.filter = declared;
-        differing.add(member);
-      }
-      return;
-    }
     member.filter = declared;
     member.subjects = compiler.apply(declared.patterns());
     differing.remove(member);
@@ -152,13 +135,6 @@ final class QueueGroupRoster {
     differing.remove(member);
   }
 
-  /** Returns the local filter, unless it is long and the recipient may run release 1.0. */
-  QueueGroupFilter filterFor(@Nullable RemoteMember recipient) {
-    return filterIsShort || (recipient != null && !recipient.isOldRelease())
-        ? filter
-        : QueueGroupFilter.WITHHELD;
-  }
-
   /**
    * Returns whether the group's events belong to members that take another type than the local one:
    * to those that take all types, or else to those with the type of the oldest member.
@@ -169,7 +145,7 @@ final class QueueGroupRoster {
     }
     RemoteMember oldest = null;
     for (RemoteMember other : all()) {
-      if (other.leaving || other.filter == null || other.filter.equals(QueueGroupFilter.WITHHELD)) {
+      if (other.leaving || other.filter.equals(QueueGroupFilter.WITHHELD)) {
         continue;
       }
       if (other.filter.type().isEmpty()) {
@@ -181,7 +157,7 @@ final class QueueGroupRoster {
         oldest = other;
       }
     }
-    return oldest != null && oldest.filter != null && !oldest.filter.type().equals(filter.type());
+    return oldest != null && !oldest.filter.type().equals(filter.type());
   }
 
   boolean filtersDiffer() {

@@ -6,7 +6,6 @@ import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.services.proto.Wire;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The status that a member of a queue group sends to the other members: the owner of each bucket,
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * @param member a random number that identifies this run of the member
  * @param startedMs when it joined, by its own clock
  * @param counter increases with each status of the member
- * @param filter null from a member of release 1.0
  * @param requested the recipient's buckets that the sender asks for, because it has events that the
  *     recipient lacks
  * @param delegated the events that the sender has skipped and the recipient is to handle
@@ -30,7 +28,7 @@ public record QueueGroupStatus(
     boolean leaving,
     List<StreamInfo> streams,
     List<Claim> claims,
-    @Nullable QueueGroupFilter filter,
+    QueueGroupFilter filter,
     long requested,
     List<EventId> delegated,
     List<Ahead> ahead,
@@ -117,10 +115,8 @@ public record QueueGroupStatus(
             .setRequested(requested)
             .setStuck(stuck);
     ahead.forEach(entry -> status.addAhead(entry.encode()));
-    if (filter != null) {
-      status.setFilter(
-          Wire.Filter.newBuilder().setSubjects(filter.subjects()).setType(filter.type()));
-    }
+    status.setFilter(
+        Wire.Filter.newBuilder().setSubjects(filter.subjects()).setType(filter.type()));
     for (EventId event : delegated) {
       status.addDelegated(
           Wire.EventId.newBuilder()
@@ -151,6 +147,9 @@ public record QueueGroupStatus(
   public static QueueGroupStatus decode(Bytes encoded) throws MalformedException {
     Wire.GroupStatus status =
         ServiceWireLimits.GROUP_STATUS.parse(encoded, Wire.GroupStatus.parser());
+    if (!status.hasFilter()) {
+      throw new MalformedException("a group status has no filter");
+    }
     List<StreamInfo> streams = new ArrayList<>();
     for (Wire.Stream stream : status.getStreamsList()) {
       streams.add(
@@ -188,9 +187,7 @@ public record QueueGroupStatus(
         status.getLeaving(),
         streams,
         claims,
-        status.hasFilter()
-            ? new QueueGroupFilter(status.getFilter().getSubjects(), status.getFilter().getType())
-            : null,
+        new QueueGroupFilter(status.getFilter().getSubjects(), status.getFilter().getType()),
         status.getRequested(),
         delegated,
         decodeAhead(status),

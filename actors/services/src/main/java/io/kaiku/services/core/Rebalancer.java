@@ -210,8 +210,7 @@ final class Rebalancer<E> {
       }
       return;
     }
-    // Any member may be the first to tell the successor, and release 1.0 forwards only positions.
-    boolean isExact = !roster.hasOldRelease() && streams.fitsInStatus(bucket);
+    boolean isExact = streams.fitsInStatus(bucket);
     // If an event keeps failing, repeating those that have overtaken it is better than losing it.
     boolean catchesUp =
         !isExact

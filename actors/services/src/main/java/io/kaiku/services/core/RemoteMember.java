@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What a member of a queue group knows of one incarnation of another member. In the comments below,
@@ -48,8 +47,7 @@ final class RemoteMember {
   /** The counter of the latest local status that it has answered. */
   long confirmed;
 
-  /** Null for a member of release 1.0, which reports neither its filter nor its last events. */
-  @Nullable QueueGroupFilter filter;
+  QueueGroupFilter filter = QueueGroupFilter.WITHHELD;
 
   Predicate<String> subjects = subject -> false;
 
@@ -77,9 +75,7 @@ final class RemoteMember {
     Map<Bytes, Reception> current = new HashMap<>();
     for (StreamInfo stream : status.streams()) {
       Reception before = streams.getOrDefault(stream.id(), NOTHING);
-      // A member of release 1.0 is assumed to receive all events after its first one.
-      long received =
-          status.filter() == null && stream.began() > 0 ? Long.MAX_VALUE : stream.received();
+      long received = stream.received();
       current.put(
           stream.id(),
           new Reception(
@@ -109,11 +105,6 @@ final class RemoteMember {
   void onConfirmed(long sentCounter) {
     confirmed = Math.max(confirmed, sentCounter);
     delegated.values().removeIf(first -> first <= confirmed);
-  }
-
-  /** Returns whether it runs release 1.0. */
-  boolean isOldRelease() {
-    return filter == null;
   }
 
   boolean isOlderThan(long otherStartedMs, long otherId) {

@@ -22,12 +22,6 @@ final class StatusMerger<E> {
   /** How long an event waits for an owner that receives nothing of its stream. */
   private static final long STALL_MS = 3_000;
 
-  /**
-   * Replaces {@link #STALL_MS} for an owner of release 1.0, whose buckets can only be taken at the
-   * risk of repeating events.
-   */
-  private static final long SEIZE_MS = 10_000;
-
   /** The most open events of a bucket that successive statuses can add up to. */
   private static final int MAX_MERGED_OPEN = 4 * QueueGroupStatus.MAX_OPEN;
 
@@ -200,33 +194,13 @@ final class StatusMerger<E> {
 
   /**
    * Checks whether an owner lacks events that wait in its buckets. The next status then asks for
-   * these buckets. Release 1.0 ignores that request, so the oldest member that has the events takes
-   * them.
+   * these buckets.
    */
   private void checkStall(RemoteMember owner, long nowMs) {
     boolean before = owner.isStalled();
-    long timeoutMs = owner.isOldRelease() ? SEIZE_MS : STALL_MS;
-    backlog.wantedAt(owner).forEach(job -> owner.checkStall(job, timeoutMs, nowMs));
+    backlog.wantedAt(owner).forEach(job -> owner.checkStall(job, STALL_MS, nowMs));
     if (!before && owner.isStalled() && !owner.leaving) {
       roster.notice(QueueGroupNotice.Kind.STALLED, owner.peer);
-    }
-    if (owner.isOldRelease() && !self.stuck) {
-      long seized =
-          owner.stalledBuckets(
-              backlog
-                  .wantedAt(owner)
-                  .filter(
-                      job ->
-                          roster.all().stream()
-                              .noneMatch(
-                                  other ->
-                                      other.isOlderThan(self.startedMs, self.id)
-                                          && other.canHandle(job))));
-      for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
-        if (Buckets.contains(seized, bucket)) {
-          table.passTo(bucket, self.id);
-        }
-      }
     }
   }
 }

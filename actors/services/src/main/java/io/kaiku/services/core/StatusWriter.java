@@ -30,8 +30,6 @@ final class StatusWriter<E> {
   /** Returns the next status for a peer. */
   QueueGroupStatus statusFor(PeerId peer, long nowMs) {
     RemoteMember recipient = roster.get(peer);
-    // Release 1.0 accepts only a few unknown fields, and an unknown peer may run it.
-    boolean readsAhead = recipient != null && !recipient.isOldRelease();
     Map<Claim, Long> rows = new LinkedHashMap<>();
     List<Ahead> ahead = new ArrayList<>();
     for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
@@ -39,38 +37,26 @@ final class StatusWriter<E> {
       if (table.owns(bucket)) {
         backlog.advanceIfIdle(bucket);
       }
-      if (table.get(bucket).term > 0 && (recipient != null || !couldMisleadOwner(bucket))) {
+      if (table.get(bucket).term > 0) {
         rows.merge(rowOf(bucket), 1L << bucket, (first, second) -> first | second);
-        ahead.addAll(readsAhead ? streams.ahead(bucket) : List.of());
+        ahead.addAll(streams.ahead(bucket));
       }
     }
     List<Claim> claims = new ArrayList<>();
     rows.forEach(
         (row, buckets) -> claims.add(new Claim(buckets, row.term(), row.owner(), row.positions())));
-    // Release 1.0 would return the buckets of a stuck member to it, so it is reported as
-    // leaving.
-    boolean leaving = self.leaving || (self.stuck && recipient != null && recipient.isOldRelease());
     return new QueueGroupStatus(
         self.id,
         self.startedMs,
         ++self.counter,
-        leaving,
+        self.leaving,
         streams.all().stream().map(source -> infoOf(source, nowMs)).toList(),
         claims,
-        roster.filterFor(recipient),
+        roster.filter,
         recipient == null || self.stuck ? 0 : recipient.stalledBuckets(backlog.wantedAt(recipient)),
         recipient == null ? List.of() : List.copyOf(recipient.delegated.keySet()),
         ahead,
         self.stuck || self.standsBy);
-  }
-
-  /**
-   * Returns whether a bucket must be omitted from the status for an unknown peer, which is sent
-   * only positions. That peer may be the new owner, or the first to notify the new owner, which
-   * would then repeat the events that are finished beyond the positions.
-   */
-  private boolean couldMisleadOwner(int bucket) {
-    return !table.owns(bucket) && streams.openEvents(bucket) > 0;
   }
 
   private Claim rowOf(int bucket) {

@@ -67,13 +67,12 @@ class QueueGroupFilterSimTest {
   }
 
   @Test
-  void filtersThatAreTooLongForTheFirstStatusAreExchangedLater() {
+  void longFiltersAreExchanged() {
     String padding = "x".repeat(5_000);
     group.eventsPerStep = 1;
     group.subjects = List.of("a", "b");
     Node first = group.join("a", padding);
-    Node second = group.join("b", padding);
-    assertThat(first.member.status(second.peer, 0).encode().size()).isLessThan(4_096);
+    group.join("b", padding);
 
     assertThat(group.run(1_000).finish()).matches(Verdict::isExactlyOnce);
     assertThat(first.notices).containsExactly(QueueGroupNotice.Kind.OTHER_SUBJECTS);

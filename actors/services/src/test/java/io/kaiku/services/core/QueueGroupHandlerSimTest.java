@@ -7,7 +7,6 @@ import io.kaiku.services.core.QueueGroupSimulation.Node;
 import io.kaiku.services.core.ShareLimit.WhenFull;
 import io.kaiku.simkit.QueueGroupHistoryChecker.Verdict;
 import io.kaiku.simkit.SimPeer;
-import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,41 +51,6 @@ class QueueGroupHandlerSimTest {
   }
 
   @Test
-  void aSuccessorThatReadsOnlyPositionsGetsABucketWithoutOvertakenEvents() {
-    group.policy = new QueuePolicy(1_000, 20, 5);
-    group.maxHandlerMs = 300;
-    Node leaving = group.join();
-    group.join().oldWireFormat = true;
-    group.run(1_500).fails = event -> event.key().endsWith("7");
-    group.run(1_000);
-
-    leaving.leave();
-
-    group.run(1_000).fails = event -> false;
-    assertThat(leaving.member.buckets()).isBetween(1, 20);
-    group.runUntil(() -> !leaving.running);
-    assertThat(group.finish()).matches(Verdict::isExactlyOnce);
-  }
-
-  @ParameterizedTest
-  @ValueSource(ints = {0, 10})
-  void aKeyThatKeepsFailingMovesToASuccessorThatReadsOnlyPositions(int backoffMs) {
-    group.policy = new QueuePolicy(8, QueuePolicy.UNLIMITED, backoffMs);
-    group.minHandlerMs = 1;
-    Node leaving = group.join();
-    group.join().oldWireFormat = true;
-    group.run(1_500).fails = event -> event.key().endsWith("7");
-    group.run(1_000).eventsPerStep = 0;
-
-    leaving.leave();
-
-    assertThat(group.runUntil(() -> !leaving.running)).isBetween(3_000L, 3_500L);
-    group.fails = event -> false;
-    assertThat(group.finish()).matches(Verdict::isAtLeastOnce);
-    assertThat(leaving.missed).isZero();
-  }
-
-  @Test
   void aClosingMemberDropsOnlyTheFailingEventsThatItsSuccessorLacks() {
     failOneKeyInTen();
     Node leaving = group.join();
@@ -104,23 +68,15 @@ class QueueGroupHandlerSimTest {
   }
 
   @Test
-  void anUnknownPeerLearnsOfABucketWithOpenEventsOnlyFromItsOwner() {
+  void anUnknownPeerLearnsOfOpenEventsAtOnce() {
     failOneKeyInTen();
     Node first = group.join();
     Node second = group.join();
     group.run(2_000);
 
-    QueueGroupStatus full = first.member.status(second.peer, 0);
-    QueueGroupStatus initial = first.member.status(SimPeer.numbered(9), 0);
-
-    long open =
-        full.ahead().stream()
-            .mapToLong(each -> 1L << each.bucket())
-            .reduce(0, (some, more) -> some | more);
-    Predicate<QueueGroupStatus.Claim> misleads =
-        claim -> claim.owner() != full.member() && (claim.buckets() & open) != 0;
-    assertThat(full.claims()).anyMatch(misleads);
-    assertThat(initial.claims()).isNotEmpty().noneMatch(misleads);
+    assertThat(first.member.status(SimPeer.numbered(9), 0).ahead())
+        .isNotEmpty()
+        .isEqualTo(first.member.status(second.peer, 0).ahead());
   }
 
   @Test
@@ -214,14 +170,12 @@ class QueueGroupHandlerSimTest {
     assertThat(group.checker.verdict().unhandled()).isPositive().isEqualTo(only.missed);
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aStuckMemberGivesItsShareUpUntilItRecovers(boolean oldWireFormat) {
+  @Test
+  void aStuckMemberGivesItsShareUpUntilItRecovers() {
     group.policy = new QueuePolicy(2, 1, 0, QueuePolicy.UNLIMITED, 10, 100);
     group.eventsPerStep = 1;
     Node stuck = group.join();
     Node healthy = group.join();
-    healthy.oldWireFormat = oldWireFormat;
     group.run(1_000);
 
     stuck.hangs = true;
@@ -234,8 +188,7 @@ class QueueGroupHandlerSimTest {
             });
 
     stuck.recover();
-    assertThat(group.run(1_000).finish())
-        .matches(oldWireFormat ? Verdict::isAtLeastOnce : Verdict::isExactlyOnce);
+    assertThat(group.run(1_000).finish()).matches(Verdict::isExactlyOnce);
     assertThat(stuck.member.buckets()).isEqualTo(32);
   }
 

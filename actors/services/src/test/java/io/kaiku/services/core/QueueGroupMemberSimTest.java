@@ -252,10 +252,7 @@ class QueueGroupMemberSimTest {
     SeedRunner.each(Integer.getInteger("kaiku.sim.seeds", 1_000), QueueGroupMemberSimTest::churn);
   }
 
-  /**
-   * Odd seeds have crashes, which may repeat events. Most seeds have failing calls, and some have
-   * members with the wire format of release 1.0.
-   */
+  /** Odd seeds have crashes, which may repeat events. Most seeds have failing calls. */
   private static void churn(long seed) {
     var group = new QueueGroupSimulation(seed);
     if (seed % 3 != 0) {
@@ -269,7 +266,7 @@ class QueueGroupMemberSimTest {
                   && group.random.nextInt(3) == 0
                   && failures.merge(event, 1, Integer::sum) <= 5;
     }
-    IntStream.range(0, 3).forEach(i -> group.join().oldWireFormat = seed % 5 == 0 && i > 0);
+    IntStream.range(0, 3).forEach(i -> group.join());
     group.run(2_000);
     boolean crashes = seed % 2 == 1;
     for (int i = 0; i < 12; i++) {

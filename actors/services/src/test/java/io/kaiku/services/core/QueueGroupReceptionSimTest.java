@@ -6,26 +6,21 @@ import io.kaiku.services.core.QueueGroupSimulation.Node;
 import io.kaiku.simkit.QueueGroupHistoryChecker.Verdict;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Groups whose members have not all received the same events. */
 class QueueGroupReceptionSimTest {
   private final QueueGroupSimulation group = new QueueGroupSimulation(1);
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aMemberThatReceivesNothingLosesItsShareUntilItDoes(boolean oldWireFormat) {
+  @Test
+  void aMemberThatReceivesNothingLosesItsShareUntilItDoes() {
     group.eventsPerStep = 0;
     Node first = group.join();
     Node cutOff = group.run(1_000).join();
     cutOff.cutOffFrom = Set.of(0, 1, 2);
-    cutOff.oldWireFormat = oldWireFormat;
     group.run(65_000).eventsPerStep = 1;
 
     assertThat(group.run(4_000).finish()).matches(Verdict::isExactlyOnce);
     assertThat(first.notices).containsOnlyOnce(QueueGroupNotice.Kind.STALLED);
-    assertThat(first.notices.contains(QueueGroupNotice.Kind.UNDECLARED)).isEqualTo(oldWireFormat);
 
     cutOff.cutOffFrom = Set.of();
     group.eventsPerStep = 1;
@@ -59,12 +54,10 @@ class QueueGroupReceptionSimTest {
     assertThat(leaving.running).isFalse();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void theBacklogThatOnlyACrashedMemberHadIsReportedOnce(boolean oldWireFormat) {
+  @Test
+  void theBacklogThatOnlyACrashedMemberHadIsReportedOnce() {
     group.maxHandlerMs = 400;
     Node first = group.join();
-    first.oldWireFormat = oldWireFormat;
     group.run(3_000).eventsPerStep = 0;
     Node second = group.run(100).join();
     Node third = group.run(100).join();
@@ -73,9 +66,7 @@ class QueueGroupReceptionSimTest {
     first.running = false;
     Verdict verdict = group.finish();
     assertThat(verdict.unhandled()).isGreaterThan(500);
-    // Release 1.0 reports only its positions, which understate its backlog.
-    assertThat(second.missed)
-        .isBetween(oldWireFormat ? 1 : verdict.unhandled(), verdict.published());
+    assertThat(second.missed).isBetween(verdict.unhandled(), verdict.published());
 
     second.running = false;
     group.finish();

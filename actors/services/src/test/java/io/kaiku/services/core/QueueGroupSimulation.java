@@ -94,9 +94,6 @@ final class QueueGroupSimulation {
     /** The delay of events on their way to this member. */
     int lagMs = 5;
 
-    /** Whether it sends and reads only the fields of release 1.0. */
-    boolean oldWireFormat;
-
     /** The publishers whose events do not reach this member. */
     Set<Integer> cutOffFrom = Set.of();
 
@@ -376,12 +373,7 @@ final class QueueGroupSimulation {
   private void send(
       Node from, Node to, QueueGroupStatus status, Consumer<QueueGroupStatus> recipient) {
     if (connected.test(from, to) && to.running) {
-      QueueGroupStatus sent =
-          from.oldWireFormat || to.oldWireFormat ? withOldFields(status) : status;
-      if (to.oldWireFormat) {
-        assertThat(status.ahead()).as("fields that release 1.0 rejects").isEmpty();
-      }
-      after(random.nextInt(60), to, () -> recipient.accept(decode(sent.encode())));
+      after(random.nextInt(60), to, () -> recipient.accept(decode(status.encode())));
     }
   }
 
@@ -393,25 +385,6 @@ final class QueueGroupSimulation {
   QueueGroupSimulation skip(long durationMs) {
     nowMs += durationMs;
     return this;
-  }
-
-  private static QueueGroupStatus withOldFields(QueueGroupStatus status) {
-    return new QueueGroupStatus(
-        status.member(),
-        status.startedMs(),
-        status.counter(),
-        status.leaving(),
-        status.streams().stream()
-            .map(
-                each ->
-                    new QueueGroupStatus.StreamInfo(each.id(), each.idleMs(), each.began(), 0, 0))
-            .toList(),
-        status.claims(),
-        null,
-        0,
-        List.of(),
-        List.of(),
-        false);
   }
 
   private static QueueGroupStatus decode(Bytes encoded) {
