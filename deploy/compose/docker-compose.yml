@@ -24,8 +24,7 @@ x-environment: &environment
   KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token # also for `kaiku top` and the other commands inside a container
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
 
-# The role is an argument. Containers of older releases mount node.conf too, and would refuse an unknown key there, and a
-# variable would also apply to the commands that you run inside a container.
+# The role is an argument, because a variable would also apply to the commands that you run inside a container.
 x-border: &border
   <<: *node
   command: [node, --border]

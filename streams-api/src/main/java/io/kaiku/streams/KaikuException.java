@@ -294,13 +294,16 @@ public abstract sealed class KaikuException extends RuntimeException {
   public static final class Overflowed extends KaikuException {
     /** Creates the exception for the capacity of the buffer. */
     public Overflowed(String topic, int events, long bytes) {
-      this(
-          topic,
-          "its subscriber did not keep up with a buffer of "
+      super(
+          "kaiku.streams.subscription",
+          "the subscription to topic "
+              + topic
+              + " has ended: its subscriber did not keep up with a buffer of "
               + events
               + " events and "
               + bytes
-              + " bytes");
+              + " bytes",
+          "read faster, enlarge the buffer, or choose an overflow policy that drops events");
     }
   }
 

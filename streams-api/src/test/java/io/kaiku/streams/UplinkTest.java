@@ -242,7 +242,7 @@ class UplinkTest {
 
   @Test
   void aSubscriberThatDiesWithoutAcknowledgingConfirmsNothing() throws MalformedException {
-    String gossipsub = "/kaiku/meshsub/1.1.0";
+    String gossipsub = "/kaiku/meshsub/1.3.0";
     Peer relay = start(relay());
     Identity identity = newIdentity();
     Peer raw = start(peer().identity(identity).seeds(addresses(relay)));
@@ -347,7 +347,7 @@ class UplinkTest {
     Wait.value(raw.seeded());
     PeerSubstream substream = Wait.value(raw.open(relay.id(), UplinkResponse.PROTOCOL));
     var stream = new RawUplink(substream);
-    assertThat(stream.read()).isEqualTo(new UplinkResponse.Accept(64 << 10, true));
+    assertThat(stream.read()).isEqualTo(new UplinkResponse.Accept(64 << 10));
     byte[] altered = signed(identity, DATA).toArray();
     altered[43]++; // a byte of the payload
 

@@ -29,28 +29,6 @@ class StatusCodecTest {
   private static final String AUTHOR = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
 
   @Test
-  void reportOfAnOlderVersionHasNoLimitsRepairsOrMetadata() throws MalformedException {
-    var json =
-        """
-        {"member": {"id": "", "name": "old", "dataCentre": "", "version": "", "reports": true,
-         "startedMs": 1, "addresses": [], "protocols": [], "connections": [],
-         "topics": [{"name": "t", "subscribed": true, "mesh": [], "published": 1, "received": 2,
-                     "missed": 3}]},
-         "atMs": 1, "everyMs": 1,
-         "sightings": [{"event": "e", "topic": "t", "publisher": "p", "via": "v", "atMs": 1}]}\
-        """;
-
-    MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), Bytes.utf8(json));
-
-    assertThat(status.member().limits()).isEmpty();
-    assertThat(status.site()).isEqualTo(SiteStatus.NONE);
-    assertThat(status.operations()).isNull();
-    assertThat(status.member().topics())
-        .containsExactly(new Membership("t", true, List.of(), 1, 2, 3, 0, 0, 0));
-    assertThat(status.sightings()).containsExactly(new TraceEvent("e", "t", "p", "v", 1, null));
-  }
-
-  @Test
   void reportIsTruncatedAndSanitised() throws MalformedException {
     var link =
         new Link(

@@ -38,13 +38,12 @@ import org.jspecify.annotations.Nullable;
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
   /**
-   * The supported protocol ids, most preferred first. The {@code /kaiku} ids are the standard
-   * protocols plus hop-by-hop acknowledgements.
+   * The supported protocol ids, most preferred first. The {@code /kaiku} id is the standard
+   * protocol plus hop-by-hop acknowledgements.
    */
   public static final List<String> PROTOCOLS =
       List.of(
           "/kaiku/meshsub/1.3.0",
-          "/kaiku/meshsub/1.1.0",
           "/meshsub/1.3.0",
           "/meshsub/1.2.0",
           "/meshsub/1.1.0",

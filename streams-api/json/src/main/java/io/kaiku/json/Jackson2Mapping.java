@@ -16,7 +16,6 @@ import io.kaiku.node.config.ApplicationClassLoader;
 import java.io.IOException;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
-import java.util.EnumSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -33,11 +32,8 @@ public final class Jackson2Mapping implements JsonMapping {
   static final ObjectMapper DEFAULT_MAPPER =
       withConventions(
           JsonMapper.builder()
-              // This must precede the modules, which extend the introspector. Kaiku 1.0 reads an
-              // EnumSet only with the name of its class.
-              .annotationIntrospector(
-                  new SealedTypeIntrospector(
-                      type -> SealedTypes.isSealed(type) || type == EnumSet.class))
+              // This must precede the modules, which extend the introspector.
+              .annotationIntrospector(new SealedTypeIntrospector(SealedTypes::isSealed))
               .addModules(new JavaTimeModule(), new Jdk8Module(), new ParameterNamesModule())
               .addModules(ObjectMapper.findModules(ApplicationClassLoader.get()))
               .addModule(SealedJdkTypes.module())

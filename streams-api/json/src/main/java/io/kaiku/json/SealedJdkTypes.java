@@ -20,8 +20,9 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * Reads the JDK's sealed value types in Jackson's usual form, and in that of Kaiku 1.0, which adds
- * the name of the class: {@code ["ZoneRegion","Europe/Helsinki"]}.
+ * Reads the JDK's sealed value types in Jackson's usual form, and in that of stored events, to
+ * which earlier releases have added the name of the class: {@code
+ * ["ZoneRegion","Europe/Helsinki"]}.
  */
 final class SealedJdkTypes extends BeanDeserializerModifier {
   private static final long serialVersionUID = 1;

@@ -161,8 +161,7 @@ public final class Leaf implements AutoCloseable {
 
   /**
    * Stores an event with a key, like {@link #publish(String, byte[])}. Consumers that share the
-   * topic's events handle those of one key in order. An uplink server of release 1.0 cannot take
-   * the event, which then stays in the outbox.
+   * topic's events handle those of one key in order.
    *
    * @param key up to 1,024 bytes of UTF-8, which count towards the limit of the payload; empty for
    *     none

@@ -273,7 +273,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   }
 
   static Bytes accept() {
-    return new UplinkResponse.Accept(64 << 10, false).encode();
+    return new UplinkResponse.Accept(64 << 10).encode();
   }
 
   static UplinkResponse confirmation(long number) {

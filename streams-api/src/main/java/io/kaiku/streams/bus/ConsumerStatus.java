@@ -6,8 +6,8 @@ import io.kaiku.durable.proto.Wire;
 import java.util.HexFormat;
 
 /**
- * One running consumer of a named subscription. A leaf, or a consumer of release 1.0, may report
- * only its peer and its buckets. Immutable.
+ * One running consumer of a named subscription. A leaf may report only its peer and its buckets.
+ * Immutable.
  */
 public final class ConsumerStatus {
   private final Wire.MemberReport member;

@@ -57,9 +57,9 @@ import org.jspecify.annotations.Nullable;
  * or across a publisher's restart, and events are not stored for services that subscribe later,
  * unless the topic is {@linkplain #durable durable}.
  *
- * <p>Peers of other libp2p implementations and of earlier Kaiku releases can take part. They
- * exchange plain gossipsub messages whose payload is exactly the codec's output, at best effort. So
- * do topics that are unsigned or have their own message IDs.
+ * <p>Peers of other libp2p implementations can take part. They exchange plain gossipsub messages
+ * whose payload is exactly the codec's output, at best effort. So do topics that are unsigned or
+ * have their own message IDs.
  *
  * <p>This class is thread-safe, and only {@link #publish} blocks.
  *

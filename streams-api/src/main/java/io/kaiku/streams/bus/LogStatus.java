@@ -238,10 +238,7 @@ public final class LogStatus {
         + ")";
   }
 
-  /**
-   * Counts the details of a report. A keeper may not know of a retry yet, and one of release 1.0
-   * has no details.
-   */
+  /** Counts the details of a report. A keeper may not know of a retry yet. */
   private static int rowsOf(Wire.Report report) {
     return report.getSubscriptionsList().stream()
         .map(Wire.SubscriptionReport::getDetails)
@@ -479,8 +476,7 @@ public final class LogStatus {
 
     /**
      * Returns whether it needs attention: an event has failed three times or for ten seconds, a
-     * consumer is stuck, or events have waited for a minute without any progress. Keepers of
-     * release 1.0 report neither this nor the details below.
+     * consumer is stuck, or events have waited for a minute without any progress.
      */
     public boolean stalled() {
       return status.getDetails().getStalled();

@@ -130,12 +130,9 @@ public final class DatagramPaths {
     return own;
   }
 
-  /**
-   * Returns the addresses of a peer that runs Kaiku 1.1 or later, and otherwise none. Over QUIC,
-   * release 1.0 would fail to send the large datagrams that the existing connection allows.
-   */
+  /** Returns the addresses of a peer that runs Kaiku, and otherwise none. */
   private static List<Multiaddr> addressesOf(PeerInfo peer) {
-    return peer.software().agentVersion().matches("kaiku/(1\\.[1-9]|[2-9]).*")
+    return peer.software().agentVersion().startsWith("kaiku/")
         ? peer.addresses().stream().map(KnownAddress::address).toList()
         : List.of();
   }

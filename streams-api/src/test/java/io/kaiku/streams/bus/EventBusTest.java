@@ -291,7 +291,7 @@ class EventBusTest {
                 + "kaiku.streams.publish.data-centre-timeout = 1h,"
                 + " kaiku.node.shutdown.flush-timeout = 100ms");
     CountDownLatch acknowledged = new CountDownLatch(1);
-    String ackProtocol = "/kaiku/meshsub/1.1.0";
+    String ackProtocol = "/kaiku/meshsub/1.3.0";
     Map<String, HostilePeer.StreamHandler> handlers =
         new HashMap<>(
             HostilePeer.identify(

@@ -119,7 +119,7 @@ class OverlayMonitorTest {
   }
 
   @Test
-  void watcherOfAnEarlierReleaseFindsTheReportsOnTheTopic() {
+  void aWatcherWithoutRoutesFindsTheReportsOnTheTopic() {
     Peer older = start("us-2", "kaiku.streams.overlay = off");
     Wait.value(older.connect(line.getLast().addresses().getFirst()));
     List<String> members = line.stream().map(peer -> peer.id().toString()).toList();

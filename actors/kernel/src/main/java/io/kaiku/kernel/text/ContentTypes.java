@@ -24,7 +24,7 @@ public final class ContentTypes {
 
   /**
    * The content type of Kryo, which a hash of the registered classes completes. It can have no
-   * further parameter, because release 1.1 compares the whole text.
+   * further parameter, because readers compare the whole text.
    */
   public static final String KRYO = "application/x-kryo; classes=";
 

@@ -61,8 +61,6 @@ public final class StateMachineMetrics<C, M, T, E> implements Observer<C, M, T, 
   private String name(String kind, Object payload) {
     return names.computeIfAbsent(
         new Name(kind, payload.getClass()),
-        // The dashboards of releases 1.0 and 1.1 query the DHT's messages under their earlier name.
-        name ->
-            name.kind() + "." + name.type().getSimpleName().replace("KademliaMessage", "Message"));
+        name -> name.kind() + "." + name.type().getSimpleName());
   }
 }

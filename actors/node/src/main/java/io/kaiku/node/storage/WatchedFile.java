@@ -19,8 +19,7 @@ import org.slf4j.LoggerFactory;
  * a time may poll or reload.
  */
 public final class WatchedFile<V> implements ParsedSource<V> {
-  /** The logger under which release 1.0 has reported reloads. */
-  private static final Logger LOG = LoggerFactory.getLogger("io.kaiku.node.Membership");
+  private static final Logger LOG = LoggerFactory.getLogger(WatchedFile.class);
 
   private final String setting;
   private final Path file;

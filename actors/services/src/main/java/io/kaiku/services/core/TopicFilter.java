@@ -17,7 +17,7 @@ public record TopicFilter(String network, Bytes bits) {
   /** The filter of a peer without subscriptions. */
   public static final TopicFilter EMPTY = new TopicFilter("", Bytes.EMPTY);
 
-  /** Release 1.1 rejects an offer whose unknown fields exceed 4 KiB together. */
+  /** The largest filter that a peer accepts in an offer. */
   static final int MAX_BYTES = 3_072;
 
   private static final int MIN_BYTES = 16;

@@ -32,7 +32,7 @@ class TopicFilterTest {
   }
 
   @Test
-  void theLargestFilterFitsIntoTheUnknownFieldsThatRelease11Allows() {
+  void theLargestFilterTakesLessThan4KiB() {
     var filter = TopicFilter.of("n".repeat(64), keys("joined.", 10_000));
 
     ServiceOffer with =

@@ -58,8 +58,8 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
   }
 
   /**
-   * Returns the chain to send, in the order that release 1.1 requires: the valid path, and then, if
-   * they fit, the other issuers in the file, which a peer with other CAs may need.
+   * Returns the chain to send: the valid path, and then, if they fit, the other issuers in the
+   * file, which a peer with other CAs may need.
    */
   public static List<X509Certificate> chainToSend(
       Authorities.Validated valid, List<X509Certificate> file) throws MalformedException {
@@ -72,11 +72,7 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
       }
     }
     int anchor = valid.path().size() - 1;
-    // Release 1.1 ignores what follows a trusted CA, so the anchor separates the other issuers.
-    boolean separates =
-        all.size() > anchor + 1
-            && !all.get(anchor + 1).getPublicKey().equals(valid.authority().getPublicKey());
-    if (!separates && !file.contains(valid.authority())) {
+    if (!file.contains(valid.authority())) {
       all.remove(anchor);
     }
     while (all.size() > anchor && !fits(all)) {

@@ -194,8 +194,7 @@ final class AdminClient {
         if (line.length() > DATA.length() && line.startsWith(DATA)) {
           var data = line.substring(DATA.length());
           JsonNode document = json(data);
-          // A node of version 1.1 reports no sites.
-          SiteMap sites = document.has("sites") ? read(data, SiteMap.class) : SiteMap.EMPTY;
+          SiteMap sites = read(data, SiteMap.class);
           if (listener.test(
               new Snapshot(read(data, Overlay.class), reportTimes(document), sites))) {
             return;

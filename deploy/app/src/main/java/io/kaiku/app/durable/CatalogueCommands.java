@@ -185,7 +185,7 @@ final class CatalogueCommands {
     @Option(
         names = "--force",
         description =
-            "Convert it even if peers of release 1.0 use it, events are unavailable, or a majority"
+            "Convert it even if events are unavailable, or a majority"
                 + " is weaker than its acknowledgement rule.")
     private boolean force;
 

@@ -322,7 +322,7 @@ public final class DeadLettersCommand extends ParentCommand {
           + (unknown > 0 ? "; the keepers have reported no state for " + unknown : "");
     }
 
-    /** A letter without a state is published, because keepers of release 1.0 report none. */
+    /** A letter whose state is unknown is published too. */
     private void publishUnlessRetried(
         DurableTopic<Bytes> topic, Message<DeadLetter> letter, String state, Output output) {
       if (state.equals("resolved") || state.equals("retrying")) {

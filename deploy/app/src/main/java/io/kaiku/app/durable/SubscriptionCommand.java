@@ -79,7 +79,7 @@ public final class SubscriptionCommand extends ParentCommand {
     } else if (subscription.stalled()) {
       return "stalled";
     }
-    // A keeper of release 1.0 counts the consumers, but reports no details.
+    // Beyond its limit of rows, a keeper only counts the consumers.
     return subscription.consumers() > 0 && subscription.members().isEmpty() ? "unknown" : "ok";
   }
 

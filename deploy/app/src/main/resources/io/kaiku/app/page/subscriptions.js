@@ -75,7 +75,7 @@ function stateOf(subscription) {
     stalled ? `stalled: ${causeOfStall(subscription)}` : blockedCount && plural(blockedCount, 'blocked event'),
     pendingRetries && `retrying ${plural(pendingRetries, 'dead letter')}`,
   ];
-  // A keeper of release 1.0 counts the consumers, but reports no details.
+  // Beyond its limit of rows, a keeper only counts the consumers.
   return notes.filter(Boolean).join('; ') || (consumers && !members.length ? 'unknown' : 'ok');
 }
 

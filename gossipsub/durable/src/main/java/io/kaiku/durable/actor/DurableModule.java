@@ -148,7 +148,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
     this.mirror = new CatalogueMirror(lists, kept);
     this.memberRights = new MemberRights(self, lists, mirror);
-    this.setup = new KeeperSetup(settings, self, dataCentre, lists, memberRights, this::isRemote);
+    this.setup = new KeeperSetup(settings, self, dataCentre, lists, memberRights);
   }
 
   /**
@@ -157,12 +157,6 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    */
   public void compressLike(GossipsubModule gossipsub) {
     this.gossipsub = gossipsub;
-  }
-
-  /** Returns whether a connected peer has named another data centre than that of this peer. */
-  private boolean isRemote(PeerId peer, ProtocolContext context) {
-    GossipsubModule live = gossipsub;
-    return live != null && live.pubSub(context).remoteDataCentreOf(peer) != null;
   }
 
   /** Returns what the keepers announce that have a topic in their settings. */

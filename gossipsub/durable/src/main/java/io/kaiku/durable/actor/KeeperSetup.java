@@ -18,7 +18,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +33,6 @@ final class KeeperSetup {
   private final String dataCentre;
   private final TopicLists lists;
   private final MemberRights rights;
-  private final BiPredicate<PeerId, ProtocolContext> isRemote;
   private final MessageVerifier verifier = new MessageVerifier();
   private final Optional<GroupLogProvider> provider;
 
@@ -43,9 +41,7 @@ final class KeeperSetup {
       PeerId self,
       String dataCentre,
       TopicLists lists,
-      MemberRights rights,
-      BiPredicate<PeerId, ProtocolContext> isRemote) {
-    this.isRemote = isRemote;
+      MemberRights rights) {
     this.settings = settings;
     this.self = self;
     this.kept = settings.keptBy(self);
@@ -110,7 +106,7 @@ final class KeeperSetup {
         settings.fellowsOf(self),
         configured,
         settings.catalogue.prefixes(),
-        new Policy(managers, finder, rights, settings, peer -> isRemote.test(peer, context.get())),
+        new Policy(managers, finder, rights, settings),
         this::orderedTopic,
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
@@ -122,8 +118,7 @@ final class KeeperSetup {
       BiPredicate<PeerId, CatalogueRequest> managers,
       KeeperFinder finder,
       MemberRights rights,
-      DurableSettings settings,
-      Predicate<PeerId> remote)
+      DurableSettings settings)
       implements CataloguePolicy {
     @Override
     public boolean mayManage(PeerId peer, CatalogueRequest request) {
@@ -148,11 +143,6 @@ final class KeeperSetup {
     @Override
     public List<PeerId> keepersIn(String dataCentre, String topic) {
       return finder.keepersIn(dataCentre, topic);
-    }
-
-    @Override
-    public boolean isRemote(PeerId peer) {
-      return remote.test(peer);
     }
 
     @Override

@@ -336,8 +336,7 @@ class ClientSimTest {
       writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("hello")));
       Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, 1).validBatch();
       var read =
-          new Read(
-              1, 1, 0, false, Cursor.START, List.of(new Want(batch.stream(), 1, 1)), 0, 0, true);
+          new Read(1, 1, 0, false, Cursor.START, List.of(new Want(batch.stream(), 1, 1)), 0, 0);
       boolean isDead = topic.endsWith(".dead");
 
       var ack =

@@ -11,7 +11,6 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
-import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.Loss;
 import java.util.List;
@@ -176,30 +175,5 @@ class ConversionSimTest {
 
     assertThat(world.keeper(0).machine().manifest(TOPIC).isOrdered()).isFalse();
     assertThat(world.run(2_000).keeper(0).status().report().getHeld()).isEqualTo(10);
-  }
-
-  @Test
-  void aBatchOfTheFirstReleaseIsRefusedBeforeItsPublisherHasProbedAgain() {
-    var world = DurableWorld.ordered(1, 3);
-    SimPublisher publisher = world.addPublisher();
-    publisher.store(1);
-    publisher.actAsFirstRelease();
-
-    publisher.publish(1);
-
-    assertThat(world.run(5_000).keeper(0).status().report().getLastOffset()).isEqualTo(1);
-    assertThat(publisher.failures()).hasSize(1);
-  }
-
-  @Test
-  void recentClientsOfTheFirstReleaseNeedForce() {
-    var world = start(1, 1);
-    SimPublisher old = world.addPublisher(SimProcess::actAsFirstRelease);
-    old.store(1);
-
-    assertThat(world.operator().ask(CONVERT).text()).contains(old.id.toString(), "release 1.0");
-    assertThat(world.operator().perform(CatalogueRequest.convert(TOPIC, true)))
-        .singleElement()
-        .matches(TopicEntry::isOrdered);
   }
 }

@@ -372,11 +372,11 @@ class FailingEventsSimTest {
   }
 
   @Test
-  void membersHaveEqualSharesOnceAllOfThemCan() {
-    SimMember earlier = world.addMember(member -> member.hasPlainId = true);
+  void membersHaveEqualSharesAfterOneHasLeft() {
+    SimMember leaving = world.addMember();
     IntStream.range(0, 5).forEach(i -> world.addMember());
     assertThat(world.publishFor(2_000).settle()).matches(Verdict::isExactlyOnce);
-    earlier.stop();
+    leaving.stop();
     world.run(1_000); // An idle member learns of the departure with its next heartbeat.
 
     assertThat(status().getDetails().getMembersList())

@@ -213,18 +213,6 @@ class OrderedTopicSimTest {
     assertThat(world.keepers).flatMap(SimKeeper::losses).isEmpty();
   }
 
-  @Test
-  void aClientOfTheFirstReleaseIsRefusedAndNamed() {
-    var world = DurableWorld.ordered(1, 1);
-    SimPublisher old = world.addPublisher(SimProcess::actAsFirstRelease);
-
-    assertThat(old.refusal()).contains(Refusal.DENIED.text());
-    assertThat(world.keeper(0).warnings())
-        .singleElement()
-        .asString()
-        .contains(old.id.toString(), "release 1.0");
-  }
-
   private static DurableWorld startWith(int keepers, Manifest.Retention retention) {
     return new DurableWorld(1)
         .startOrdered(keepers, DurableWorld.specOf(retention, Manifest.Access.OPEN));

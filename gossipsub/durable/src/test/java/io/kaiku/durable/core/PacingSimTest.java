@@ -125,12 +125,6 @@ class PacingSimTest {
     load.run();
     assertThat(Collections.max(sizes)).isGreaterThan(GroupLog.ENTRY_BYTES);
     assertThat(sizes.size()).isLessThan(promptEntries / 2);
-
-    // A silent member may run a release that cannot take large entries.
-    group.keeper(group.awaitLeader().equals(group.keeper(0)) ? 1 : 0).freeze();
-    group.run(5_000);
-    load.run();
-    assertThat(Collections.max(sizes)).isLessThanOrEqualTo(GroupLog.ENTRY_BYTES);
   }
 
   private void publishFor(SimPublisher publisher, long millis) {
@@ -141,7 +135,7 @@ class PacingSimTest {
   }
 
   @Test
-  void anIdleMemberSendsAKeeperOfAnEarlierReleaseAHeartbeatEachSecond() {
+  void anIdleMemberSendsAKeeperThatLosesItsQuiesceAHeartbeatEachSecond() {
     world.keeper(0).ignores = DurableMessage.Quiesce.class::isInstance;
     setRoundTripMs(4);
     connectedPublisher();

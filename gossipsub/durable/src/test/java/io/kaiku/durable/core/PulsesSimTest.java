@@ -3,7 +3,6 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.rpc.Pulse;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -26,35 +25,12 @@ class PulsesSimTest {
   @Test
   void aMemberThatFollowsItsLogDeletesNothingForAPulse() {
     world.addPublisher().store(3);
-    world.keepers.forEach(keeper -> keeper.onPulse = pulse -> copyOf(pulse, List.of(), true));
+    world.keepers.forEach(keeper -> keeper.onPulse = pulse -> copyOf(pulse, List.of()));
 
     world.run(3_000).keepers.forEach(world::assertComplete);
   }
 
-  @Test
-  void membersOfRelease11GetNeitherTopicIdsNorListeners() {
-    List<Pulse> received = new ArrayList<>();
-    world.keepers.forEach(
-        keeper ->
-            keeper.onPulse =
-                pulse -> {
-                  received.add(pulse);
-                  return copyOf(pulse, null, false);
-                });
-    SimKeeper full = world.run(1_000).followers().getFirst();
-    full.isLogFull = true;
-    world.operator().declare("news", DurableWorld.SPEC);
-    world.run(3_000);
-    assertThat(received).isNotEmpty().allMatch(pulse -> pulse.topics().catalogue() == null);
-
-    full.isLogFull = false;
-    world.addKeeper("eu").isLogStalled = true;
-    world.operator().perform(world.operator().requestFor(SimOperator.planOf(world.keepers, "")));
-
-    assertThat(world.run(8_000).awaitLeader().logFiles.last().voters()).hasSize(4);
-  }
-
-  private static Pulse copyOf(Pulse pulse, List<Long> catalogue, boolean servesListeners) {
+  private static Pulse copyOf(Pulse pulse, List<Long> catalogue) {
     Pulse.Topics topics = pulse.topics();
     return new Pulse(
         pulse.group(),
@@ -66,7 +42,6 @@ class PulsesSimTest {
         pulse.barrier(),
         pulse.verdict(),
         new Pulse.Topics(
-            topics.seen(), topics.cursor(), topics.changed(), topics.byPublisher(), catalogue),
-        servesListeners);
+            topics.seen(), topics.cursor(), topics.changed(), topics.byPublisher(), catalogue));
   }
 }

@@ -261,7 +261,7 @@ class QuiescenceSimTest {
   }
 
   @Test
-  void oneKeeperOfAnEarlierReleaseKeepsGettingHeartbeats() {
+  void oneKeeperThatIgnoresQuiescenceKeepsGettingHeartbeats() {
     start();
     world.keeper(2).kill();
     world.keeper(2).ignores = message -> message instanceof Quiesce || message instanceof Renew;

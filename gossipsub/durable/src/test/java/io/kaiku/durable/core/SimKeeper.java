@@ -132,11 +132,6 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     }
 
     @Override
-    public boolean isRemote(PeerId peer) {
-      return !world.processOf(peer).dataCentre.equals(dataCentre);
-    }
-
-    @Override
     public @Nullable Denial denialOf(PeerId member) {
       return member.equals(id) || !denied.contains(id) ? denialOf(member, topic) : null;
     }
@@ -306,7 +301,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   }
 
   void giveUp() {
-    receive(world.publishers.getFirst().id, new Inspect(1, true, true));
+    receive(world.publishers.getFirst().id, new Inspect(1, true));
   }
 
   void hang() {

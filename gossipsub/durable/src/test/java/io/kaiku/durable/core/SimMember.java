@@ -55,9 +55,6 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   Predicate<Event> crashesAt = event -> false;
   Predicate<Event> hangsAt = event -> false;
 
-  /** Whether it has an ID of the kind that release 1.0 uses. */
-  boolean hasPlainId;
-
   int minHandlerMs;
   int maxHandlerMs = 10;
   boolean storesDeadLetters = true;
@@ -132,7 +129,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
 
   @Override
   long newId() {
-    return hasPlainId ? super.newId() : BucketShares.newMemberId(world.random);
+    return BucketShares.newMemberId(world.random);
   }
 
   @Override

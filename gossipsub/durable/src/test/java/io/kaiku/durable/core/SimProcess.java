@@ -2,7 +2,6 @@ package io.kaiku.durable.core;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -217,43 +216,6 @@ abstract class SimProcess<C, T, E> {
 
   void kill() {
     world.net.kill(peer());
-  }
-
-  /** Introduces itself to the keepers as release 1.0 does. */
-  void actAsFirstRelease() {
-    tamper =
-        message ->
-            switch (message) {
-              case Describe request ->
-                  new Describe(request.client(), request.sentMs(), request.version(), false, false);
-              case DurableMessage.Append request ->
-                  new DurableMessage.Append(
-                      request.epoch(), request.stable(), request.batches(), false);
-              default -> message;
-            };
-  }
-
-  /** Introduces itself and reads as release 1.1 does. */
-  void actAsReleaseWithoutSites() {
-    tamper =
-        message ->
-            switch (message) {
-              case Describe request ->
-                  new Describe(request.client(), request.sentMs(), request.version(), true, false);
-              case DurableMessage.Read read ->
-                  new DurableMessage.Read(
-                      read.client(),
-                      read.request(),
-                      read.version(),
-                      read.replica(),
-                      read.cursor(),
-                      read.wants(),
-                      read.waitMs(),
-                      read.extraBytes(),
-                      true,
-                      false);
-              default -> message;
-            };
   }
 
   void freeze() {

@@ -264,52 +264,6 @@ class SiteChangesSimTest {
   }
 
   @Test
-  void peersOfEarlierReleasesCanOnlyPublishInTheirOwnSite() {
-    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
-    SimPublisher local = sites.addPublisher("eu");
-    SimPublisher distant = sites.addPublisher("ap");
-    SimMember consumer = sites.addMember("eu", "billing", OriginFilter.UNSTATED);
-    Stream.of(local, distant, consumer).forEach(SimProcess::actAsReleaseWithoutSites);
-    Stream.of(local, distant).forEach(publisher -> publisher.store(1));
-    sites.world.run(3_000);
-
-    assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu", "us")))
-        .contains(local.id.toString(), consumer.id.toString(), "force");
-    sites.perform(SiteWorld.setSites(true, "eu", "us"));
-    SimPublisher us = sites.addPublisher("us");
-    us.actAsReleaseWithoutSites();
-    us.store(1);
-    local.store(1);
-    sites.world.run(5_000);
-
-    assertThat(distant.refusal()).contains("refuses");
-    assertThat(consumer.failure).contains("refuse");
-    assertThat(consumer.handled).doesNotContainAnyElementsOf(us.acknowledged);
-    assertThat(sites.keeper("eu").warnings())
-        .anyMatch(
-            text -> text.contains(consumer.id + " is refused, because the topic is replicated"))
-        .anyMatch(
-            text -> text.contains(distant.id + " is refused, because the topic is replicated"));
-    assertThat(
-            sites
-                .world
-                .operator()
-                .ask(sites.keeper("eu"), CatalogueRequest.delete(TOPIC, 1))
-                .text())
-        .contains("only one site");
-  }
-
-  @Test
-  void aMemberOfAnEarlierReleasePreventsSites() {
-    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 3, 1);
-    sites.reportLogVersion("eu", 1);
-
-    assertThat(sites.refusalOf(SiteWorld.setSites(true, "eu", "us")))
-        .contains("runs a release before 1.2");
-    assertThat(sites.keeper("us").machine().keeps(TOPIC)).isFalse();
-  }
-
-  @Test
   void whatCannotHaveSitesSaysWhy() {
     List<String> both = List.of("eu", "us");
     var spanning = DurableWorld.ordered(1, 3);

@@ -356,8 +356,7 @@ final class SiteWorld {
                   pulse.synced(),
                   pulse.barrier(),
                   pulse.verdict(),
-                  pulse.topics(),
-                  pulse.servesListeners());
+                  pulse.topics());
     }
     world.run(1_000);
   }

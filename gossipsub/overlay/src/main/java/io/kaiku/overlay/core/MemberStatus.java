@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param everyMs the time until its next report
  * @param sightings the traced events that it recently published or received, oldest first
  * @param site how it reaches other data centres
- * @param operations null if it has no observer, or is of an older version
+ * @param operations null if it has no observer
  */
 public record MemberStatus(
     Member member,
@@ -52,12 +52,7 @@ public record MemberStatus(
       List<String> protocols,
       List<Link> connections,
       List<Membership> topics,
-      List<Limit> limits) {
-    /** Accepts reports from older versions, which have no limits. */
-    public Member {
-      limits = Objects.requireNonNullElse(limits, List.of());
-    }
-  }
+      List<Limit> limits) {}
 
   /** One end of a connection. */
   public record Link(
@@ -97,9 +92,8 @@ public record MemberStatus(
       double atMs,
       @Nullable EventMetadata metadata) {}
 
-  /** Copies the list, and accepts reports from older versions, which have no site status. */
+  /** Copies the list. */
   public MemberStatus {
-    site = Objects.requireNonNullElse(site, SiteStatus.NONE);
     sightings = List.copyOf(sightings);
   }
 

@@ -26,8 +26,7 @@ import org.jspecify.annotations.Nullable;
  * sends its neighbours its distance from the watcher, and passes each report to a random neighbour
  * that is nearer. A report therefore costs a few hops instead of a delivery to every member.
  *
- * <p>A member publishes its report on the topic instead if some watcher has no route, because that
- * watcher or the peers in between run an earlier release.
+ * <p>A member publishes its report on the topic instead if some watcher has no route.
  */
 public final class ReportRouter
     implements Machine<

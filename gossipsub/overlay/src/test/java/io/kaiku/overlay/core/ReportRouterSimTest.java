@@ -165,7 +165,7 @@ class ReportRouterSimTest {
   }
 
   @Test
-  void membersPublishWhileAWatcherOfAnEarlierReleaseIsAnnounced() {
+  void membersPublishWhileAWatcherWithoutRoutesIsAnnounced() {
     var world = new World(1, 10, Topology.full());
     world.unresponsive.add(world.id(9));
 
@@ -178,7 +178,7 @@ class ReportRouterSimTest {
   }
 
   @Test
-  void membersBehindAPeerOfAnEarlierReleasePublish() {
+  void membersBehindAPeerThatDoesNotRoutePublish() {
     var world = new World(1, 6, Topology.line());
     world.unresponsive.add(world.id(3));
 

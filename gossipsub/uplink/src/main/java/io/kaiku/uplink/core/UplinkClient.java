@@ -139,7 +139,6 @@ public final class UplinkClient
     long lastNumber;
     int maxMessageBytes;
     int failures;
-    boolean takesHeaders;
     boolean full;
     boolean stalled;
     boolean refused;
@@ -235,9 +234,7 @@ public final class UplinkClient
   private void onResponse(
       Server server, UplinkResponse response, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (response) {
-      case UplinkResponse.Accept(int maxMessageBytes, boolean takesHeaders)
-          when server.state == State.OPENING -> {
-        server.takesHeaders = takesHeaders;
+      case UplinkResponse.Accept(int maxMessageBytes) when server.state == State.OPENING -> {
         server.state = State.OPEN;
         server.stateMs = nowMs;
         server.maxMessageBytes = maxMessageBytes;
@@ -399,13 +396,6 @@ public final class UplinkClient
         waiting.remove(next.token); // a result or the end of an uplink brings it back
       } else if (server == null || server.state != State.OPEN) {
         return;
-      } else if (next.frame.hasAttributes() && !server.takesHeaders) {
-        decline(
-            next,
-            server,
-            Status.DECLINED,
-            server.name
-                + " runs release 1.0, which carries no keys, subjects or headers; upgrade it");
       } else if (size + next.frame.headerBytes() > server.maxMessageBytes) {
         finish(
             next,
@@ -475,11 +465,7 @@ public final class UplinkClient
     publication.deadlineMs =
         Math.min(publication.deadlineMs, nowMs + config.timeoutMs + transmissionMs(size));
     waiting.remove(publication.token);
-    out.emit(
-        new Send(
-            server.index,
-            publication.token,
-            server.takesHeaders ? publication.frame : UplinkFrame.of(publication.message)));
+    out.emit(new Send(server.index, publication.token, publication.frame));
   }
 
   private void finish(

@@ -4,11 +4,10 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 
 /**
- * A frame from a device to a server. Release 1.0 sends and accepts only the bare message.
+ * A frame from a device to a server.
  *
  * @param message a signed pubsub message
- * @param hasAttributes whether it has a key, a subject or headers, which a server of release 1.0
- *     would not pass on
+ * @param hasAttributes whether it has a key, a subject or headers
  * @param id the same for all attempts of an event whose message is signed anew for each; otherwise
  *     empty
  * @param outbox the number of its latest events that the device may send again, however late

@@ -23,12 +23,8 @@ public sealed interface UplinkResponse {
   /** Reasons are truncated to this length, so that they fit into a response. */
   int MAX_REASON_CHARS = 300;
 
-  /**
-   * The server has admitted the device, which may now send messages of up to this size.
-   *
-   * @param takesHeaders whether it understands the header of an {@link UplinkFrame}
-   */
-  record Accept(int maxMessageBytes, boolean takesHeaders) implements UplinkResponse {}
+  /** The server has admitted the device, which may now send messages of up to this size. */
+  record Accept(int maxMessageBytes) implements UplinkResponse {}
 
   /** The outcome of one message. Results may be out of order. */
   record Result(long number, Status status, String reason) implements UplinkResponse {}
@@ -75,8 +71,8 @@ public sealed interface UplinkResponse {
   /** Returns the frame without its length prefix. */
   default Bytes encode() {
     return switch (this) {
-      case Accept(int maxMessageBytes, boolean takesHeaders) ->
-          takesHeaders ? frame("", 1, maxMessageBytes, 1) : frame("", 1, maxMessageBytes);
+      case Accept(int maxMessageBytes) ->
+          frame("", 1, maxMessageBytes, 1); // Release 1.2 needs the flag.
       case Result(long number, Status status, String reason) ->
           frame(reason, 2, number, status.code);
       case Close(boolean denied, String reason) -> frame(reason, 3, denied ? 1 : 0);
@@ -92,8 +88,7 @@ public sealed interface UplinkResponse {
     long first = Varint.get(frame, 1);
     Bytes rest = frame.slice(1 + Varint.size(first));
     if (type == 1) {
-      return new Accept(
-          Math.clamp(first, 0, Integer.MAX_VALUE), !rest.isEmpty() && (rest.at(0) & 1) != 0);
+      return new Accept(Math.clamp(first, 0, Integer.MAX_VALUE));
     }
     if (type == 3) {
       return new Close(first == 1, printable(rest.utf8()));

@@ -165,7 +165,7 @@ public final class UplinkServer
       case Decided(long id, Close refusal) -> {
         uplink.decided = true;
         if (refusal == null) {
-          respond(uplink, new UplinkResponse.Accept(maxMessageBytes, true), 0, out);
+          respond(uplink, new UplinkResponse.Accept(maxMessageBytes), 0, out);
         } else {
           close(uplink, refusal);
         }

@@ -95,7 +95,7 @@ class UplinkClientFuzzTest {
                 : new UplinkResponse.Result(0, Status.CONFIRMED, ""));
       } else if (!uplink.accepted) {
         uplink.accepted = true;
-        respond(server, new UplinkResponse.Accept(390, server != 1));
+        respond(server, new UplinkResponse.Accept(390));
       } else if (!uplink.unanswered.isEmpty()) {
         var answered =
             random.nextBoolean()

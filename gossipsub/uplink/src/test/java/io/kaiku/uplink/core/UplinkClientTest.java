@@ -174,7 +174,7 @@ class UplinkClientTest {
   }
 
   private List<Event> accept(int server) {
-    return client.command(new Responded(server, new UplinkResponse.Accept(5_000, server > 0)));
+    return client.command(new Responded(server, new UplinkResponse.Accept(5_000)));
   }
 
   private List<Event> publish(long token) {
@@ -191,20 +191,6 @@ class UplinkClientTest {
         .filter(Finished.class::isInstance)
         .map(event -> ((Finished) event).status())
         .toList();
-  }
-
-  @Test
-  void aServerOfTheFirstReleaseGetsNoHeaderAndNoEventWithAKey() {
-    connect();
-    var identified = new UplinkFrame(MESSAGE, false, Bytes.utf8("id"), 3);
-    var keyed = new UplinkFrame(MESSAGE, true, Bytes.EMPTY, 0);
-
-    assertThat(client.command(new Publish(1, identified))).containsExactly(sent(0, 1));
-    assertThat(client.command(new Publish(2, keyed))).containsExactly(new Send(1, 2, keyed));
-    assertThat(result(1, 1, Status.NO_SUBSCRIBERS))
-        .singleElement()
-        .asString()
-        .contains("DECLINED", "release 1.0");
   }
 
   private static Send sent(int server, long token) {

@@ -19,10 +19,8 @@ class UplinkResponseFuzzTest {
   void encodesTheDocumentedBytes() throws MalformedException {
     Map<String, UplinkResponse> vectors =
         Map.of(
-            "01808004",
-            new Accept(65_536, false),
             "0180800401",
-            new Accept(65_536, true),
+            new Accept(65_536),
             "020100",
             new Result(1, Status.CONFIRMED, ""),
             "02ac02016e6f",
@@ -43,7 +41,7 @@ class UplinkResponseFuzzTest {
   @Test
   void toleratesLaterExtensions() throws MalformedException {
     assertThat(UplinkResponse.decode(Bytes.fromHex("09"))).isNull();
-    assertThat(UplinkResponse.decode(Bytes.fromHex("0105ffff"))).isEqualTo(new Accept(5, true));
+    assertThat(UplinkResponse.decode(Bytes.fromHex("0105ffff"))).isEqualTo(new Accept(5));
     assertThat(UplinkResponse.decode(Bytes.fromHex("020109")))
         .isEqualTo(new Result(1, Status.UNCONFIRMED, ""));
   }

@@ -42,15 +42,7 @@ public final class ReadPacer {
                         Math.min(want.last(), want.first() + each - 1)))
             .toList();
     return new Read(
-        read.client(),
-        request,
-        read.version(),
-        false,
-        read.cursor(),
-        wants,
-        read.waitMs(),
-        0,
-        true);
+        read.client(), request, read.version(), false, read.cursor(), wants, read.waitMs(), 0);
   }
 
   /** Takes note of the end of a page. */

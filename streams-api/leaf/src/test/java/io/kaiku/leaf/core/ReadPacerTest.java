@@ -52,8 +52,7 @@ class ReadPacerTest {
 
   private long wanted(int streams) {
     var read =
-        new Read(
-            1, ++request, 0, false, Cursor.START, Collections.nCopies(streams, ALL), 0, 0, true);
+        new Read(1, ++request, 0, false, Cursor.START, Collections.nCopies(streams, ALL), 0, 0);
     return pacer.limit(read, nowMs).wants().stream().mapToLong(Want::last).sum();
   }
 }

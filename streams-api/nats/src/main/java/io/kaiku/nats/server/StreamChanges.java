@@ -90,17 +90,12 @@ final class StreamChanges {
             .orElseThrow(() -> ApiError.needsTopicOrder(topic));
     StreamConfig stream = announce(entry);
     if (!stream.isConfigured() && !stream.meets(options)) {
-      throw notStored(name);
+      throw ApiError.invalid(
+          "another client has just created the topic of the stream "
+              + name
+              + " without its subjects and options; update the stream");
     }
     return stream;
-  }
-
-  private static ApiError notStored(String name) {
-    return ApiError.invalid(
-        "the stream "
-            + name
-            + " exists without its subjects and options, because a keeper runs a"
-            + " release before 1.2; upgrade the keepers, and update the stream");
   }
 
   ObjectNode update(Client client, String name, ObjectNode config) {
@@ -128,9 +123,6 @@ final class StreamChanges {
           throw e;
         }
       }
-    }
-    if (!stream.isConfigured() && !stream.meets(options)) {
-      throw notStored(name);
     }
     return confirm(client, name, stream, config);
   }
@@ -180,9 +172,7 @@ final class StreamChanges {
       var options = new TopicSpec.Options("", List.of(), offset);
       UnaryOperator<TopicEntry> change =
           entry -> entry.with(entry.spec().with(options).replacing(entry.spec()));
-      if (apply(stream, change).purged() < offset) {
-        throw ApiError.unsupported("purging while a keeper runs a release before 1.2");
-      }
+      var unused = apply(stream, change);
     }
     return Json.object().put("success", true).put("purged", count);
   }

@@ -8,7 +8,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.services.actor.OfferIndex;
 import io.kaiku.services.core.ServiceOffer;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -31,8 +30,8 @@ final class AnnouncedKeepers {
   static final String KEEPER_PREFIX = "/kaiku/keeper/";
 
   /**
-   * Ends the key of all entries of a topic, as lines of text. The key without it has only the last
-   * entry, in the format of release 1.1.
+   * Ends the key of all entries of a topic, as lines of text. Release 1.1 has stored only the last
+   * entry, under the key without it.
    */
   private static final String ALL_SUFFIX = "/all";
 
@@ -41,11 +40,6 @@ final class AnnouncedKeepers {
   private Notes notes = Notes.NONE;
 
   private record Entry(PeerId keeper, @Nullable String service, long expiresMs) {
-    Bytes encoded() {
-      return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(expiresMs).array())
-          .concat(keeper.bytes());
-    }
-
     static Entry decode(Bytes stored) throws MalformedException {
       if (stored.size() <= Long.BYTES) {
         throw new MalformedException("the stored keeper is incomplete");
@@ -153,7 +147,6 @@ final class AnnouncedKeepers {
   /** Writes only a change, because keepers renew their offers all the time. */
   private void put(String protocol, List<Entry> known) {
     if (!known.equals(entries.putLast(protocol, known))) {
-      notes.put(Bytes.utf8(protocol), known.getLast().encoded());
       notes.put(
           Bytes.utf8(protocol + ALL_SUFFIX),
           Bytes.utf8(known.stream().map(Entry::line).collect(Collectors.joining("\n"))));

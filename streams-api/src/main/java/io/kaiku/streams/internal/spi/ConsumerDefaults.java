@@ -18,7 +18,7 @@ public final class ConsumerDefaults {
   /** The longest timeout or delay. */
   public static final Duration MAX_DURATION = Duration.ofDays(1);
 
-  /** The filter for the events without a subject. Release 1.1 takes it for a malformed one. */
+  /** The filter for the events without a subject. */
   public static final String NO_SUBJECT = "..";
 
   private ConsumerDefaults() {}

@@ -185,7 +185,7 @@ public final class KeeperGroups {
 
   /**
    * Sets the sites of a topic, even if a site that leaves is silent or has events that the others
-   * lack, or peers of earlier releases use the topic.
+   * lack.
    */
   public void forceSites(String topic, List<String> sites) {
     var unused =

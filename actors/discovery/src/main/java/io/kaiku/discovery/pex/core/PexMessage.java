@@ -26,7 +26,7 @@ public record PexMessage(List<PexEntry> entries, List<PeerId> wanted) {
   /** The maximum size of a message, without the length prefix. */
   public static final int MAX_BYTES = 64 * 1024;
 
-  /** The maximum number of wanted peers. A peer of version 1.1 accepts 16 unknown fields. */
+  /** The maximum number of wanted peers. */
   static final int MAX_WANTED = 8;
 
   /** The maximum size of a PeerId. */

@@ -147,7 +147,7 @@ public final class AttemptLog {
 
   /**
    * Records that the application's stream has ended during the trial of a job. Its due time shows
-   * when that happened, and one further crash keeps it a suspect, also for earlier releases.
+   * when that happened, and one further crash keeps it a suspect.
    *
    * @param counts whether it is an attempt, which is then counted like a crash
    */

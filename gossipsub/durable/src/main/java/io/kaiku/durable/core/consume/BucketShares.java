@@ -14,10 +14,7 @@ import java.util.random.RandomGenerator;
  * the IDs that the keepers report.
  *
  * <p>The method is rendezvous hashing with bounded loads: shares differ by at most one bucket, and
- * few buckets move when a member joins or leaves. Members of release 1.0 do not bound the loads,
- * and all members must agree. A member therefore signals support for bounded loads with a negative
- * ID. A keeper of release 1.0 passes the ID on to the other members, whereas it would drop a new
- * field.
+ * few buckets move when a member joins or leaves. Every ID is negative.
  */
 public final class BucketShares {
   /** The IDs below this belong to members that need the order of all keys. */
@@ -41,11 +38,6 @@ public final class BucketShares {
   static long of(long member, SortedSet<Long> members) {
     if (members.last() < EXCLUSIVE_BELOW) {
       return member == members.first() ? -1 : 0;
-    } else if (members.last() >= 0) {
-      return BucketOffsets.filter(
-          -1,
-          bucket ->
-              members.stream().allMatch(other -> rank(other, bucket) >= rank(member, bucket)));
     }
     List<Choice> choices = new ArrayList<>();
     members.forEach(

@@ -18,11 +18,10 @@ final class HeartbeatSender {
   private final SubscriptionMember.Options options;
   private final KeeperView view;
   private final Dispatcher dispatcher;
-  private final KeeperVotes votes;
   private final LeaseHolder leases;
 
   /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
-  private final boolean isMinimal;
+  final boolean isMinimal;
 
   /** Counts the requests for the batches of retries, which go to the keepers in turn. */
   private int fetches;
@@ -34,13 +33,11 @@ final class HeartbeatSender {
       SubscriptionMember.Options options,
       KeeperView view,
       Dispatcher dispatcher,
-      KeeperVotes votes,
       LeaseHolder leases,
       boolean isMinimal) {
     this.options = options;
     this.view = view;
     this.dispatcher = dispatcher;
-    this.votes = votes;
     this.leases = leases;
     this.isMinimal = isMinimal;
   }
@@ -60,15 +57,15 @@ final class HeartbeatSender {
             queue.running(),
             queue.size() - queue.running(),
             status.isStuck);
-    List<PeerId> extended = votes.extended();
+    List<PeerId> reachable = view.reachable(nowMs);
     List<FailureState.Retry> wanted = dispatcher.retries.takeWanted(dispatcher.retrying(), nowMs);
     // The keepers take turns at sending the batches of retries, because each may lack some.
     PeerId supplier =
-        wanted.isEmpty() || extended.isEmpty()
+        wanted.isEmpty() || reachable.isEmpty()
             ? null
-            : extended.get(Math.floorMod(fetches++, extended.size()));
+            : reachable.get(Math.floorMod(fetches++, reachable.size()));
+    Progress progress = isMinimal ? full.onlyOffsets() : full;
     for (PeerId keeper : view.keepers()) {
-      Progress progress = extended.contains(keeper) ? full : full.onlyOffsets();
       FailureState failures = Objects.requireNonNullElse(progress.failures(), FailureState.EMPTY);
       if (keeper.equals(supplier)) {
         failures = new FailureState(failures.buckets(), List.of(), wanted, failures.resolved());

@@ -41,12 +41,6 @@ final class KeeperVotes {
 
     long committed;
 
-    /**
-     * The first heartbeat to this keeper that carries failure state as well as offsets. The member
-     * sends failure state only after the keeper has shown that it supports it.
-     */
-    long extendedSince = Long.MAX_VALUE;
-
     List<Long> members = List.of();
     List<Retry> retries = List.of();
     @Nullable Refusal refusal;
@@ -62,13 +56,11 @@ final class KeeperVotes {
    *
    * @param isCurrent whether the keeper has the member's generation
    */
-  void onGrant(PeerId from, Grant grant, boolean isCurrent, long nextRequest, long nowMs) {
+  void onGrant(PeerId from, Grant grant, boolean isCurrent, long nowMs) {
     votes.keySet().retainAll(view.keepers());
     Vote vote = votes.computeIfAbsent(from, same -> new Vote());
     FailureState failures = grant.progress().failures();
-    vote.extendedSince =
-        failures == null ? Long.MAX_VALUE : Math.min(vote.extendedSince, nextRequest);
-    if (isCurrent && (failures == null || grant.request() >= vote.extendedSince)) {
+    if (isCurrent) {
       vote.answered = Math.max(vote.answered, grant.request());
       vote.committed =
           Math.max(vote.committed, grant.commitRefusal() == null ? grant.request() : 0);
@@ -103,21 +95,6 @@ final class KeeperVotes {
     votes.put(from, vote);
     return view.blocksMajority(
         voters(other -> other.refusal != null && other.refusal.general() == refusal.general()));
-  }
-
-  /**
-   * Forgets whether a keeper supports failure state, because it may return with another release.
-   */
-  void onDisconnected(PeerId peer) {
-    Vote vote = votes.get(peer);
-    if (vote != null) {
-      vote.extendedSince = Long.MAX_VALUE;
-    }
-  }
-
-  /** Returns the keepers that accept failure state as well as offsets. */
-  List<PeerId> extended() {
-    return voters(vote -> vote.extendedSince != Long.MAX_VALUE);
   }
 
   /** Returns the highest number of a heartbeat that the responses of a majority have reached. */

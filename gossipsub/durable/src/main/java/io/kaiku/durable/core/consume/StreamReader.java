@@ -439,8 +439,7 @@ final class StreamReader {
             source.cursor,
             wants,
             waits ? waitMs : 0,
-            source.extraBytes,
-            true);
+            source.extraBytes);
     Read read = pacer == null ? full : pacer.apply(full);
     hasRead |= source.complete;
     source.request = read.request();

@@ -306,7 +306,7 @@ public final class SubscriptionMember
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
-    this.heartbeats = new HeartbeatSender(options, view, dispatcher, votes, leases, pacer != null);
+    this.heartbeats = new HeartbeatSender(options, view, dispatcher, leases, pacer != null);
     this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
     this.joining = place == null ? null : new Joining(view, votes, leases, place);
   }
@@ -454,7 +454,6 @@ public final class SubscriptionMember
 
   private void onDisconnected(PeerId peer) {
     reader.onDisconnected(peer);
-    votes.onDisconnected(peer);
     if (quiescence != null) {
       quiescence.onDisconnected(peer);
     }
@@ -638,7 +637,7 @@ public final class SubscriptionMember
     boolean isCurrent = progress.generation().equals(definition.generation());
     FailureState failures =
         isCurrent && progress.failures() != null ? progress.failures() : FailureState.EMPTY;
-    votes.onGrant(from, grant, isCurrent, lastRequest + 1, nowMs);
+    votes.onGrant(from, grant, isCurrent, nowMs);
     if (joining != null) {
       joining.onGrant(requestMs, nowMs);
     }
@@ -669,7 +668,7 @@ public final class SubscriptionMember
                   + " missed; reset it"),
           out);
     } else if (gained != 0) {
-      dispatcher.activate(gained, leases, !votes.extended().isEmpty());
+      dispatcher.activate(gained, leases, !heartbeats.isMinimal);
       reader.rewind();
     }
     failures.skips().forEach(event -> dispatcher.attempts.skip(event, dispatcher.queue, nowMs));

@@ -210,8 +210,7 @@ final class Applier implements Sequencer.Output {
   }
 
   /**
-   * Saves the catalogue's revision. A keeper that has never had an ordered topic writes nothing, so
-   * that release 1.0 can still read its store.
+   * Saves the catalogue's revision. A keeper that has never had an ordered topic writes nothing.
    */
   private void saveRevision(Sequencer sequencer) {
     StoredMembership membership = context.membership;

@@ -66,9 +66,7 @@ final class BatchAdmission {
   /** Handles a request for an ordered topic, which {@code via} has forwarded unless it is null. */
   void onAppend(String topic, PeerId from, @Nullable PeerId via, Append request) {
     var stream = new StreamId(topic, from, request.epoch());
-    // A publisher of release 1.0 would report a stored batch as failed, because only the leader
-    // acknowledges it.
-    Refusal refusal = request.extended() ? context.topics.refusalOfAll(stream) : Refusal.DENIED;
+    Refusal refusal = context.topics.refusalOfAll(stream);
     Sequencer sequencer = context.leading();
     PeerId leader = context.remoteLeader();
     TopicTables tables = context.tablesOf(topic);

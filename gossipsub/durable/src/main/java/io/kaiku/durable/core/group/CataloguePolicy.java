@@ -38,11 +38,6 @@ public interface CataloguePolicy {
     return List.of();
   }
 
-  /** Returns whether a connected peer has named another data centre than that of this keeper. */
-  default boolean isRemote(PeerId peer) {
-    return false;
-  }
-
   /** Returns the right that a member lacks for the present topics, or null. */
   default @Nullable Denial denialOf(PeerId member) {
     return null;

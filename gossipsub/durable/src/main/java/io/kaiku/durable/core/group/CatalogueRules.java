@@ -1,7 +1,6 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.LogCommand;
-import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
@@ -84,16 +83,8 @@ final class CatalogueRules {
     };
   }
 
-  /** It drops the options while a member would, so that the client learns of that. */
-  TopicSpec specOf(CatalogueRequest request) {
-    TopicSpec spec = Objects.requireNonNull(request.spec()).withSettingsVersion(0);
-    boolean hasEarlierMember =
-        context.contacts.entrySet().stream()
-            .anyMatch(
-                other ->
-                    context.isFellow(other.getKey())
-                        && other.getValue().pulse().logVersion() < LogEntry.SITES_VERSION);
-    return hasEarlierMember ? spec.with(TopicSpec.Options.NONE) : spec;
+  static TopicSpec specOf(CatalogueRequest request) {
+    return Objects.requireNonNull(request.spec()).withSettingsVersion(0);
   }
 
   private static Decision list(Collection<TopicEntry> entries) {

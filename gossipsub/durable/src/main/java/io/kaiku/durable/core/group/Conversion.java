@@ -64,22 +64,13 @@ final class Conversion {
             + " with kaiku store give-up";
       }
     }
-    return isForced ? null : riskOf(name, manifest, roster);
+    return isForced ? null : riskOf(manifest, roster);
   }
 
-  private @Nullable String riskOf(String name, Manifest manifest, Roster roster) {
+  private @Nullable String riskOf(Manifest manifest, Roster roster) {
     String shortfall =
         GroupPlan.shortfallOf(roster.members(), manifest.copies(), manifest.dataCentres());
-    if (shortfall != null) {
-      return shortfall + "; force the conversion to accept any majority";
-    }
-    List<PeerId> earlier = context.host.earlierClientsOf(name);
-    return earlier.isEmpty()
-        ? null
-        : "the peers "
-            + earlier
-            + " have used it with release 1.0 during the last day, and could then only subscribe to"
-            + " it live; upgrade them, or force the conversion";
+    return shortfall == null ? null : shortfall + "; force the conversion to accept any majority";
   }
 
   /** Returns what the conversion of a topic waits for. */

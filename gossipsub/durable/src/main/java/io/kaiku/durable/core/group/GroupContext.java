@@ -441,11 +441,6 @@ final class GroupContext implements GroupView {
   }
 
   @Override
-  public boolean isRemote(PeerId peer) {
-    return config.policy().isRemote(peer);
-  }
-
-  @Override
   public void onProgress() {
     progressListener.run();
     if (role instanceof KeeperRole.Member member) {
@@ -497,8 +492,8 @@ final class GroupContext implements GroupView {
     out.emit(new KeeperHost.Event(topic, event));
   }
 
-  @Override
-  public void warn(String topic, String text) {
+  /** Emits a warning about a topic, unless it has recently done so. */
+  void warn(String topic, String text) {
     warnedMs.values().removeIf(timeMs -> nowMs - timeMs >= REPEAT_MS);
     if (warnedMs.putIfAbsent(topic + text, nowMs) == null) {
       emit(topic, new KeeperEvent.Warning(text));

@@ -147,7 +147,7 @@ final class Proposer {
     }
 
     int fullBytes =
-        queue.bytes() < GroupLog.ENTRY_BYTES || mayHaveEarlierMember()
+        queue.bytes() < GroupLog.ENTRY_BYTES
             ? GroupLog.ENTRY_BYTES
             : Math.clamp(
                 windowBytes / ENTRIES_PER_WINDOW, GroupLog.ENTRY_BYTES, log.preferredEntryBytes());
@@ -177,17 +177,6 @@ final class Proposer {
    */
   private boolean isCongested() {
     return uncommittedBytes >= GroupLog.ENTRY_BYTES && commits.excessMs() > 0;
-  }
-
-  /**
-   * A member of release 1.1 starts an election while a large entry is on its way over a slow link.
-   * One that is silent may run that release, and will receive these entries later.
-   */
-  private boolean mayHaveEarlierMember() {
-    return context.voters().stream()
-        .filter(voter -> !voter.peer().equals(context.self))
-        .map(voter -> context.pulseOf(voter.peer()))
-        .anyMatch(pulse -> pulse == null || !pulse.servesListeners());
   }
 
   private LogEntry take(long maxBytes) {

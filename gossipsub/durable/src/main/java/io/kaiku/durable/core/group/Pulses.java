@@ -134,9 +134,7 @@ final class Pulses {
   private @Nullable List<Long> catalogueFor(Pulse last) {
     GroupStatus.Member member = last.status();
     Sequencer sequencer = Objects.requireNonNull(context.leading());
-    // Release 1.1 rejects a message with more than 4 KiB of fields that it does not know.
-    return last.servesListeners()
-            && !member.problem().isEmpty()
+    return !member.problem().isEmpty()
             && member.revision() < sequencer.revision()
             && context.storedRevision() == sequencer.revision()
             && sequencer.hasApplied(member.mark())
@@ -164,8 +162,7 @@ final class Pulses {
                 context.checkpoints.synced(),
                 barriers.token(),
                 verdict,
-                topics,
-                true)));
+                topics)));
   }
 
   private boolean hasDiverged(PeerId keeper, Pulse pulse) {

@@ -209,7 +209,7 @@ final class Reconfiguration {
     List<GroupLog.Voter> copies =
         missing.stream().map(context.health::voterOf).map(Objects::requireNonNull).toList();
     String keeper = "the keeper " + missing.getFirst();
-    if (voters % 2 == 0 || !roster.isFormed() || !allServeListeners()) {
+    if (voters % 2 == 0 || !roster.isFormed()) {
       return change(keeper + " copies the log", null, copies.subList(0, 1), List.of());
     }
     if (!listeners().containsAll(copies)) {
@@ -219,13 +219,6 @@ final class Reconfiguration {
     List<GroupLog.Voter> next = copies.stream().limit(voters == 1 ? 2 : 1).toList();
     return awaitCopies(missing, roster)
         .orElseGet(() -> change(keeper + " gets a vote", null, next, List.of()));
-  }
-
-  private boolean allServeListeners() {
-    return context.contacts.keySet().stream()
-        .filter(context::isFellow)
-        .map(context::pulseOf)
-        .allMatch(pulse -> pulse == null || pulse.servesListeners());
   }
 
   private List<GroupLog.Voter> listeners() {

@@ -1,25 +1,20 @@
 package io.kaiku.durable.core.group;
 
-import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Mailbox;
-import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
-import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Decides the catalogue requests that concern the sites of a topic; see {@link CatalogueRules}. */
 final class SiteRules {
-  private static final int MAX_NAMED_PEERS = 16;
-
   private final GroupContext context;
   private final CatalogueRules rules;
 
@@ -54,7 +49,8 @@ final class SiteRules {
     }
     var site = new TopicSite(home, sites, context.medianClockMs(), TopicSite.State.ACTIVE);
     return entry == null
-        ? rules.declare(name, rules.specOf(request), site.with(TopicSite.State.NEW), sequencer)
+        ? rules.declare(
+            name, CatalogueRules.specOf(request), site.with(TopicSite.State.NEW), sequencer)
         : rules.put(entry.version(), entry.with(site), sequencer);
   }
 
@@ -93,22 +89,10 @@ final class SiteRules {
     if (!request.sites().contains(home)) {
       return "they do not include " + home + ", where its keepers are";
     }
-    for (PeerId keeper : roster.plan().keepers().keySet()) {
-      Pulse pulse = context.pulseOf(keeper);
-      if (!keeper.equals(context.self)
-          && (pulse == null || pulse.logVersion() < LogEntry.SITES_VERSION)) {
-        return "the keeper "
-            + keeper
-            + (pulse == null
-                ? " does not respond, so its release is not known"
-                : " runs a release before 1.2; upgrade it");
-      }
-    }
-    return entry == null ? null : objectionToExisting(entry, request.isForced(), sequencer);
+    return entry == null ? null : objectionToExisting(entry, sequencer);
   }
 
-  private @Nullable String objectionToExisting(
-      TopicEntry entry, boolean isForced, Sequencer sequencer) {
+  private @Nullable String objectionToExisting(TopicEntry entry, Sequencer sequencer) {
     long horizonMs = context.medianClockMs() - entry.spec().retention().maxAgeMs();
     boolean holdsEarlier =
         entry.spec().retention().keepsNeeded()
@@ -120,16 +104,7 @@ final class SiteRules {
       return "it still has events from before its conversion, which no other site could import;"
           + " wait until they have expired";
     }
-    List<PeerId> earlier =
-        isForced || !context.topics.has(entry.name())
-            ? List.of()
-            : context.topics.preSiteClientsOf(entry.name());
-    return earlier.isEmpty()
-        ? null
-        : "the peers "
-            + earlier.stream().limit(MAX_NAMED_PEERS).toList()
-            + " have used it in the last ten minutes with a release before 1.2, which could then"
-            + " neither read it nor publish from another site; upgrade them, or force the change";
+    return null;
   }
 
   CatalogueRules.Decision resume(TopicEntry entry, Sequencer sequencer) {

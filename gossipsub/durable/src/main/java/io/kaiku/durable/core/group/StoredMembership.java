@@ -51,7 +51,7 @@ final class StoredMembership {
    */
   List<Long> deleted = List.of();
 
-  /** Whether it has a replicated topic, so that an earlier release must refuse the store. */
+  /** Whether it has a replicated topic, which raises the version of this format. */
   boolean hasSites;
 
   boolean isMember() {

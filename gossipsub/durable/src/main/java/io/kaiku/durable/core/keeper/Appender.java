@@ -78,13 +78,7 @@ final class Appender {
     if (common != null) {
       return common;
     }
-    if (isOverQuota(publisher, 0)) {
-      return quotaLimit.refusal();
-    }
-    // A publisher of release 1.0 does not read the separate refusal of new streams.
-    return streams.streamsOf(publisher).isEmpty()
-        ? context.order.refusalOfNewStream(publisher)
-        : null;
+    return isOverQuota(publisher, 0) ? quotaLimit.refusal() : null;
   }
 
   boolean isOverQuota(PeerId publisher, long admitted) {

@@ -60,12 +60,6 @@ public interface GroupView {
   /** Returns the state of the other sites of a topic, if this keeper leads and it has any. */
   List<Wire.SiteReport> sitesOf(String topic);
 
-  /** Returns whether a connected peer has named another data centre than that of this keeper. */
-  boolean isRemote(PeerId peer);
-
-  /** Emits a warning about a topic, unless it has recently done so. */
-  void warn(String topic, String text);
-
   /** Reports that a part of a long step is done, so that the keeper does not count as hung. */
   void onProgress();
 

@@ -307,9 +307,6 @@ public final class Keeper {
   }
 
   private void onMessage(PeerId from, DurableMessage message) {
-    if (message instanceof Describe request && !context.order.onDescribe(from, request)) {
-      return;
-    }
     if (message instanceof Heartbeat) {
       state.requireInBackground();
     } else if (!(message instanceof Describe
@@ -401,9 +398,7 @@ public final class Keeper {
       recentStatusMs = context.nowMs;
     }
     KeeperStatus status = recentStatus;
-    if (!request.extended()) {
-      status = status.withDetails(details -> SubscriptionDetails.NONE);
-    } else if (!context.mayRead(from)) {
+    if (!context.mayRead(from)) {
       status = status.withDetails(SubscriptionDetails::redacted);
     }
     context.out.send(from, new Report(request.client(), status));

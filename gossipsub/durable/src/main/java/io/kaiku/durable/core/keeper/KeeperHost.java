@@ -242,11 +242,6 @@ public final class KeeperHost {
         .toList();
   }
 
-  /** Returns some peers of release 1.0 that have used a topic during the last day. */
-  public List<PeerId> earlierClientsOf(String topic) {
-    return Objects.requireNonNull(byPublisher.get(topic)).earlierClients.recent(nowMs);
-  }
-
   /**
    * Returns the ends of a topic's streams, or null until some keepers have exchanged all that they
    * held at a time.

@@ -147,8 +147,8 @@ final class KeptSubscription {
   }
 
   /**
-   * Returns the failing events. One that has expired, or that a member of release 1.0 has handled,
-   * may still have its record.
+   * Returns the failing events. One that has expired, or that a leaf has handled, may still have
+   * its record.
    */
   private List<Wire.BlockedReport> blocked() {
     Set<EventRef> retried =

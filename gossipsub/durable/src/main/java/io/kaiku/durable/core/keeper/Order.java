@@ -1,7 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
@@ -21,9 +20,6 @@ import org.jspecify.annotations.Nullable;
  * subscriptions, repair and deletion are the same for both orders.
  */
 sealed interface Order permits PublisherOrder, TopicOrder {
-  /** Sees each {@link Describe} before it is checked, and returns whether the keeper answers it. */
-  boolean onDescribe(PeerId from, Describe request);
-
   /** Returns why this order cannot serve a request that its sender may make, or null. */
   @Nullable Refusal refusalOf(PeerId from, DurableMessage request);
 

@@ -268,11 +268,6 @@ public final class OrderedTopics {
     return host.keeperOf(batch.stream().topic()).context.isSigned.test(batch.message());
   }
 
-  /** Returns the peers of releases before 1.2 that have recently used a topic. */
-  public List<PeerId> preSiteClientsOf(String topic) {
-    return Objects.requireNonNull(host.byTopic.get(topic)).preSiteClients.recent(host.nowMs);
-  }
-
   /**
    * Writes a record, unless its topic has since been deleted.
    *

@@ -54,7 +54,6 @@ final class PublisherOrder implements Order {
   private static final long PROPOSAL_MS = 2_000;
 
   final Keeper keeper;
-  final EarlierClients earlierClients = new EarlierClients();
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
@@ -76,12 +75,6 @@ final class PublisherOrder implements Order {
     streams = new StreamIndex(context);
     keeper = new Keeper(config, context, saved, streams, host);
     appender = keeper.appender;
-  }
-
-  @Override
-  public boolean onDescribe(PeerId from, Describe request) {
-    var unused = earlierClients.onDescribe(from, request, context.nowMs);
-    return true;
   }
 
   @Override

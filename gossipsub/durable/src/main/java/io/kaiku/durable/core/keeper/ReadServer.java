@@ -338,7 +338,7 @@ final class ReadServer {
                   case KeeperContext.ProgressChange(String name, var stream) ->
                       subscriptions.addProgress(name, stream, progress);
                   case KeeperContext.FailureChange(String name, int part) ->
-                      request.extended() ? subscriptions.addFailures(name, part, failures) : 0;
+                      subscriptions.addFailures(name, part, failures);
                 });
     var extra =
         new ReplicaChanges(
@@ -346,9 +346,7 @@ final class ReadServer {
             context.storeId,
             expiry.proposalMs(),
             definitions,
-            Stream.concat(progress.values().stream(), failures.stream())
-                .map(one -> request.extended() ? one : one.onlyOffsets())
-                .toList());
+            Stream.concat(progress.values().stream(), failures.stream()).toList());
     return new Changes(
         new Cursor(incarnation, last),
         !context.changes.hasChangesAfter(last),

@@ -266,8 +266,7 @@ final class Replicator {
             replica.cursor,
             wants,
             0,
-            extraBytes,
-            true));
+            extraBytes));
   }
 
   private List<Want> wantsFrom(Replica replica) {

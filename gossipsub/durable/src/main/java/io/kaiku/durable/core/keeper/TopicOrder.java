@@ -2,10 +2,7 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Describe;
-import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
-import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.Hold;
@@ -32,12 +29,10 @@ import org.jspecify.annotations.Nullable;
 final class TopicOrder implements Order {
   final Keeper keeper;
   final TopicWriter records;
-  final PreSiteClients preSiteClients = new PreSiteClients();
 
   private final KeeperContext context;
   private final StreamIndex streams;
   private final GroupView group;
-  private final EarlierClients earlierClients = new EarlierClients();
 
   TopicOrder(Keeper.Config config, KeeperHost host, GroupView group) {
     this.group = group;
@@ -45,50 +40,6 @@ final class TopicOrder implements Order {
     streams = new StreamIndex(context);
     keeper = new Keeper(config, context, context.load(), streams, host);
     records = new TopicWriter(context, streams, keeper.appender, group);
-  }
-
-  @Override
-  public boolean onDescribe(PeerId from, Describe request) {
-    if (earlierClients.onDescribe(from, request, context.nowMs)) {
-      context.out.emit(
-          new KeeperEvent.Warning(
-              "the peer "
-                  + from
-                  + " is refused, because it runs release 1.0, which cannot use an ordered topic;"
-                  + " upgrade it"));
-    }
-    preSiteClients.onDescribe(from, request, context.nowMs);
-    if (request.knowsSites() || !context.manifest.site().isReplicated()) {
-      return true;
-    }
-    if (!group.isRemote(from)) {
-      return preSiteClients.hasGreeted(from, context.nowMs);
-    }
-    // Without a manifest, the peer goes on to use the keepers of its own site, if it has any.
-    context.out.send(
-        from,
-        new Description(
-            request.client(),
-            request.sentMs(),
-            null,
-            context.clockMs,
-            context.storeId,
-            Refusal.DENIED,
-            null,
-            null,
-            null));
-    warnOfEarlierRelease(from, "can publish only in its own data centre");
-    return false;
-  }
-
-  private void warnOfEarlierRelease(PeerId peer, String restriction) {
-    group.warn(
-        context.topic,
-        "the peer "
-            + peer
-            + " is refused, because the topic is replicated, and a release before 1.2 "
-            + restriction
-            + "; upgrade it");
   }
 
   @Override
@@ -113,19 +64,13 @@ final class TopicOrder implements Order {
 
   @Override
   public @Nullable Refusal refusalOf(PeerId from, DurableMessage request) {
-    if (request instanceof Read read
-        && !read.knowsSites()
-        && context.manifest.site().isReplicated()) {
-      warnOfEarlierRelease(from, "cannot read it");
-      return Refusal.DENIED;
-    }
     if (request instanceof Locate locate && locate.start().offset() > 0) {
       if (context.isPostbox) {
         return Refusal.NO_OFFSETS;
       }
       return locate.start().offset() > endOffset() + 1 ? Refusal.BEYOND_END : null;
     }
-    return EarlierClients.hasSent(request) ? Refusal.DENIED : null;
+    return null;
   }
 
   @Override

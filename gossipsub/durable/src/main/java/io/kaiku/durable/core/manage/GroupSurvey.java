@@ -38,7 +38,7 @@ final class GroupSurvey {
   private static final long SILENCE_MS = 3_500;
   private static final int MAX_CONTACTS = 256;
 
-  /** A keeper that has answered this many probes without a status is one of release 1.0. */
+  /** A keeper that has answered this many probes without a status is not waited for. */
   private static final int PROBES_WITHOUT_STATUS = 4;
 
   private final ClientConfig config;

@@ -82,7 +82,7 @@ public final class Inspection extends RequestLoop<Inspection.Request, Inspection
       retryMs = nowMs + RETRY_MS;
       endBy(nowMs + TIMEOUT_MS);
       awaited().stream().filter(manifest.retired()::contains).forEach(out::dial);
-      awaited().forEach(keeper -> out.send(keeper, new Inspect(view.client, given.givesUp, true)));
+      awaited().forEach(keeper -> out.send(keeper, new Inspect(view.client, given.givesUp)));
     }
     return null;
   }

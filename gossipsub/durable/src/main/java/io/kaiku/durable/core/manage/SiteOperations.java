@@ -128,8 +128,7 @@ public final class SiteOperations {
    * all that it has.
    *
    * @param change returns an entry with the new specification and the new list of sites
-   * @param isForced whether to remove a site that does not respond or whose events others lack, and
-   *     to ignore peers of earlier releases
+   * @param isForced whether to remove a site that does not respond or whose events others lack
    */
   public static Operation<TopicEntry> change(UnaryOperator<TopicEntry> change, boolean isForced) {
     return session ->

@@ -44,7 +44,7 @@ final class PublishChecks {
     if (!DeviceEvents.mayBeCarried(event.attributes())
         || view.keepers().stream()
             .map(view::descriptionOf)
-            .noneMatch(PublishChecks::mayRestrictPublishers)) {
+            .noneMatch(PublishChecks::restrictsPublishers)) {
       return null;
     }
     EventAttributes attributes = EventAttributes.decode(event.attributes());
@@ -54,15 +54,14 @@ final class PublishChecks {
             : DeviceEvents.authorOf(view.config.topic(), attributes, event.payload());
     return device == null || view.config.trust().listsPublisher(device)
         ? null
-        : "a keeper restricts the topic's publishers, or runs release 1.0, and the uplink server"
+        : "a keeper restricts the topic's publishers, and the uplink server"
             + " does not list "
             + device
             + "; add it to the topic's publishers there too";
   }
 
-  private static boolean mayRestrictPublishers(Description keeper) {
-    return keeper.manifest() != null
-        && (keeper.enforcement() == null || keeper.enforcement().restrictsPublishers());
+  private static boolean restrictsPublishers(Description keeper) {
+    return keeper.enforcement() != null && keeper.enforcement().restrictsPublishers();
   }
 
   /**

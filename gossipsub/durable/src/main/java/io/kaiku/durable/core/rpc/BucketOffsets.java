@@ -210,7 +210,7 @@ public final class BucketOffsets {
         : this;
   }
 
-  /** Returns the part that release 1.0 understands. */
+  /** Returns only the offsets, without the events that are finished beyond them. */
   public BucketOffsets onlyOffsets() {
     return ahead.isEmpty() ? this : new BucketOffsets(offsets);
   }

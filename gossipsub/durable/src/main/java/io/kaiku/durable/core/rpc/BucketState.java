@@ -21,7 +21,7 @@ public record BucketState(
     boolean onProbation,
     List<FailedEvent> failures) {
   /**
-   * The most failures in one state, which earlier releases enforce. Further events stay unfinished,
+   * The most failures in one state, which every keeper enforces. Further events stay unfinished,
    * but the next owner of the bucket starts their attempts anew.
    */
   public static final int MAX_FAILURES = 32;

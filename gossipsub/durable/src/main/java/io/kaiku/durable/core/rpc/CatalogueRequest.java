@@ -84,8 +84,7 @@ public record CatalogueRequest(
    * in progress until they have imported all that it has.
    *
    * @param version 0 to create the topic with {@code spec}, which is otherwise ignored
-   * @param isForced whether to go on although peers of earlier releases use the topic, or the other
-   *     sites lack events
+   * @param isForced whether to go on although the other sites lack events
    */
   public static CatalogueRequest replicate(
       String name, long version, TopicSpec spec, List<String> sites, boolean isForced) {
@@ -101,8 +100,8 @@ public record CatalogueRequest(
   /**
    * Begins to convert a topic that has publisher order, and reports how far that has come.
    *
-   * @param isForced whether to convert even if peers of release 1.0 still use the topic, events are
-   *     missing at all keepers, or a majority does not meet the topic's acknowledgement rule
+   * @param isForced whether to convert even if events are missing at all keepers, or a majority
+   *     does not meet the topic's acknowledgement rule
    */
   public static CatalogueRequest convert(String name, boolean isForced) {
     return new CatalogueRequest(Kind.CONVERT, name, 0, null, null, isForced);

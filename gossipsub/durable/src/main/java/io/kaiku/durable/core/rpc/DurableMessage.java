@@ -60,17 +60,8 @@ public sealed interface DurableMessage {
   /**
    * Requests a {@link Description}. Clients send it every second, which also shows that the keeper
    * is alive.
-   *
-   * @param extended false if the sender runs release 1.0
-   * @param knowsSites false if it runs a release before 1.2
    */
-  record Describe(long client, long sentMs, long version, boolean extended, boolean knowsSites)
-      implements Addressed {
-    /** Creates a request of this release. */
-    public Describe(long client, long sentMs, long version) {
-      this(client, sentMs, version, true, true);
-    }
-  }
+  record Describe(long client, long sentMs, long version) implements Addressed {}
 
   /**
    * The response to {@link Describe}.
@@ -80,7 +71,7 @@ public sealed interface DurableMessage {
    * @param refusal why the keeper would refuse this client's batches now
    * @param streamRefusal why it would refuse a new stream of this client, although it continues the
    *     existing ones
-   * @param enforcement null if the keeper runs release 1.0, or does not serve the topic
+   * @param enforcement null if the keeper does not serve the topic
    * @param leader null unless the topic is ordered and the keeper knows its leader
    */
   record Description(
@@ -99,15 +90,8 @@ public sealed interface DurableMessage {
    * Requests that batches of the sender be stored.
    *
    * @param stable the number up to which the stream has met the acknowledgement rule
-   * @param extended false if the sender runs release 1.0
    */
-  record Append(Bytes epoch, long stable, List<Bytes> batches, boolean extended)
-      implements DurableMessage {
-    /** Creates a request of this release. */
-    public Append(Bytes epoch, long stable, List<Bytes> batches) {
-      this(epoch, stable, batches, true);
-    }
-  }
+  record Append(Bytes epoch, long stable, List<Bytes> batches) implements DurableMessage {}
 
   /**
    * The response to {@link Append}.
@@ -212,8 +196,6 @@ public sealed interface DurableMessage {
    *     stable
    * @param waitMs how long the keeper may wait until there is something to send
    * @param extraBytes how much larger than usual the page may be; see {@link PageMeter}
-   * @param extended whether the sender accepts records, and more than {@link Progress#onlyOffsets}
-   * @param knowsSites whether it tells the events of other sites from those of its own
    */
   record Read(
       long client,
@@ -223,9 +205,7 @@ public sealed interface DurableMessage {
       Cursor cursor,
       List<Want> wants,
       long waitMs,
-      int extraBytes,
-      boolean extended,
-      boolean knowsSites)
+      int extraBytes)
       implements Request {
     /** The longest wait that a keeper allows. */
     public static final long MAX_WAIT_MS = 10_000;
@@ -233,21 +213,6 @@ public sealed interface DurableMessage {
     /** Limits the extra bytes. */
     public Read {
       extraBytes = Math.clamp(extraBytes, 0, PageMeter.MAX_EXTRA_BYTES);
-    }
-
-    /** Creates a request of this release, or one of release 1.0 if it is not extended. */
-    public Read(
-        long client,
-        long request,
-        long version,
-        boolean replica,
-        Cursor cursor,
-        List<Want> wants,
-        long waitMs,
-        int extraBytes,
-        boolean extended) {
-      this(
-          client, request, version, replica, cursor, wants, waitMs, extraBytes, extended, extended);
     }
   }
 
@@ -317,10 +282,7 @@ public sealed interface DurableMessage {
       this(name, generation, usedMs, offsets, null);
     }
 
-    /**
-     * Returns the part that release 1.0 understands. It rejects a message with large unknown
-     * fields.
-     */
+    /** Returns it without failure state, which a small device does not keep. */
     public Progress onlyOffsets() {
       Map<StreamId, BucketOffsets> plain = new LinkedHashMap<>(offsets);
       plain.replaceAll((stream, position) -> position.onlyOffsets());
@@ -440,7 +402,7 @@ public sealed interface DurableMessage {
    * Its topic is {@link Envelope#GROUP}.
    */
   record Renew(long client, long request, List<Long> members) implements Addressed {
-    /** A keeper may return with release 1.1, which rejects more than 4 KiB of unknown fields. */
+    /** The most members that a keeper accepts in one request. */
     public static final int MAX_MEMBERS = 480;
   }
 
@@ -458,9 +420,8 @@ public sealed interface DurableMessage {
    * @param givesUp whether to declare the unavailable events lost, so that readers are notified and
    *     go on. That has no effect unless all keepers, also the retired ones, confirm within ten
    *     seconds that they lack them.
-   * @param extended whether the client accepts {@link SubscriptionDetails}
    */
-  record Inspect(long client, boolean givesUp, boolean extended) implements Request {}
+  record Inspect(long client, boolean givesUp) implements Request {}
 
   /**
    * Requests that a subscription skip a failing event, or else retry or discard dead letters.

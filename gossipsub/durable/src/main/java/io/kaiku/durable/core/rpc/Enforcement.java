@@ -22,7 +22,7 @@ public record Enforcement(
     long readersDigest,
     List<PeerId> formerPublishers,
     boolean restrictsPublishers) {
-  /** Keeps the message within the 4 KiB of unknown fields that release 1.0 accepts. */
+  /** The most former publishers that a peer accepts in one message. */
   public static final int MAX_FORMER_PUBLISHERS = 80;
 
   /** Returns the sum of the first eight bytes of each peer's SHA-256, or 0 without a list. */

@@ -92,8 +92,7 @@ public record Envelope(String topic, DurableMessage message) {
             case Page page when isLast ->
                 new Page(page.client(), page.request(), page.changes(), batches, page.truncated());
             case Page page -> new PagePart(page.client(), page.request(), batches);
-            case Append append ->
-                new Append(append.epoch(), append.stable(), batches, append.extended());
+            case Append append -> new Append(append.epoch(), append.stable(), batches);
             default -> throw new IllegalStateException("a part cannot be split again");
           };
       parts.add(new Envelope(topic, part));
@@ -156,13 +155,7 @@ public record Envelope(String topic, DurableMessage message) {
     long request = number(wire.getRequest());
     long version = number(wire.getVersion());
     return switch (wire.getBodyCase()) {
-      case DESCRIBE ->
-          new Describe(
-              client,
-              wire.getDescribe().getSentMs(),
-              version,
-              wire.getExtended(),
-              wire.getKnowsSites());
+      case DESCRIBE -> new Describe(client, wire.getDescribe().getSentMs(), version);
       case MANAGE -> new Manage(client, request, CatalogueRequest.fromWire(wire.getManage()));
       case MANAGED -> new Managed(client, request, CatalogueReply.fromWire(wire.getManaged()));
       case PULSE -> new Announce(Pulse.fromWire(wire.getPulse()));
@@ -202,8 +195,7 @@ public record Envelope(String topic, DurableMessage message) {
           new Append(
               epoch(wire.getAppend().getEpoch()),
               number(wire.getAppend().getStable()),
-              batchesOf(encoded),
-              wire.getExtended());
+              batchesOf(encoded));
       case ACK ->
           new Ack(
               epoch(wire.getAck().getEpoch()),
@@ -223,9 +215,7 @@ public record Envelope(String topic, DurableMessage message) {
             new Cursor(body.getIncarnation(), number(body.getChange())),
             each(body.getWantsList(), values::want),
             number(body.getWaitMs()),
-            body.getExtraBytes(),
-            wire.getExtended(),
-            wire.getKnowsSites());
+            body.getExtraBytes());
       }
       case PAGE ->
           new Page(
@@ -303,7 +293,7 @@ public record Envelope(String topic, DurableMessage message) {
       case REFUSED ->
           new Refused(
               client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
-      case INSPECT -> new Inspect(client, wire.getInspect(), wire.getExtended());
+      case INSPECT -> new Inspect(client, wire.getInspect());
       case INTERVENE -> {
         Wire.Intervene body = wire.getIntervene();
         EventRef skip = body.hasSkip() ? values.event(body.getSkip()) : null;

@@ -58,8 +58,8 @@ final class EnvelopeEncoder {
           case Managed response -> wire.setManaged(response.body().toWire());
           case Announce(Pulse pulse) -> wire.setPulse(pulse.toWire());
           case Describe request ->
-              wire.setExtended(request.extended())
-                  .setKnowsSites(request.knowsSites())
+              wire.setExtended(true)
+                  .setKnowsSites(true)
                   .setVersion(request.version())
                   .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
           case Pull request ->
@@ -77,7 +77,7 @@ final class EnvelopeEncoder {
           }
           case Description response -> encode(response, wire);
           case Append request ->
-              wire.setExtended(request.extended())
+              wire.setExtended(true)
                   .setAppend(
                       Wire.Append.newBuilder()
                           .setEpoch(toByteString(request.epoch()))
@@ -118,8 +118,7 @@ final class EnvelopeEncoder {
               wire.setRenew(Wire.Members.newBuilder().addAllMembers(request.members()));
           case Renewed response ->
               wire.setRenewed(Wire.Members.newBuilder().addAllMembers(response.declined()));
-          case Inspect request ->
-              wire.setExtended(request.extended()).setInspect(request.givesUp());
+          case Inspect request -> wire.setExtended(true).setInspect(request.givesUp());
           case DurableMessage.Intervene request -> {
             var body =
                 Wire.Intervene.newBuilder()
@@ -173,10 +172,7 @@ final class EnvelopeEncoder {
               .setFirst(want.first())
               .setLast(want.last()));
     }
-    return wire.setVersion(request.version())
-        .setExtended(request.extended())
-        .setKnowsSites(request.knowsSites())
-        .setRead(body);
+    return wire.setVersion(request.version()).setExtended(true).setKnowsSites(true).setRead(body);
   }
 
   private static Wire.Envelope.Builder encode(Page response, Wire.Envelope.Builder wire) {

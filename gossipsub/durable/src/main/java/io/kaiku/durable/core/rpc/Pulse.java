@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * @param replica the ID of its copy of the log, or 0
  * @param logVersion the latest version of the log that it can apply
  * @param barrier the token of a barrier that it asks the leader to commit, or 0
- * @param servesListeners whether it can copy topics without a vote, and lets other keepers do so
  */
 public record Pulse(
     Bytes group,
@@ -26,8 +25,7 @@ public record Pulse(
     Synced synced,
     long barrier,
     Verdict verdict,
-    Topics topics,
-    boolean servesListeners) {
+    Topics topics) {
   /** The most names in each list of {@link Topics}. */
   public static final int MAX_TOPICS = 512;
 
@@ -94,7 +92,7 @@ public record Pulse(
         .setChange(topics.cursor.change())
         .addAllChanged(topics.changed)
         .addAllByPublisher(topics.byPublisher)
-        .setServesListeners(servesListeners)
+        .setServesListeners(true)
         .build();
   }
 
@@ -116,7 +114,6 @@ public record Pulse(
             new DurableMessage.Cursor(wire.getIncarnation(), ValueDecoder.number(wire.getChange())),
             List.copyOf(wire.getChangedList()),
             List.copyOf(wire.getByPublisherList()),
-            wire.hasCatalogue() ? wire.getCatalogue().getIdsList() : null),
-        wire.getServesListeners());
+            wire.hasCatalogue() ? wire.getCatalogue().getIdsList() : null));
   }
 }

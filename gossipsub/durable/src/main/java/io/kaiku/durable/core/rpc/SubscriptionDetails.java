@@ -7,9 +7,6 @@ import java.util.List;
 
 /** Builds and reads the report on the members and the failing events of a subscription. */
 public final class SubscriptionDetails {
-  /** What a keeper of release 1.0 reports. */
-  public static final Wire.SubscriptionDetails NONE = Wire.SubscriptionDetails.getDefaultInstance();
-
   /** The most members, and the most failing events, in the report of a topic. */
   public static final int MAX_ROWS = 2_048;
 

@@ -57,9 +57,8 @@ public interface EventStore extends AutoCloseable {
   int version();
 
   /**
-   * Durably raises the format version to {@link #LATEST_VERSION}, so that release 1.0 refuses the
-   * store. Call it before writing what that release would misread. It does no I/O if the store has
-   * that version.
+   * Durably raises the format version to {@link #LATEST_VERSION}. Call it before writing anything
+   * that needs that version. It does no I/O if the store has that version.
    *
    * @throws StoreException.Full if there is no space even for state
    */

@@ -215,7 +215,7 @@ class GroupFormatVectors {
       messages.put(
           "pulse." + verdict,
           new Announce(
-              new Pulse(GROUP, 10, 1, CLOCK_MS, MEMBER, synced, 11, verdict, topics, false)));
+              new Pulse(GROUP, 10, 1, CLOCK_MS, MEMBER, synced, 11, verdict, topics)));
     }
     return messages;
   }

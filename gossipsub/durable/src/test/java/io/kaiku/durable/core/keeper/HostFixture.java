@@ -80,7 +80,7 @@ final class HostFixture {
   }
 
   KeeperStatus status() {
-    return ((Report) request(SELF, new Inspect(1, false, true))).status();
+    return ((Report) request(SELF, new Inspect(1, false))).status();
   }
 
   /** Publishes events in a new stream. */

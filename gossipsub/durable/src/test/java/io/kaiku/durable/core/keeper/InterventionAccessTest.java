@@ -102,8 +102,8 @@ class InterventionAccessTest {
             0));
   }
 
-  private List<String> blockedAsSeenBy(PeerId peer, boolean extended) {
-    return ((Report) keeper.request(peer, new Inspect(1, false, extended)))
+  private List<String> blockedAsSeenBy(PeerId peer) {
+    return ((Report) keeper.request(peer, new Inspect(1, false)))
         .status().report().getSubscriptionsList().getFirst().getDetails().getBlockedList().stream()
             .map(Wire.BlockedReport::getFailure)
             .map(one -> one.getKey() + "/" + one.getAttempts() + "/" + one.getError())
@@ -112,9 +112,8 @@ class InterventionAccessTest {
 
   @Test
   void onlyAReaderSeesKeysAndErrors() {
-    assertThat(blockedAsSeenBy(READER, true)).containsExactly("card/2/declined");
-    assertThat(blockedAsSeenBy(MANAGER, true)).containsExactly("/2/");
-    assertThat(blockedAsSeenBy(READER, false)).isEmpty();
+    assertThat(blockedAsSeenBy(READER)).containsExactly("card/2/declined");
+    assertThat(blockedAsSeenBy(MANAGER)).containsExactly("/2/");
   }
 
   @ParameterizedTest

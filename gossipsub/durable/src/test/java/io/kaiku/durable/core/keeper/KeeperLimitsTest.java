@@ -86,10 +86,9 @@ class KeeperLimitsTest {
   void readersOfOnePeer() {
     keeper.start("orders", UNLIMITED);
     var first =
-        (Page)
-            keeper.request(CLIENT, new Read(1, 1, 0, false, Cursor.START, List.of(), 0, 0, true));
+        (Page) keeper.request(CLIENT, new Read(1, 1, 0, false, Cursor.START, List.of(), 0, 0));
     for (int reader = 1; reader <= 1_025; reader++) {
-      var read = new Read(reader, 2, 0, false, first.changes().cursor(), List.of(), 2_000, 0, true);
+      var read = new Read(reader, 2, 0, false, first.changes().cursor(), List.of(), 2_000, 0);
       assertThat(keeper.send(CLIENT, read)).isEmpty();
     }
 
