@@ -133,6 +133,7 @@ class KafkaChangeTest extends TopicFixture {
 
   private static UnaryOperator<TopicDefinition> changeOf(String property) {
     return switch (property) {
+      case "withAutoMaxAge" -> TopicDefinition::withAutoMaxAge;
       case "withMaxAge" -> it -> it.withMaxAge(Duration.ofHours(1));
       case "withMaxBytes" -> it -> it.withMaxBytes(800_000_000).withDiscardOldest(true);
       case "withDiscardOldest" -> it -> it.withDiscardOldest(true);

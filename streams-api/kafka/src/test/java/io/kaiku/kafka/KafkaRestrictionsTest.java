@@ -93,10 +93,10 @@ class KafkaRestrictionsTest extends OneBrokerFixture {
   @Test
   void aPublisherWithCredentialsSendsNoLiveEvents() throws IOException {
     kafka.create(name, 1, Map.of());
-    kafka.allow("orders", ResourceType.TOPIC, name, WRITE, DESCRIBE_CONFIGS);
+    kafka.allow("shop", ResourceType.TOPIC, name, WRITE, DESCRIBE_CONFIGS);
     List<String> seen = new CopyOnWriteArrayList<>();
     start("spy", "").topic(name, Codec.utf8()).subscribe(event -> seen.add(event.value()));
-    var topic = startAs("orders").topic(name, Codec.utf8());
+    var topic = startAs("shop").topic(name, Codec.utf8());
     Wait.value(topic.ready());
 
     Wait.value(topic.publish("stored"));
