@@ -2,6 +2,8 @@ package io.kaiku.kernel.crypto;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.util.random.RandomGenerator;
 import org.bouncycastle.asn1.x9.X9ECParameters;
@@ -12,6 +14,7 @@ import org.bouncycastle.crypto.params.ECPrivateKeyParameters;
 import org.bouncycastle.crypto.params.ECPublicKeyParameters;
 import org.bouncycastle.crypto.signers.ECDSASigner;
 import org.bouncycastle.crypto.signers.HMacDSAKCalculator;
+import org.bouncycastle.crypto.signers.StandardDSAEncoding;
 import org.bouncycastle.math.ec.ECPoint;
 import org.bouncycastle.math.ec.FixedPointCombMultiplier;
 
@@ -85,7 +88,11 @@ public enum Curve {
     signer.init(true, new ECPrivateKeyParameters(scalar, domain));
     BigInteger[] rs = signer.generateSignature(Sha256.of(message).toArray());
     BigInteger s = lowS && isHigh(rs[1]) ? domain.getN().subtract(rs[1]) : rs[1];
-    return Der.sequence(Der.integer(rs[0]), Der.integer(s));
+    try {
+      return Bytes.wrap(StandardDSAEncoding.INSTANCE.encode(domain.getN(), rs[0], s));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** Verifies a DER-encoded signature. Returns false if it is wrong or malformed. */
@@ -93,20 +100,16 @@ public enum Curve {
     if (signature.size() > MAX_SIGNATURE) {
       return false;
     }
+    BigInteger[] rs;
     try {
-      Der body = Der.enter(signature);
-      BigInteger r = body.natural();
-      BigInteger s = body.natural();
-      body.end();
-      if (lowS && isHigh(s)) {
-        return false;
-      }
-      ECDSASigner verifier = new ECDSASigner();
-      verifier.init(false, new ECPublicKeyParameters(point, domain));
-      return verifier.verifySignature(Sha256.of(message).toArray(), r, s);
-    } catch (MalformedException e) {
+      rs = StandardDSAEncoding.INSTANCE.decode(domain.getN(), signature.toArray());
+    } catch (IOException | RuntimeException malformed) {
       return false;
     }
+    ECDSASigner verifier = new ECDSASigner();
+    verifier.init(false, new ECPublicKeyParameters(point, domain));
+    return !(lowS && isHigh(rs[1]))
+        && verifier.verifySignature(Sha256.of(message).toArray(), rs[0], rs[1]);
   }
 
   private boolean isHigh(BigInteger s) {

@@ -1,9 +1,12 @@
 package io.kaiku.kernel.crypto;
 
 import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.util.Random;
 import java.util.random.RandomGenerator;
+import org.bouncycastle.asn1.pkcs.RSAPrivateKey;
 
 /** The parameters of a two-prime RSA key pair (RFC 8017, section 3.2). */
 public record RsaKeyParameters(
@@ -61,16 +64,13 @@ public record RsaKeyParameters(
 
   /** Returns the private key as PKCS #1 DER (RFC 8017, appendix A.1.2). */
   public Bytes pkcs1() {
-    return Der.sequence(
-        Der.integer(BigInteger.ZERO),
-        Der.integer(modulus),
-        Der.integer(publicExponent),
-        Der.integer(privateExponent),
-        Der.integer(p),
-        Der.integer(q),
-        Der.integer(dp()),
-        Der.integer(dq()),
-        Der.integer(qInverse()));
+    try {
+      return Bytes.wrap(
+          new RSAPrivateKey(modulus, publicExponent, privateExponent, p, q, dp(), dq(), qInverse())
+              .getEncoded());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** Omits the private parameters. */

@@ -2,17 +2,24 @@ package io.kaiku.kernel.id;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.crypto.Der;
 import io.kaiku.kernel.crypto.RsaKeyParameters;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 import java.security.Signature;
-import java.security.interfaces.RSAPublicKey;
 import java.security.spec.RSAPrivateCrtKeySpec;
 import java.security.spec.RSAPublicKeySpec;
+import java.util.Objects;
+import org.bouncycastle.asn1.DERNull;
+import org.bouncycastle.asn1.pkcs.PKCSObjectIdentifiers;
+import org.bouncycastle.asn1.pkcs.RSAPrivateKey;
+import org.bouncycastle.asn1.pkcs.RSAPublicKey;
+import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
+import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 
 /**
  * RSASSA-PKCS1-v1_5 with SHA2-256. A public key is a DER SubjectPublicKeyInfo and a private key is
@@ -25,7 +32,12 @@ final class RsaAlgorithm implements SignatureAlgorithm {
   static final int MIN_BITS = 2048;
   static final int MAX_BITS = 8192;
 
-  private static final Bytes ALGORITHM = Bytes.fromHex("300d06092a864886f70d0101010500");
+  private static final AlgorithmIdentifier ALGORITHM =
+      new AlgorithmIdentifier(PKCSObjectIdentifiers.rsaEncryption, DERNull.INSTANCE);
+  private static final String NO_PUBLIC_KEY =
+      "RSA public key is not a SubjectPublicKeyInfo of an RSA key in DER";
+  private static final String NO_PRIVATE_KEY =
+      "RSA private key is not PKCS #1 of version 0, with two primes, in DER";
   private static final int MAX_EXPONENT_BITS = 32;
   private static final int MAX_PUBLIC_SIZE = MAX_BITS / 8 + 64;
   private static final int MAX_PRIVATE_SIZE = 9 * (MAX_BITS / 16) + 128;
@@ -36,18 +48,19 @@ final class RsaAlgorithm implements SignatureAlgorithm {
       throw new MalformedException(
           "RSA public key of " + data.size() + " bytes has more than " + MAX_BITS + " bits");
     }
-    Der info = Der.enter(data);
-    Bytes algorithm = Der.value(Der.SEQUENCE, info.content(Der.SEQUENCE));
-    Bytes bits = info.content(Der.BIT_STRING);
-    info.end();
-    if (!algorithm.equals(ALGORITHM) || bits.isEmpty() || bits.at(0) != 0) {
-      throw new MalformedException("RSA public key is not a SubjectPublicKeyInfo of an RSA key");
+    RSAPublicKey key;
+    try {
+      key =
+          RSAPublicKey.getInstance(
+              SubjectPublicKeyInfo.getInstance(data.toArray()).parsePublicKey());
+    } catch (IOException | RuntimeException e) {
+      throw new MalformedException(NO_PUBLIC_KEY, e);
     }
-    Der numbers = Der.enter(bits.slice(1));
-    BigInteger modulus = numbers.natural();
-    BigInteger exponent = numbers.natural();
-    numbers.end();
-    return verifierOf(modulus, exponent);
+    // Another encoding of the same key would have another PeerId.
+    if (!publicData(key.getModulus(), key.getPublicExponent()).equals(data)) {
+      throw new MalformedException(NO_PUBLIC_KEY);
+    }
+    return verifierOf(key.getModulus(), key.getPublicExponent());
   }
 
   @Override
@@ -56,22 +69,26 @@ final class RsaAlgorithm implements SignatureAlgorithm {
       throw new MalformedException(
           "RSA private key of " + data.size() + " bytes has more than " + MAX_BITS + " bits");
     }
-    Der numbers = Der.enter(data);
-    if (numbers.natural().signum() != 0) {
-      throw new MalformedException("RSA private key is not of version 0, with two primes");
+    RSAPrivateKey key;
+    try {
+      key = Objects.requireNonNull(RSAPrivateKey.getInstance(data.toArray()));
+    } catch (RuntimeException e) {
+      throw new MalformedException(NO_PRIVATE_KEY, e);
     }
-    RsaKeyParameters parameters =
+    var parameters =
         new RsaKeyParameters(
-            numbers.natural(),
-            numbers.natural(),
-            numbers.natural(),
-            numbers.natural(),
-            numbers.natural());
+            key.getModulus(),
+            key.getPublicExponent(),
+            key.getPrivateExponent(),
+            key.getPrime1(),
+            key.getPrime2());
     checkPublicParameters(parameters.modulus(), parameters.publicExponent());
-    if (!parameters.agree(numbers.natural(), numbers.natural(), numbers.natural())) {
+    if (!parameters.agree(key.getExponent1(), key.getExponent2(), key.getCoefficient())) {
       throw new MalformedException("RSA private key has inconsistent parameters");
     }
-    numbers.end();
+    if (!parameters.pkcs1().equals(data)) {
+      throw new MalformedException(NO_PRIVATE_KEY);
+    }
     return signerOf(parameters);
   }
 
@@ -100,9 +117,8 @@ final class RsaAlgorithm implements SignatureAlgorithm {
       throws MalformedException {
     checkPublicParameters(modulus, exponent);
     try {
-      RSAPublicKey key =
-          (RSAPublicKey)
-              KeyFactory.getInstance("RSA").generatePublic(new RSAPublicKeySpec(modulus, exponent));
+      var key =
+          KeyFactory.getInstance("RSA").generatePublic(new RSAPublicKeySpec(modulus, exponent));
       int size = (modulus.bitLength() + 7) / 8;
       return (message, signature) -> signature.size() == size && verify(key, message, signature);
     } catch (GeneralSecurityException e) {
@@ -127,7 +143,7 @@ final class RsaAlgorithm implements SignatureAlgorithm {
     }
   }
 
-  private static boolean verify(RSAPublicKey key, Bytes message, Bytes signature) {
+  private static boolean verify(java.security.PublicKey key, Bytes message, Bytes signature) {
     try {
       Signature verifier = newSignature();
       verifier.initVerify(key);
@@ -143,9 +159,12 @@ final class RsaAlgorithm implements SignatureAlgorithm {
   }
 
   private static Bytes publicData(BigInteger modulus, BigInteger exponent) {
-    Bytes numbers = Der.sequence(Der.integer(modulus), Der.integer(exponent));
-    return Der.sequence(
-        ALGORITHM, Der.value(Der.BIT_STRING, Bytes.wrap(new byte[1]).concat(numbers)));
+    try {
+      return Bytes.wrap(
+          new SubjectPublicKeyInfo(ALGORITHM, new RSAPublicKey(modulus, exponent)).getEncoded());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private record RsaSigner(PrivateKey key, Bytes privateData, Bytes publicData) implements Signer {

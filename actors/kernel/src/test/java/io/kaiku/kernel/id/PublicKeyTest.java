@@ -187,7 +187,7 @@ class PublicKeyTest {
     "080112a000, shortest form",
     "08021200, 'secp256k1 public key has 0 bytes; it must be a compressed point of 33'",
     "08031200, not an uncompressed point of P-256",
-    "08001200, DER value ends early"
+    "08001200, not a SubjectPublicKeyInfo"
   })
   void rejectsInvalidKeys(String hex, String expectedMessage) {
     assertThatThrownBy(() -> PublicKey.decode(Bytes.fromHex(hex)))

@@ -2,6 +2,7 @@ package io.kaiku.kernel.id;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -9,6 +10,7 @@ import io.kaiku.kernel.crypto.Der;
 import java.lang.management.ManagementFactory;
 import java.math.BigInteger;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -101,6 +103,25 @@ class RsaLimitsTest {
       assertThatThrownBy(() -> PublicKey.of(KeyType.RSA, data))
           .isInstanceOf(MalformedException.class);
     }
+  }
+
+  @Test
+  void deeplyNestedKeysAreRejectedOnASmallStack() throws InterruptedException {
+    List<Throwable> failures = new CopyOnWriteArrayList<>();
+    Runnable parse =
+        () -> {
+          failures.add(
+              catchThrowable(() -> PublicKey.of(KeyType.RSA, Bytes.fromHex("3080".repeat(540)))));
+          failures.add(
+              catchThrowable(
+                  () ->
+                      Identity.decode(
+                          new KeyCodec(KeyType.RSA, Bytes.fromHex("3080".repeat(2_300)))
+                              .encode())));
+        };
+    Thread.ofPlatform().stackSize(160 << 10).start(parse).join();
+
+    assertThat(failures).hasSize(2).hasOnlyElementsOfType(MalformedException.class);
   }
 
   @Test

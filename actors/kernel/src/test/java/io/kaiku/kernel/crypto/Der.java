@@ -4,10 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.math.BigInteger;
 
-/**
- * Reads and writes the subset of ASN.1 DER that keys and signatures use. The reader rejects
- * non-minimal encodings.
- */
+/** Builds and reads DER without the library, so that tests can also make invalid encodings. */
 public final class Der {
   public static final int INTEGER = 0x02;
   public static final int BIT_STRING = 0x03;
