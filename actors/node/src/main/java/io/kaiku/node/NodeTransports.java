@@ -12,6 +12,7 @@ import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.RefusingResolver;
 import io.kaiku.netty.engine.AllocatorEvents;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.TransportConfigParser;
 import io.kaiku.node.metrics.Counters;

@@ -3,6 +3,7 @@ package io.kaiku.node;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.swarm.PeerstoreActor;

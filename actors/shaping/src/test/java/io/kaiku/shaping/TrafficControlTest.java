@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.Registration;

@@ -53,9 +53,7 @@ final class ArchitectureRules {
    */
   private static final Map<String, String> RELEASED_BACK_REFERENCES =
       Map.of(
-          "node.AnchoredClock", "node.*..",
           "node.swarm.LocalPeer", "node.protocol",
-          "node.swarm.Peerbook", "node.protocol",
           "node.swarm.Swarm", "node.protocol",
           "streams.KaikuException", "streams.*..",
           "streams.Registration", "streams.*..");

@@ -1,6 +1,6 @@
 package io.kaiku.gossipsub.actor;
 
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.Registration;

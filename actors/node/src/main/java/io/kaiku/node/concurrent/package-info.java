@@ -1,7 +1,7 @@
 /**
- * Lock-free serialization of tasks.
+ * Clocks, timers and the lock-free serialization of tasks.
  *
- * <p><b>Internal.</b> Any release may change or remove these types.
+ * <p><b>Partly API:</b> {@code AnchoredClock}. All other types are internal.
  */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.node.concurrent;

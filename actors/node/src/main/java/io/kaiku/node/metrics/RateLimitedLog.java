@@ -3,7 +3,7 @@ package io.kaiku.node.metrics;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.Printable;
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

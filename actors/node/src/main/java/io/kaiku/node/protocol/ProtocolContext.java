@@ -2,7 +2,6 @@ package io.kaiku.node.protocol;
 
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.swarm.LocalPeer;
-import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
 
 /**

@@ -1,6 +1,6 @@
 package io.kaiku.node.protocol;
 
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.RateLimitedLog;
 import java.security.SecureRandom;

@@ -13,8 +13,8 @@
  *
  * <p><b>Partly API:</b> {@code Alarms}, {@code Carrier}, {@code CarrierEvent}, {@code Children},
  * {@code MachineActor}, {@code MachineModule}, {@code MachineShell}, {@code Notes}, {@code
- * PeerFeed}, {@code PeerState}, {@code ProtocolContext}, {@code ProtocolModule}, {@code
- * Registration}, {@code Tools}. All other types are internal.
+ * PeerFeed}, {@code PeerState}, {@code Peerbook}, {@code ProtocolContext}, {@code ProtocolModule},
+ * {@code Registration}, {@code Tools}. All other types are internal.
  */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.node.protocol;

@@ -2,7 +2,7 @@ package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.machine.Direction;
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.swarm.peers.PeerInfo;

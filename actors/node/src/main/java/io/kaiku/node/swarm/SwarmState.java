@@ -13,6 +13,7 @@ import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Notes;
+import io.kaiku.node.protocol.Peerbook;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;

@@ -6,8 +6,7 @@
  * are admitted and inbound substreams dispatched on the event loops of the transports, without an
  * actor.
  *
- * <p><b>Partly API:</b> {@code LocalPeer}, {@code Peerbook}, {@code Swarm}. All other types are
- * internal.
+ * <p><b>Partly API:</b> {@code LocalPeer}, {@code Swarm}. All other types are internal.
  */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.node.swarm;

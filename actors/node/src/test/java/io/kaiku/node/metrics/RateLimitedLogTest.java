@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import ch.qos.logback.classic.Level;
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.testing.Keys;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AutoClose;

@@ -3,7 +3,7 @@ package io.kaiku.services.call;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.swarm.Peerbook;
+import io.kaiku.node.protocol.Peerbook;
 import io.kaiku.services.core.ReplicaSelector.Link;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;

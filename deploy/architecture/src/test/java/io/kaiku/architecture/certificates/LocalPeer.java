@@ -3,7 +3,7 @@ package io.kaiku.architecture.certificates;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
-import io.kaiku.node.AnchoredClock;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.node.protocol.Tools;

@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.concurrent;
 
 import java.util.function.LongSupplier;
 

@@ -1,4 +1,4 @@
-package io.kaiku.node;
+package io.kaiku.node.concurrent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,7 +1,5 @@
-package io.kaiku.node.swarm;
+package io.kaiku.node.protocol;
 
-import io.kaiku.node.protocol.Alarms;
-import io.kaiku.node.protocol.Registration;
 import io.kaiku.swarm.peers.Peerstore;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -91,8 +89,8 @@ public final class Peerbook {
     return future;
   }
 
-  /** Makes all further queries fail, because the peer has stopped. */
-  void close() {
+  /** Makes all further queries fail. Only the peer calls this, when it has stopped. */
+  public void close() {
     closed = true;
   }
 }
