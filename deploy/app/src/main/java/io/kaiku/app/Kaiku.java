@@ -11,7 +11,7 @@ import io.kaiku.app.cli.CommandProvider;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ListOptions;
 import io.kaiku.app.cli.OptionDefaults;
-import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.app.cli.TypedText;
 import io.kaiku.app.cli.VersionProvider;
 import io.kaiku.app.command.CompletionCommand;
 import io.kaiku.app.command.DhtCommand;
@@ -158,10 +158,10 @@ public final class Kaiku {
    */
   public static CommandLine commandLine(String[] arguments) {
     var commandLine = parser(arguments);
-    var defaults = new OptionDefaults(ProcessInput.environment(), Kaiku::isOptionVariable);
+    var defaults = new OptionDefaults(System.getenv(), Kaiku::isOptionVariable);
     defaults.install(commandLine);
     commandLine
-        .registerConverter(String.class, ProcessInput::text)
+        .registerConverter(String.class, TypedText::checked)
         .setExecutionStrategy(
             parsed -> {
               ListOptions.rejectUnknownOptions(parsed);

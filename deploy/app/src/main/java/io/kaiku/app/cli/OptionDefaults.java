@@ -28,6 +28,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.TypeConversionException;
 
 /**
  * Supplies the options that are not on the command line. For example, {@code --data-centre} comes
@@ -184,6 +185,12 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   private List<String> fromVariable(OptionSpec option, String variable, String value) {
+    try {
+      var unused = TypedText.checked(value);
+    } catch (TypeConversionException e) {
+      throw new ParameterException(
+          option.command().commandLine(), variable + ": " + e.getMessage(), e);
+    }
     var values = parse(option, value.strip());
     if (Stream.concat(Stream.of(value.strip()), values.stream())
         .anyMatch(QUOTED.asMatchPredicate())) {

@@ -1,13 +1,13 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.app.cli.TypedText;
 import io.kaiku.kernel.bytes.Bytes;
 import picocli.CommandLine.ITypeConverter;
 
-/** Converts an argument to its bytes, which need not be UTF-8. */
+/** Converts an argument to its bytes in UTF-8. */
 final class AsTyped implements ITypeConverter<Bytes> {
   @Override
   public Bytes convert(String argument) {
-    return ProcessInput.bytes(argument);
+    return Bytes.utf8(TypedText.checked(argument));
   }
 }

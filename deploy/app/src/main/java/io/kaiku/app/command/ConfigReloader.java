@@ -4,7 +4,6 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
@@ -56,7 +55,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   public synchronized SortedMap<String, Boolean> get() {
     var reparsed = isRelay ? new RelayCommand() : new NodeCommand();
     var line = new CommandLine(reparsed).setExpandAtFiles(false);
-    new OptionDefaults(ProcessInput.environment(), variable -> true).install(line);
+    new OptionDefaults(System.getenv(), variable -> true).install(line);
     try {
       line.parseArgs(arguments.toArray(String[]::new));
     } catch (RuntimeException invalid) {

@@ -2,7 +2,6 @@ package io.kaiku.app.peer;
 
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ParameterException;
@@ -40,7 +39,7 @@ public final class ProxyMode {
 
   /** Returns whether the process is meant to use a proxy, for a command without that option. */
   public static boolean isInEnvironment() {
-    return !ProcessInput.environment().getOrDefault("KAIKU_PROXY", "").isBlank()
+    return !System.getenv().getOrDefault("KAIKU_PROXY", "").isBlank()
         || !System.getProperty(ProxyUrl.SETTING, "").isEmpty();
   }
 

@@ -350,6 +350,7 @@ class LauncherTest {
     script(jdk.resolve("bin/java"), "printf '<%s>' \"$LC_ALL\"");
 
     assertThat(kaiku(Map.of("LC_ALL", "C"), "node").out()).isEqualTo("<C.UTF-8>");
+    assertThat(kaiku(Map.of("LC_ALL", "xx_XX.UTF-8"), "node").out()).isEqualTo("<C.UTF-8>");
     assertThat(kaiku(Map.of("LC_ALL", "fi_FI"), "node").out()).isEqualTo("<fi_FI>");
   }
 
