@@ -342,8 +342,8 @@ public final class DemoCommand implements Callable<Integer> {
     var total = total();
     long expected = members.stream().mapToLong(DemoPeer::expectedDeliveries).sum();
     long lost = members.stream().mapToLong(DemoPeer::undelivered).sum();
-    double p50 = total.latencies().percentileMillis(50);
-    double p99 = total.latencies().percentileMillis(99);
+    double p50 = total.latencyMillis(50);
+    double p99 = total.latencyMillis(99);
     if (total.failed() > 0) {
       System.err.println("kaiku: " + total.failed() + " events were not sent to any peer");
     }

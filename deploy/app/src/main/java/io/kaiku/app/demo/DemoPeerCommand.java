@@ -10,6 +10,7 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.overlay.core.Durations;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
@@ -78,7 +79,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
   private final Set<String> cutOff = new LinkedHashSet<>();
 
   private final DeliveryCounter deliveries = new DeliveryCounter();
-  private final DemoLatencyHistogram latencies = new DemoLatencyHistogram();
+  private final long[] latencies = new long[Durations.BUCKETS];
   private volatile long slowUntilNanos = System.nanoTime();
   private long published;
   private long missed;
@@ -223,7 +224,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
     if (message.header("origin").orElse("").equals("demo")
         && parts.matches()
         && deliveries.add(message.from() + message.epoch(), Long.parseLong(parts.group(2)))) {
-      latencies.add(nowMicros() - Long.parseLong(parts.group(1)));
+      latencies[Durations.bucketOf(1_000 * (nowMicros() - Long.parseLong(parts.group(1))))]++;
     }
   }
 
@@ -244,7 +245,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
                 deliveries.duplicated(),
                 deliveries.reordered(),
                 failed,
-                DemoLatencyHistogram.of(latencies.counts()));
+                Durations.of(latencies));
         fields = JsonFields.event("report").put("report", report);
       }
       output.event(fields, () -> "");

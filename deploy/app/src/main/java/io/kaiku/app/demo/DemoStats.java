@@ -1,5 +1,9 @@
 package io.kaiku.app.demo;
 
+import io.kaiku.overlay.core.Durations;
+import java.util.Arrays;
+import java.util.Objects;
+
 /**
  * The cumulative statistics that a demo peer reports, or their sum over several peers.
  *
@@ -17,13 +21,13 @@ record DemoStats(
     long duplicated,
     long reordered,
     long failed,
-    DemoLatencyHistogram latencies) {
-  static final DemoStats ZERO = new DemoStats(0, 0, 0, 0, 0, 0, new DemoLatencyHistogram());
+    Durations latencies) {
+  static final DemoStats ZERO = new DemoStats(0, 0, 0, 0, 0, 0, Durations.of(new long[0]));
 
   DemoStats plus(DemoStats other) {
-    var sum = new DemoLatencyHistogram();
-    sum.addAll(latencies);
-    sum.addAll(other.latencies);
+    double[] sum = new double[Durations.BUCKETS];
+    latencies.addTo(sum, 1);
+    other.latencies.addTo(sum, 1);
     return new DemoStats(
         published + other.published,
         delivered + other.delivered,
@@ -31,6 +35,13 @@ record DemoStats(
         duplicated + other.duplicated,
         reordered + other.reordered,
         failed + other.failed,
-        sum);
+        Durations.of(Arrays.stream(sum).mapToLong(Math::round).toArray()));
+  }
+
+  /** Returns a percentile of the latencies, or 0 if there are none. */
+  double latencyMillis(int percent) {
+    double[] counts = new double[Durations.BUCKETS];
+    latencies.addTo(counts, 1);
+    return Objects.requireNonNullElse(Durations.percentileMs(counts, percent), 0.0);
   }
 }

@@ -87,7 +87,7 @@ final class DemoTable {
         report.missed(),
         report.duplicated(),
         report.reordered(),
-        report.latencies().percentileMillis(50),
-        report.latencies().percentileMillis(99));
+        report.latencyMillis(50),
+        report.latencyMillis(99));
   }
 }
