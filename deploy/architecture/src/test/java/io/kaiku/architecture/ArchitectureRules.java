@@ -155,6 +155,7 @@ final class ArchitectureRules {
             "reach",
             "harness",
             "kernel"));
+    allowed.put("app.demo", List.of("app", "streams", "overlay.core", "harness", "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams", "kernel"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "trust", "node", "kernel"));
     allowed.put(
