@@ -6,6 +6,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection.Stats;
 import io.kaiku.kernel.net.Transport;
+import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;

@@ -5,6 +5,7 @@ import io.kaiku.kernel.machine.Direction;
 import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
+import io.kaiku.node.protocol.Peerbook;
 import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Peerstore;
 import io.kaiku.swarm.peers.Provenance;
