@@ -299,7 +299,6 @@
             <include>io/kaiku/kernel/proto/ProtoLimits.java</include>
             <include>io/kaiku/kernel/proto/package-info.java</include>
             <include>io/kaiku/kernel/record/*.java</include>
-            <include>io/kaiku/node/AnchoredClock.java</include>
             <include>io/kaiku/node/Membership.java</include>
             <include>io/kaiku/node/PeerConfig.java</include>
             <include>io/kaiku/node/PeerHandle.java</include>
@@ -313,6 +312,8 @@
             <include>io/kaiku/node/carrier/PeerQuota.java</include>
             <include>io/kaiku/node/carrier/Requests.java</include>
             <include>io/kaiku/node/carrier/package-info.java</include>
+            <include>io/kaiku/node/concurrent/AnchoredClock.java</include>
+            <include>io/kaiku/node/concurrent/package-info.java</include>
             <include>io/kaiku/node/metrics/Counters.java</include>
             <include>io/kaiku/node/metrics/RateLimitedLog.java</include>
             <include>io/kaiku/node/metrics/package-info.java</include>
@@ -327,13 +328,13 @@
             <include>io/kaiku/node/protocol/Notes.java</include>
             <include>io/kaiku/node/protocol/PeerFeed.java</include>
             <include>io/kaiku/node/protocol/PeerState.java</include>
+            <include>io/kaiku/node/protocol/Peerbook.java</include>
             <include>io/kaiku/node/protocol/ProtocolContext.java</include>
             <include>io/kaiku/node/protocol/ProtocolModule.java</include>
             <include>io/kaiku/node/protocol/Registration.java</include>
             <include>io/kaiku/node/protocol/Tools.java</include>
             <include>io/kaiku/node/protocol/package-info.java</include>
             <include>io/kaiku/node/swarm/LocalPeer.java</include>
-            <include>io/kaiku/node/swarm/Peerbook.java</include>
             <include>io/kaiku/node/swarm/Swarm.java</include>
             <include>io/kaiku/node/swarm/package-info.java</include>
             <include>io/kaiku/node/traffic/*.java</include>

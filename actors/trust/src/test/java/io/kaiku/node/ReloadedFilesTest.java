@@ -43,7 +43,7 @@ class ReloadedFilesTest {
   private List<WatchedFile<?>> certificateFiles;
 
   @AutoClose
-  private final CapturedLog log = new CapturedLog(Level.INFO, Membership.class.getName());
+  private final CapturedLog log = new CapturedLog(Level.INFO, WatchedFile.class.getName());
 
   static List<String> settings() {
     return ConfigFactory.defaultReference().getConfig("kaiku").entrySet().stream()

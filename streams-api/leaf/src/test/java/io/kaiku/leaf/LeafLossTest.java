@@ -9,6 +9,7 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.leaf.HostileServer.Script;
+import io.kaiku.uplink.core.UplinkFrame;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,9 +47,9 @@ class LeafLossTest {
           boolean isFirst = messages.isEmpty();
           victim.accept();
           victim.frame(Hostility.accept());
-          messages.add(GossipMessage.decode(victim.read()));
+          messages.add(GossipMessage.decode(UplinkFrame.decode(victim.read()).message()));
           if (isFirst) {
-            messages.add(GossipMessage.decode(victim.read()));
+            messages.add(GossipMessage.decode(UplinkFrame.decode(victim.read()).message()));
             victim.frame(Hostility.confirmation(2).encode());
             throw new EOFException();
           }
@@ -73,7 +74,8 @@ class LeafLossTest {
         victim -> {
           victim.accept();
           victim.frame(Hostility.accept());
-          received.add(GossipMessage.decode(victim.read()).data().utf8());
+          received.add(
+              GossipMessage.decode(UplinkFrame.decode(victim.read()).message()).data().utf8());
           victim.frame(Hostility.confirmation(1).encode());
         };
     // A directory has a size, but reading it fails as a bad block does.

@@ -270,7 +270,7 @@ class PeerDatagramsTest {
   }
 
   @Test
-  void aFlowStaysOnTcpIfQuicIsBlockedOrForbiddenOrThePeerIsOld() throws IOException {
+  void aFlowStaysOnTcpIfQuicIsBlockedOrForbiddenOrThePeerIsForeign() throws IOException {
     var onlyTcp =
         new DialPolicy() {
           @Override
@@ -284,7 +284,8 @@ class PeerDatagramsTest {
         .isEqualTo(64 << 10);
     assertThat(
             largestAfterTcp(
-                Peer.builder(), Peer.builder().config("identify.agent-version = \"kaiku/1.0.0\"")))
+                Peer.builder(),
+                Peer.builder().config("identify.agent-version = \"go-libp2p/0.36\"")))
         .isEqualTo(64 << 10);
 
     try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress());

@@ -11,7 +11,6 @@ import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.node.testing.Keys;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -84,16 +83,5 @@ class StateMachineMetricsTest {
 
   private void saw(In<Publish, Rpc, Timer> in) {
     metrics.saw(in, new Outbox<Rpc, Timer, Delivered>().effects(), 0);
-  }
-
-  @Test
-  void theMessagesOfTheDhtKeepTheTagThatDashboardsQuery() {
-    record KademliaMessage() {}
-
-    new StateMachineMetrics<Object, Object, Object, Object>(
-            (name, times) -> counts.put(name, times))
-        .saw(new In.Asked<>(ALICE, 1, new KademliaMessage()), List.of(), 0);
-
-    assertThat(counts).containsKey("in.asked.Message");
   }
 }

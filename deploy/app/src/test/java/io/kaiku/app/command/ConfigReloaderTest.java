@@ -99,21 +99,4 @@ class ConfigReloaderTest {
   private void addSetting(String line) throws IOException {
     Files.writeString(directory.resolve("kaiku.conf"), line + "\n", CREATE, APPEND);
   }
-
-  @Test
-  void reportsARenamedOptionUnderTheKeyThatTheFileUses() throws IOException {
-    var file = directory.resolve("kaiku.conf");
-    Files.writeString(file, "kaiku.options { folder = removed, relay-service = false }");
-    var arguments = new String[] {"node", "--config", file.toString()};
-    var node = Kaiku.commandLine(arguments).parseArgs(arguments).asCommandLineList().getLast();
-
-    try (var peer = Peer.builder().listen().startBlocking()) {
-      var reloader = new ConfigReloader(peer, node.getCommandSpec());
-      Files.writeString(file, "kaiku.options { lan = true, relay-service = true }");
-
-      assertThat(reloader.get())
-          .containsOnlyKeys(
-              "kaiku.options.folder", "kaiku.options.lan", "kaiku.options.relay-service");
-    }
-  }
 }

@@ -67,10 +67,12 @@ class BusBenchmarkTest {
   }
 
   @Test
-  void batchedJsonCrossesTheProxyWithAThirdOfItsBytes(@TempDir Path directory) throws IOException {
+  void compressedJsonCrossesTheProxyWithAThirdOfItsBytes(@TempDir Path directory)
+      throws IOException {
     String command =
         "bench bus --runs 1 --only throughput --bytes 1024 --subscribers 1 --round-trip-ms 10"
-            + " --seconds 3 --warm-up 2 --window-mib 1 --json";
+            + " --seconds 3 --warm-up 2 --window-mib 1 --json"
+            + " --jvm-option=-Dkaiku.gossipsub.topic.compression=on";
     try (var bench = new LabProcess(directory, command.split(" "))) {
       assertThat(
               new JsonMapper().readTree(bench.output()).findValue("proxyBytesPerEvent").asDouble())
