@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.SiteOperations;
+import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -17,6 +19,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The sites of a topic are set, added and removed, and clients choose among them. */
 class SiteChangesSimTest {
@@ -178,6 +182,27 @@ class SiteChangesSimTest {
     assertThat(sites.addPublisher("us").refusal()).contains("no keeper of the site us responds");
     assertThat(sites.addPublisher("ap").refusal())
         .contains("kept in the sites eu, us", "kaiku.durable.site");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 300})
+  void aNewClientDoesNotTakeAnotherTopicOfTheSameNameWhileItsOwnSiteIsDown(int delayOfUsMs) {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    sites.addSite("ap", 1);
+    var rival = CatalogueRequest.declare(TOPIC, DurableWorld.SPEC);
+    assertThat(sites.world.operator().ask(sites.keeper("ap"), rival).outcome())
+        .isEqualTo(CatalogueReply.Outcome.DONE);
+    SimKeeper own = sites.keeper("eu");
+    own.kill();
+    sites.keeper("us").serviceMs = message -> message instanceof Describe ? delayOfUsMs : 0;
+
+    SimPublisher publisher = sites.addPublisher("eu");
+    assertThat(publisher.refusal()).contains("no keeper of the site eu responds");
+
+    own.start();
+    publisher.store(10);
+    assertThat(sites.log("eu")).hasSize(10);
+    assertThat(sites.keeper("ap").status().report().getHeld()).isZero();
   }
 
   @Test

@@ -406,13 +406,15 @@ public final class KeeperView {
     contact.leastRoundTripMs = Math.min(contact.leastRoundTripMs, contact.roundTripMs());
     checkStore(from, response);
     Manifest offered = response.manifest();
-    if (offered != null
-        && (manifest == null || offered.version() > manifest.version() || isReplacedBy(offered))) {
-      manifest = offered;
-      config.trust().onManifest(offered);
-      keepers().stream()
-          .filter(keeper -> !contacts.containsKey(keeper))
-          .forEach(keeper -> probe(keeper, nowMs, out));
+    if (manifest == null) {
+      contacts.values().stream()
+          .map(one -> one.description.manifest())
+          .filter(one -> one != null && !mayBeRival(one, nowMs))
+          .findFirst()
+          .ifPresent(first -> adopt(first, nowMs, out));
+    } else if (offered != null
+        && (offered.version() > manifest.version() || isReplacedBy(offered))) {
+      adopt(offered, nowMs, out);
     }
     if (offered != null && keepers().contains(from)) {
       lastStore = response.store();
@@ -422,6 +424,37 @@ public final class KeeperView {
         && config.trust().objectionTo(keepers()) == null) {
       config.trust().onEnforcement(from, response.enforcement());
     }
+  }
+
+  private void adopt(Manifest offered, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    manifest = offered;
+    contacts.keySet().removeAll(seeds.stream().filter(this::offersOtherSite).toList());
+    config.trust().onManifest(offered);
+    keepers().stream()
+        .filter(keeper -> !contacts.containsKey(keeper))
+        .forEach(keeper -> probe(keeper, nowMs, out));
+  }
+
+  private boolean offersOtherSite(PeerId seed) {
+    Manifest offered = descriptionOf(seed).manifest();
+    return offered != null && isOtherSite(offered);
+  }
+
+  /**
+   * Returns whether an ordinary topic of another site may only have the name of one that is
+   * replicated to this site. A seed has then said so, or can still say so.
+   */
+  private boolean mayBeRival(Manifest offered, long nowMs) {
+    String site = offered.siteName();
+    if (offered.site().isReplicated() || site.isEmpty() || site.equals(config.dataCentre())) {
+      return false;
+    }
+    return (!elsewhere.isEmpty() && sites.contains(config.siteAmong(sites)))
+        || unanswered.entrySet().stream()
+            .anyMatch(
+                seed ->
+                    !contacts.containsKey(seed.getKey())
+                        && nowMs - seed.getValue().firstMs < RESPONSE_MS);
   }
 
   /** An empty keeper cannot know that it has had events, so its clients report the loss. */
