@@ -89,6 +89,31 @@ class ReplicatedTopicSimTest {
   }
 
   @Test
+  void aReturningLeaderDoesNotReportTheLagOfItsEarlierTerm() {
+    SiteWorld sites = SiteWorld.of(1, 3, 1);
+    SimPublisher eu = sites.addPublisher("eu");
+    eu.store(10);
+    sites.world.run(15_000);
+    SimKeeper first = sites.keeper("eu");
+    sites.world.partition(first);
+    sites.world.run(15_000);
+    eu.store(100);
+    sites.world.run(15_000);
+    sites.keeper("us").kill();
+    sites.heal();
+    for (int round = 0; round < 20 && !sites.keeper("eu").equals(first); round++) {
+      SimKeeper other = sites.keeper("eu");
+      other.kill();
+      sites.world.run(15_000);
+      other.start();
+      sites.world.run(5_000);
+    }
+
+    assertThat(sites.keeper("eu")).isEqualTo(first);
+    assertThat(sites.report("eu", "us").getUnconfirmed()).isZero();
+  }
+
+  @Test
   void theLeaderWarnsWhenASiteIsHalfTheRetentionBehind() {
     var hour = new Manifest.Retention(TopicSpec.MIN_AGE_MS, Long.MAX_VALUE, false);
     SiteWorld sites =

@@ -107,6 +107,9 @@ final class SiteExchange {
         exporters.computeIfAbsent(topic, same -> new Exporter(context, tables));
       }
       if (tables != null && leads) {
+        if (!importers.containsKey(topic)) {
+          monitor.forget(topic);
+        }
         Importer importer =
             importers.computeIfAbsent(topic, same -> new Importer(context, proposer, tables));
         importer.followSites(windows);

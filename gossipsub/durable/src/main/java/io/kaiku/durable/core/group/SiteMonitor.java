@@ -36,7 +36,7 @@ final class SiteMonitor {
   private final Map<String, Map<String, Remote>> remotes = new HashMap<>();
   private long recordDueMs = Long.MIN_VALUE;
 
-  /** What this keeper has heard from another site since its start. */
+  /** What this keeper has heard from another site since it began to lead. */
   private static final class Remote {
     @Nullable OriginVector first;
     @Nullable OriginVector latest;
@@ -67,6 +67,11 @@ final class SiteMonitor {
 
   void retain(Set<String> topics) {
     remotes.keySet().retainAll(topics);
+  }
+
+  /** A new leader must not prefer the pulls of its earlier term to what the log has since. */
+  void forget(String topic) {
+    remotes.remove(topic);
   }
 
   private Remote remoteOf(String topic, String site) {
