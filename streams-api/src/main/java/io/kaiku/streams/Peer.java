@@ -372,8 +372,7 @@ public final class Peer implements AutoCloseable {
     LogThrottle failureLog = new LogThrottle(); // A remote peer can cause failures at will.
     Consumer<Throwable> onFailure =
         cause -> {
-          if (!(cause instanceof SubstreamResetException)
-              && failureLog.record(1, System.currentTimeMillis()) > 0) {
+          if (!(cause instanceof SubstreamResetException) && failureLog.isDue()) {
             LOG.warn("a flow of {} failed; the substream is reset", protocol, cause);
           }
         };

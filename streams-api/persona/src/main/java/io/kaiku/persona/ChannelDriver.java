@@ -193,7 +193,7 @@ final class ChannelDriver {
   }
 
   private void warn(String problem) {
-    if (failureLog.record(1, System.currentTimeMillis()) > 0) {
+    if (failureLog.isDue()) {
       LOG.warn("channel {}: {}", route.channel(), problem);
     }
   }

@@ -90,7 +90,7 @@ final class OfferRegistry {
         try {
           listener.accept(offer);
         } catch (RuntimeException | Error thrown) {
-          if (failureLog.record(1, System.currentTimeMillis()) > 0) {
+          if (failureLog.isDue()) {
             LOG.warn("a listener for offers threw", thrown);
           }
         }

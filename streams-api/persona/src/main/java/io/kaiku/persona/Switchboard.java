@@ -301,7 +301,7 @@ final class Switchboard implements SignallingModule.Listener {
 
   /** Logs at a limited rate, because a remote persona can cause these failures at will. */
   private void warn(String problem, Exception cause) {
-    if (!closed && failureLog.record(1, System.currentTimeMillis()) > 0) {
+    if (!closed && failureLog.isDue()) {
       LOG.warn(problem, cause);
     }
   }

@@ -299,7 +299,7 @@ public final class PeerDatagrams implements AutoCloseable {
 
   /** Logs the first drop at once, and further drops at most once a minute. */
   private void warnDropped(String reason) {
-    if (dropLog.record(1, System.currentTimeMillis()) > 0) {
+    if (dropLog.isDue()) {
       LOG.warn("dropping datagrams of {} with peer {}: {}", protocol, peer(), reason);
     }
   }

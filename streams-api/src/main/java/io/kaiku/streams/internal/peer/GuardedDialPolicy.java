@@ -43,7 +43,7 @@ public record GuardedDialPolicy(DialPolicy policy, LogThrottle failureLog) imple
     try {
       return operation.apply(policy);
     } catch (RuntimeException thrown) {
-      if (failureLog.record(1, System.currentTimeMillis()) > 0) {
+      if (failureLog.isDue()) {
         LOG.warn("the dial policy threw; using the default policy for this decision", thrown);
       }
       return operation.apply(DEFAULT);
