@@ -40,10 +40,13 @@ async def queue_group(client):
 
     workers = [await client.subscribe("pyjobs.*", "workers", work) for _ in range(2)]
     await client.flush()
+    expected = client.stats["in_msgs"] + 100
     for job in range(100):
         await client.publish("pyjobs.new", str(job).encode())
-    # This client sends its PING ahead of the commands that it has buffered.
-    await asyncio.sleep(0.1)
+    # This client sends the PING of a drain ahead of its UNSUB, and at Kaiku a PING alone does not wait for queue groups.
+    deadline = asyncio.get_running_loop().time() + TIMEOUT
+    while client.stats["in_msgs"] < expected and asyncio.get_running_loop().time() < deadline:
+        await asyncio.sleep(0.01)
     for worker in workers:
         await worker.drain()
     print("drained queue group", len(handled), len(set(handled)))
