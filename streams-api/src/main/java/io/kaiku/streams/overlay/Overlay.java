@@ -3,7 +3,6 @@ package io.kaiku.streams.overlay;
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.OverlayView;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -124,13 +123,13 @@ public record Overlay(
       List<Membership> topics,
       List<Limit> limits) {
 
-    /** Copies the lists. Null limits, as in the JSON of older versions, become an empty list. */
+    /** Copies the lists. */
     public Member {
       addresses = List.copyOf(addresses);
       protocols = List.copyOf(protocols);
       connections = List.copyOf(connections);
       topics = List.copyOf(topics);
-      limits = List.copyOf(Objects.requireNonNullElse(limits, List.of()));
+      limits = List.copyOf(limits);
     }
   }
 

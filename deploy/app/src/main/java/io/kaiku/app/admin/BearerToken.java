@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
  * start with {@code #}, so a first line that looks like a comment but is one long word counts as
  * the token, unless the first non-comment line is also one long word.
  *
- * <p>A comment after one long word is ignored on both sides of a comparison. Clients may still send
- * it, because servers up to release 1.1 take the whole line for the token.
+ * <p>A comment after one long word is ignored on both sides of a comparison. A client such as
+ * Prometheus sends the whole line.
  *
  * @param line the line that a client sends
  * @param warnings the parts of the file that are probably not read as intended

@@ -70,8 +70,8 @@ final class CatalogueCommands {
     @Option(
         names = "--force",
         description =
-            "Set the --sites even if a site that leaves is lost or has events that the others lack,"
-                + " or if peers of releases before 1.2 use the topic.")
+            "Set the --sites even if a site that leaves is lost or has events that the others"
+                + " lack.")
     private boolean force;
 
     @Override

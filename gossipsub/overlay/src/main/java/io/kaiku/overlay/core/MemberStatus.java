@@ -64,7 +64,7 @@ public record MemberStatus(
       long bytesOut,
       @Nullable Double score) {}
 
-  /** A member's state and counters for one topic. Older versions report no repairs. */
+  /** A member's state and counters for one topic. */
   public record Membership(
       String name,
       boolean subscribed,

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * keepers can shed their load too. Its read keeps waiting, so the next event has no extra delay.
  */
 final class Quiescence {
-  /** Releases before 1.2 never accept. */
+  /** A keeper that declines is asked less and less often. */
   private static final Backoff OFFERS = new Backoff(1_000, 30_000);
 
   /** A member wakes within this time, to forget old streams and to compare the clocks. */

@@ -37,7 +37,7 @@ final class RetentionClock {
     this.timeMs = saved == null ? context.clockMs : saved.timeMs;
     this.differingMs = saved == null ? 0 : saved.differingMs;
     this.advancedMs = context.nowMs;
-    // Release 1.0 moves the horizon but not this clock, so a downgrade leaves the clock behind.
+    // In a store that release 1.0 has used, the horizon can be ahead of this clock.
     Manifest.Retention retention = context.manifest.retention();
     if (!retention.discardsOldest()) {
       catchUp(context.horizonMs + retention.maxAgeMs());

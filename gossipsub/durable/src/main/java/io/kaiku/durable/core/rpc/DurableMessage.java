@@ -386,7 +386,7 @@ public sealed interface DurableMessage {
 
   /**
    * Requests that each {@link Renew} count as a repetition of an idle member's heartbeat. A keeper
-   * that does not agree sends no response, and neither do releases before 1.2.
+   * that does not agree sends no response.
    *
    * @param request the number of that heartbeat
    * @param cursor the changes that the member has read, or {@link Cursor#START} if it has no bucket

@@ -44,7 +44,7 @@ public record TopicSpec(
   private static final int PEER_BYTES = 40;
 
   /**
-   * What gateways add to a topic. Keepers of release 1.1 drop it.
+   * What gateways add to a topic.
    *
    * @param text tells gateways how to present the topic
    * @param sources the other topics whose events gateways also store in it. Only a manager of those
