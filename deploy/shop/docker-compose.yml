@@ -247,6 +247,7 @@ services:
         done
         for token in /tokens/{shipping,page}/token; do
           [ -s $$token ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' > $$token
+          chmod 600 $$token && chown 65532 $$token
         done
         KAIKU_TICKET=$$(< /tickets/admin/ticket) kaiku policy sign /shop.policy /policy/policy.pem
 
