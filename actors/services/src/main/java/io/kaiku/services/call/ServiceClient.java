@@ -370,16 +370,18 @@ public final class ServiceClient {
       if (found.isEmpty()) {
         request.targets().forEach(peer -> found.add(new Provider(peer, "", List.of())));
       }
-    } else if (all || found.stream().noneMatch(provider -> request.servers().test(provider.peer))) {
+    }
+    found.removeIf(provider -> !request.servers().test(provider.peer));
+    if (request.targets().isEmpty() && (all || found.isEmpty())) {
       // Other libp2p implementations announce their protocols only by identify.
       for (PeerState peer : swarm.peers()) {
         if (peer.protocols().contains(protocol)
-            && !peer.protocols().contains(ServiceDirectory.PROTOCOL)) {
+            && !peer.protocols().contains(ServiceDirectory.PROTOCOL)
+            && request.servers().test(peer.peer())) {
           found.add(new Provider(peer.peer(), "", List.of()));
         }
       }
     }
-    found.removeIf(provider -> !request.servers().test(provider.peer));
     return found;
   }
 
