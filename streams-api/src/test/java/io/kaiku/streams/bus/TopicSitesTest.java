@@ -105,6 +105,23 @@ class TopicSitesTest {
   }
 
   @Test
+  void aPeerThatListsTheKeepersOfItsOwnSiteManagesTheTopicInAllSites() {
+    EventBus listing =
+        BUSES.start(
+            "eu",
+            TestBuses.ADMIN + "\nkaiku.durable.topic.keepers.eu = [" + euKeeper.peer().id() + "]",
+            euKeeper);
+
+    Wait.value(listing.catalogue().declare(ORDERS));
+    Wait.value(orders(listing).publish("created"));
+    List<Message<String>> index = consume(us, "index", Origins.allSites());
+    Wait.until("us has the event", () -> index.size() == 1);
+
+    assertThat(Wait.value(listing.catalogue().delete("orders"))).isTrue();
+    assertThat(Wait.value(us.catalogue().find("orders"))).isEmpty();
+  }
+
+  @Test
   void aSiteGoesOnWithoutTheOtherAndReportsWhatThatLacks() {
     Wait.value(eu.catalogue().declare(ORDERS));
     Wait.value(orders(us).publish("first"));

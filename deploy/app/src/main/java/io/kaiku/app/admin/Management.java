@@ -82,13 +82,9 @@ final class Management {
   private JsonFields create(String name, HttpParameters given) {
     TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));
     Optional<TopicDefinition> before = ApiStages.join(catalogue.find(name));
-    // On Kafka and with sites, declaring an existing topic completes an interrupted creation.
-    List<String> sites = before.map(TopicDefinition::sites).orElse(List.of());
-    TopicDefinition existing =
-        sites.isEmpty()
-            ? TopicDefinition.of(name)
-            : TopicDefinition.of(name).withSites(sites.toArray(String[]::new));
-    var unused = ApiStages.join(catalogue.declare(before.isEmpty() ? wanted : existing));
+    // On Kafka, declaring an existing topic completes an interrupted creation.
+    var unused =
+        ApiStages.join(catalogue.declare(before.isEmpty() ? wanted : TopicDefinition.of(name)));
     TopicDefinition topic = before.orElseGet(() -> find(name));
     boolean isOnKafka = groups.isOnKafka(name);
     // Another creation may have come first. Kafka adjusts the values, so they do not show that.
@@ -105,6 +101,9 @@ final class Management {
           "the topic "
               + name
               + " already exists with other settings; change them with kaiku topics change");
+    }
+    if (!topic.sites().isEmpty()) {
+      groups.completeSites(name);
     }
     JsonFields result =
         TopicFormat.complete(topic).put("result", before.isEmpty() ? "created" : "unchanged");

@@ -71,7 +71,7 @@ final class CatalogueCommands {
         names = "--force",
         description =
             "Set the --sites even if a site that leaves is lost or has events that the others"
-                + " lack.")
+                + " lack, or one that joins has another topic of this name.")
     private boolean force;
 
     @Override

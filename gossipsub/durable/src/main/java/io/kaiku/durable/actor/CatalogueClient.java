@@ -108,7 +108,12 @@ public final class CatalogueClient {
    * Deletes the copy that one site has of a replicated topic. The result tells whether it existed.
    */
   public CompletableFuture<Boolean> deleteInSite(String name, String site) {
-    return follow(name, SiteOperations.delete(site), text -> {});
+    return follow(name, SiteOperations.deleteIn(site), text -> {});
+  }
+
+  /** Makes a replicated topic work in all its sites; see {@link SiteOperations#complete}. */
+  public CompletableFuture<TopicEntry> completeSites(String name) {
+    return follow(name, SiteOperations.complete(), text -> {});
   }
 
   /** Lets a new or restored site take events without waiting for the other sites. */

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -218,8 +219,8 @@ final class KeeperFinder {
         || lists.of(topic).names(keeper);
   }
 
-  KeeperTrust trustFor(String topic, Listener client, Tools tools) {
-    return new Trust(topic, client, tools);
+  KeeperTrust trustFor(String topic, Listener client, ProtocolContext context) {
+    return new Trust(topic, client, context);
   }
 
   /** What a client does with the reports of its keepers. */
@@ -236,10 +237,10 @@ final class KeeperFinder {
   private final class Trust implements KeeperTrust {
     private final String topic;
     private final Listener client;
-    private final Tools tools;
+    private final ProtocolContext context;
 
-    Trust(String topic, Listener client, Tools tools) {
-      this.tools = tools;
+    Trust(String topic, Listener client, ProtocolContext context) {
+      this.context = context;
       this.client = client;
       this.topic = topic;
     }
@@ -362,7 +363,20 @@ final class KeeperFinder {
 
     @Override
     public void onManifest(Manifest manifest) {
-      client.onManifest(manifest, tools);
+      client.onManifest(manifest, context.tools());
+    }
+
+    @Override
+    public List<PeerId> unlistedKeepersIn(String site) {
+      Collection<String> listed = settings.of(topic).keepers().values();
+      if (listed.isEmpty() || listed.contains(site)) {
+        return List.of();
+      }
+      var announced = new TreeMap<>(announcements.providersOf(DurableModule.ORDERING_KEEPER));
+      announced.keySet().retainAll(keepersIn(site, topic));
+      ResolvedAccess access = lists.of(topic);
+      announced.keySet().removeIf(keeper -> access.isRestricted() && !access.names(keeper));
+      return accepted(announced, topic, MAX_CATALOGUE_KEEPERS, context);
     }
 
     @Override
@@ -372,7 +386,7 @@ final class KeeperFinder {
 
     @Override
     public void onStoreLost(PeerId keeper) {
-      KeeperLog.reportLostStore(topic, keeper, tools);
+      KeeperLog.reportLostStore(topic, keeper, context.tools());
     }
 
     @Override

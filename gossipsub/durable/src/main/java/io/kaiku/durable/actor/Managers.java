@@ -167,7 +167,7 @@ final class Managers {
 
   private static boolean namesTopic(CatalogueRequest request) {
     return switch (request.kind()) {
-      case FIND, DECLARE, CHANGE, DELETE, CONVERT, REPLICATE, RESUME -> true;
+      case FIND, DECLARE, CHANGE, DELETE, CONVERT, REPLICATE, RESUME, JOIN -> true;
       default -> false;
     };
   }

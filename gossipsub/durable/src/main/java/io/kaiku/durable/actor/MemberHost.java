@@ -226,8 +226,7 @@ public final class MemberHost {
               "gives up its share until it takes events again, because all calls of its handler"
                   + " ignore their interrupt, or its subscriber has no demand");
       case MemberEvent.Ready() -> ready.complete(null);
-      case MemberEvent.Waiting(String cause) ->
-          warn(waitingLog, "waits for a majority of its keepers: " + cause);
+      case MemberEvent.Waiting(String cause) -> warn(waitingLog, "waits for its keepers: " + cause);
       case MemberEvent.RolesDiffer(String own, String other) ->
           warn(
               roleLog,

@@ -88,7 +88,7 @@ abstract class TopicClient<C, T, E> extends ChildActor<C, DurableMessage, T, E>
                 Mailbox.isPostbox(topic)
                     ? new MailboxCipher(context.self().identity(), topic).signedKey()
                     : Bytes.EMPTY,
-            module.finder.trustFor(topic, this, context.tools()),
+            module.finder.trustFor(topic, this, context),
             memory);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);

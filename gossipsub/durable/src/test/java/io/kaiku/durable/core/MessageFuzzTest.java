@@ -115,6 +115,11 @@ class MessageFuzzTest {
     Set<Class<?>> kinds = mutateSome(sites.world);
     sites.world.publishFor(15_000);
     assertThat(kinds).contains(Pull.class, Supply.class);
+
+    SiteWorld idle = SiteWorld.of(seed, 1, 1);
+    kinds = mutateSome(idle.world.run(10_000));
+    idle.world.run(300_000);
+    assertThat(kinds).contains(DurableMessage.IdleReport.class);
   }
 
   private static void fuzzGroup(long seed) {

@@ -9,6 +9,9 @@ import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.manage.SiteOperations;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.TopicEntry;
@@ -38,7 +41,9 @@ class ReplicatedFaultsSimTest {
     /** The topic is so small that events are deleted before all sites have them. */
     EXPIRY,
     /** An ordered topic gets sites, and one of them is removed again. */
-    CHANGES
+    CHANGES,
+    /** Its first site then returns with a backup from before that, or with a new ordinary topic. */
+    RIVALS
   }
 
   @ParameterizedTest
@@ -77,12 +82,20 @@ class ReplicatedFaultsSimTest {
           new CatalogueConfig.Limits(
               8_192 << random.nextInt(5), random.nextLong(1_000, 20_000), 16, 10_000, 10_000);
       names = SiteWorld.NAMES.subList(0, 2 + Math.floorMod(seed, 4));
-      victim = world.any(names);
-      String grouped = random.nextInt(3) == 0 ? world.any(names) : "";
+      victim = story == Story.RIVALS ? "eu" : world.any(names);
+      String grouped =
+          random.nextInt(3) == 0
+              ? world.any(names.subList(story == Story.RIVALS ? 1 : 0, names.size()))
+              : "";
       names.forEach(site -> sites.addSite(site, site.equals(grouped) ? 3 : 1));
       members = story == Story.CHANGES ? List.of("eu") : names;
       if (story == Story.CHANGES) {
         sites.perform(CatalogueOperations.declare(defaults -> DurableWorld.SPEC));
+      } else if (story == Story.RIVALS) {
+        sites.perform(CatalogueOperations.declare(defaults -> DurableWorld.SPEC));
+        sites.addPublisher(victim).store(random.nextInt(3));
+        backup = sites.keeper(victim).disk.copy();
+        sites.perform(SiteWorld.setSites(false, names.toArray(String[]::new)));
       } else {
         sites.create(
             story == Story.EXPIRY
@@ -125,18 +138,56 @@ class ReplicatedFaultsSimTest {
         publishFor(random.nextInt(random.nextInt(4) == 0 ? 10_000 : 1_500));
         if (story == Story.RESTORES && random.nextInt(4) == 0) {
           loseStore(faults);
+        } else if (story == Story.RIVALS && random.nextInt(4) == 0) {
+          loseSites();
         }
         if (random.nextBoolean()) {
           heal(faults);
           if (story == Story.CHANGES && random.nextBoolean()) {
             changeSites();
+          } else if (story == Story.RIVALS && random.nextBoolean()) {
+            rejoin();
           }
           publishFor(random.nextInt(2_000));
         }
       }
       heal(faults);
       world.processes.forEach(process -> process.clockErrorMs = 0);
+      if (story == Story.RIVALS) {
+        rejoin();
+      }
       verify();
+    }
+
+    private void loseSites() {
+      SimKeeper keeper = sites.sites.get(victim).getFirst();
+      world.siteChecker.destroyed(victim);
+      if (random.nextBoolean()) {
+        keeper.restore(backup);
+        keeper.start();
+      } else {
+        keeper.wipe();
+        keeper.start();
+        keeper.receive(
+            world.operator().id,
+            Envelope.GROUP,
+            new Manage(1, 1, CatalogueRequest.declare(TOPIC, DurableWorld.SPEC)));
+      }
+    }
+
+    /** Never forces the change. A topic that may not join is deleted with its events. */
+    private void rejoin() {
+      var operation = SiteWorld.setSites(false, names.toArray(String[]::new));
+      for (int attempts = 0; attempts < 24; attempts++) {
+        if (!(sites.attempt("us", operation) instanceof RequestEvent.Failed<TopicEntry> failed)) {
+          return;
+        }
+        if (failed.cause().contains("cannot join")) {
+          sites.attempt("us", SiteOperations.deleteIn(victim));
+          world.siteChecker.destroyed(victim);
+        }
+      }
+      sites.perform(operation);
     }
 
     private void cutLink() {
@@ -175,7 +226,7 @@ class ReplicatedFaultsSimTest {
         keeper.wipe();
         backup = null;
         heal(faults);
-        repeat(SiteOperations.change(UnaryOperator.identity(), false));
+        repeat(CatalogueOperations.change(UnaryOperator.identity(), false));
       }
     }
 

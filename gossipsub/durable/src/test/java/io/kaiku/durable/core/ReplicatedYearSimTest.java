@@ -74,7 +74,7 @@ class ReplicatedYearSimTest {
           new Envelope(
               Envelope.GROUP,
               new Manage(
-                  1, 1, CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, NAMES, false))));
+                  1, 1, CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, NAMES, 1, false))));
     }
     pass(5);
     List<Sizes> weeks = new ArrayList<>();

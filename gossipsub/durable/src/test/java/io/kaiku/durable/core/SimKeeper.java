@@ -84,6 +84,8 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** Whether it knows the other keepers by their certificates, and not by a list. */
   boolean awaitsGroup;
 
+  boolean obeysClients = true;
+
   /** Sees and may change each pulse that it receives. */
   UnaryOperator<Pulse> onPulse = UnaryOperator.identity();
 
@@ -119,8 +121,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     @Override
     public boolean mayManage(PeerId peer, CatalogueRequest request) {
       return peer.equals(world.operator().id)
-          || world.processes.stream()
-              .anyMatch(other -> other instanceof SimClient && other.id.equals(peer));
+          || (obeysClients
+              && world.processes.stream()
+                  .anyMatch(other -> other instanceof SimClient && other.id.equals(peer)));
     }
 
     @Override

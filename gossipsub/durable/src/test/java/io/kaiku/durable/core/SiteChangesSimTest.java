@@ -159,7 +159,9 @@ class SiteChangesSimTest {
     sites.keeper("us").mutedTo = sites.keeper("eu").id::equals;
     us.store(10);
     assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu")))
-        .contains("the site us still hands its events over to eu", "repeat the change");
+        .contains(
+            "the site us takes no new events, and still hands its events over to eu",
+            "repeat the change");
     sites.world.net.after(10_000, () -> sites.keeper("us").mutedTo = peer -> false);
 
     sites.perform(SiteWorld.setSites(false, "eu"));
@@ -206,6 +208,59 @@ class SiteChangesSimTest {
   }
 
   @Test
+  void aFullSiteHoldsUpNoNewOneAndEachStatusNamesIt() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    SimPublisher eu = sites.addPublisher("eu");
+    eu.paddingBytes = 500;
+    SimDisk disk = sites.keeper("us").disk;
+    disk.capacity(disk.used() + 2_000);
+    sites.world.publishFor(20_000);
+    sites.addSite("ap", 1);
+
+    sites.perform(SiteWorld.setSites(false, "eu", "us", "ap"));
+
+    sites.addPublisher("ap").store(1);
+    for (String site : List.of("eu", "ap")) {
+      assertThat(sites.report(site, "us").getProblem()).contains("its disk is full");
+    }
+    disk.capacity(Long.MAX_VALUE);
+    sites.assertFlawless();
+  }
+
+  @Test
+  void aRemovedSiteRefusesAnEventForGood() {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    SimPublisher us = sites.addPublisher("us");
+    us.publishEvery(20);
+
+    sites.perform(SiteWorld.setSites(false, "eu"));
+    sites.world.run(3_000);
+    us.kill();
+    sites.perform(SiteWorld.setSites(false, "eu", "us"));
+
+    assertThat(us.notStored).isNotEmpty();
+    assertThat(us.unknown).isEmpty();
+    sites.assertFlawless();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void aRunningPublisherMovesToItsSiteAfterThatIsRebuiltWithNewKeys(int keepers) {
+    SiteWorld sites = SiteWorld.of(1, 1, keepers);
+    SimPublisher us = sites.addPublisher("us");
+    us.store(5);
+    sites.converge(sites.sites.keySet());
+    sites.sites.get("us").forEach(SimKeeper::kill);
+    sites.addSite("us", keepers);
+
+    sites.perform(SiteWorld.setSites(false, "eu", "us"));
+    us.store(5);
+
+    assertThat(us.failures()).isEmpty();
+    sites.assertFlawless();
+  }
+
+  @Test
   void aSubscriptionStatesItsOriginsOnce() {
     SiteWorld sites = SiteWorld.of(1, 1, 1);
     SimMember undecided = sites.addMember("eu", "index", OriginFilter.UNSTATED);
@@ -237,28 +292,6 @@ class SiteChangesSimTest {
     assertThat(wider.failure)
         .contains("handles the events of its own site, and not those of all sites");
     assertThat(same.ready).isTrue();
-  }
-
-  @Test
-  void aSiteWithABackupFromBeforeTheSitesDisturbsNoOtherAndCanJoinAgain() {
-    SiteWorld sites = withOrderedTopic(DurableWorld.SPEC, 1, 1);
-    SimKeeper keeper = sites.keeper("eu");
-    SimDisk backup = keeper.disk.copy();
-    sites.perform(SiteWorld.setSites(false, "eu", "us"));
-    SimPublisher us = sites.addPublisher("us");
-    us.store(5);
-
-    keeper.restore(backup);
-    keeper.start();
-    sites.world.run(35_000);
-    us.store(5);
-
-    assertThat(sites.report("us", "eu").getProblem()).contains("set the topic's sites again");
-    assertThat(sites.attempt("us", CatalogueOperations.change(entry -> entry, false)))
-        .asString()
-        .contains("set its sites first");
-    sites.perform(SiteWorld.setSites(false, "eu", "us"));
-    sites.assertFlawless();
   }
 
   @Test
@@ -296,7 +329,7 @@ class SiteChangesSimTest {
     assertThat(
             spanning
                 .operator()
-                .ask(CatalogueRequest.replicate(TOPIC, version, DurableWorld.SPEC, both, true))
+                .ask(CatalogueRequest.replicate(TOPIC, version, DurableWorld.SPEC, both, 1, true))
                 .text())
         .contains("not all in one named data centre");
 
@@ -305,24 +338,24 @@ class SiteChangesSimTest {
     lone.startKeepers(1, SimKeeper.Order.PUBLISHER, DurableWorld.WEEK, Manifest.Access.OPEN);
     assertThat(
             lone.operator()
-                .ask(CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, both, true))
+                .ask(CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, both, 1, true))
                 .text())
         .contains("publisher order");
     assertThat(
             lone.operator()
-                .ask(CatalogueRequest.replicate("a.postbox", 0, DurableWorld.SPEC, both, true))
+                .ask(CatalogueRequest.replicate("a.postbox", 0, DurableWorld.SPEC, both, 1, true))
                 .text())
         .contains("it is a postbox");
     assertThat(
             lone.operator()
-                .ask(CatalogueRequest.replicate("a", 0, DurableWorld.SPEC, List.of("us"), true))
+                .ask(CatalogueRequest.replicate("a", 0, DurableWorld.SPEC, List.of("us"), 1, true))
                 .text())
         .contains("do not include eu");
     lone.addPublisher().store(1);
     version = lone.operator().perform(CatalogueRequest.convert(TOPIC, false)).getFirst().version();
     assertThat(
             lone.operator()
-                .ask(CatalogueRequest.replicate(TOPIC, version, DurableWorld.SPEC, both, true))
+                .ask(CatalogueRequest.replicate(TOPIC, version, DurableWorld.SPEC, both, 1, true))
                 .text())
         .contains("from before its conversion");
   }

@@ -49,7 +49,11 @@ class SiteRecoverySimTest {
     keeper.start();
     sites.world.run(1_000);
 
-    assertThat(eu.refusal()).contains("its site is new or restored", "kaiku topics resume");
+    assertThat(eu.refusal())
+        .contains("its site is new or restored", "kaiku topics resume")
+        .endsWith("it waits for ap");
+    assertThat(sites.report("eu", "ap").getProblem())
+        .contains("the site eu takes no events until it is contacted by this one");
     assertThat(sites.log("eu")).hasSize(10);
     sites.perform(SiteOperations.resume("eu"));
     eu.store(1);
@@ -61,7 +65,7 @@ class SiteRecoverySimTest {
   void aSiteThatIsCreatedAgainGetsItsOwnEventsBack() {
     eu.store(100);
     sites.converge(sites.sites.keySet());
-    assertThat(sites.perform(SiteOperations.delete("eu"))).isTrue();
+    assertThat(sites.perform(SiteOperations.deleteIn("eu"))).isTrue();
     sites.world.run(2_000);
     assertThat(sites.report("us", "eu").getProblem()).contains("does not have the topic");
 

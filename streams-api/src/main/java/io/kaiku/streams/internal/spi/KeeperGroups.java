@@ -194,6 +194,11 @@ public final class KeeperGroups {
                 topic, entry -> entry.with(entry.site().with(sites)), true, text -> {}));
   }
 
+  /** Creates a replicated topic in those of its sites that lack it, and waits until they work. */
+  public void completeSites(String topic) {
+    var unused = join(catalogue.completeSites(topic));
+  }
+
   /** Lets a new or restored site take events without waiting for the other sites. */
   public void resume(String topic, String site) {
     var unused = join(catalogue.resume(topic, site));

@@ -105,6 +105,11 @@ public record ClientConfig(
       return false;
     }
 
+    /** Returns the keepers of a site that the seeds omit, because the settings list others. */
+    default List<PeerId> unlistedKeepersIn(String site) {
+      return List.of();
+    }
+
     /** Returns the site that the client uses if a topic has these, or null for its data centre. */
     default @Nullable String siteAmong(List<String> sites) {
       return null;

@@ -3,6 +3,8 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.Printable;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -72,7 +74,12 @@ public record Diagnosis(
       return " has no topic of this name";
     }
     if (refusal != null && isRelevant.test(refusal)) {
-      return " refuses, because " + refusal.text();
+      List<String> awaited = view.descriptionOf(keeper).awaitedSites();
+      return " refuses, because "
+          + refusal.text()
+          + (awaited.isEmpty()
+              ? ""
+              : "; it waits for " + Printable.replaceControls(String.join(", ", awaited), '?'));
     }
     if (view.isOrdered() && view.descriptionOf(keeper).leader() == null) {
       return " is reachable, but " + Refusal.NO_LEADER.text();

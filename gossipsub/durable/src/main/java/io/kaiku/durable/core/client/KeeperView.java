@@ -60,8 +60,7 @@ public final class KeeperView {
   private static final long SILENCE_MS = 3_500;
 
   /** Stands for the description of a keeper that has not responded. */
-  private static final Description UNKNOWN =
-      new Description(0, 0, null, 0, Bytes.EMPTY, null, null, null, null);
+  private static final Description UNKNOWN = Description.ofRefusal(0, 0, 0, Bytes.EMPTY, null);
 
   /** Identifies this client among those of its peer. */
   public final long client;
@@ -273,16 +272,28 @@ public final class KeeperView {
     return isAbsent(nowMs) ? PATIENCE_MS - ABSENCE_MS : 0;
   }
 
-  /** Moves to another keeper of the topic if a lone one has gone, as a new client would. */
+  /**
+   * Moves to another keeper of the topic if a lone one or a site has gone, as a new client would.
+   */
   private void followReplacement(long nowMs) {
     PeerId rival = rival(nowMs);
-    if (rival == null || keepers().size() > 1 || !reachable(nowMs).isEmpty()) {
+    Manifest other = rival == null ? null : descriptionOf(rival).manifest();
+    if (other == null || !reachable(nowMs).isEmpty()) {
       replacedSinceMs = Long.MAX_VALUE;
-    } else if (replacedSinceMs > nowMs) {
-      replacedSinceMs = nowMs;
-    } else if (nowMs - replacedSinceMs >= PATIENCE_MS) {
-      manifest = descriptionOf(rival).manifest();
+      return;
     }
+    replacedSinceMs = Math.min(replacedSinceMs, nowMs);
+    if (isRebuiltSite(other) || (keepers().size() == 1 && nowMs - replacedSinceMs >= PATIENCE_MS)) {
+      manifest = other;
+    }
+  }
+
+  /** New keepers of a site first import its earlier events, so a client need not wait for them. */
+  private boolean isRebuiltSite(Manifest other) {
+    return manifest != null
+        && other.site().isReplicated()
+        && other.site().name().equals(manifest.site().name())
+        && other.site().isSameTopic(manifest.site());
   }
 
   /** Handles the inputs that concern the view. */
@@ -308,16 +319,12 @@ public final class KeeperView {
     }
     elsewhere.add(from);
     sites = offered.site().all();
-    return new Description(
+    return Description.ofRefusal(
         response.client(),
         response.sentMs(),
-        null,
         response.clockMs(),
         response.store(),
-        Refusal.OTHER_SITE,
-        null,
-        null,
-        null);
+        Refusal.OTHER_SITE);
   }
 
   /**
@@ -454,6 +461,8 @@ public final class KeeperView {
             .anyMatch(
                 seed ->
                     !contacts.containsKey(seed.getKey())
+                        && !offered.isKeeper(seed.getKey())
+                        && !offered.retired().contains(seed.getKey())
                         && nowMs - seed.getValue().firstMs < RESPONSE_MS);
   }
 

@@ -498,7 +498,11 @@ public final class SubscriptionMember
       String cause =
           joining != null && joining.isWaiting()
               ? joining.explainWait()
-              : Diagnosis.explain(view, nowMs);
+              : Diagnosis.explain(view, nowMs)
+                  + (view.isMajority(view.inService(nowMs))
+                      ? ", but its heartbeats have not been answered in time; the keepers may"
+                          + " have been frozen or overloaded"
+                      : "");
       out.emit(new MemberEvent.Waiting(commitProblem == null ? cause : commitProblem));
     }
   }

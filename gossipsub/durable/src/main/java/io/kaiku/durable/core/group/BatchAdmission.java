@@ -192,6 +192,12 @@ final class BatchAdmission {
     }
   }
 
+  /** Returns whether batches of a topic are on their way through the log. */
+  boolean hasOpen(String topic) {
+    return generation == proposer.generation()
+        && admitted.keySet().stream().anyMatch(stream -> stream.topic().equals(topic));
+  }
+
   /** Handles the result of a committed batch, which any keeper may have admitted. */
   void onResult(Batch batch, Ruling ruling) {
     Admitted state = admitted.get(batch.stream());

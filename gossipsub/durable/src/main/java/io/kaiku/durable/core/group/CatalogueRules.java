@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,10 +57,10 @@ final class CatalogueRules {
     }
   }
 
-  CatalogueRules(GroupContext context, Conversion conversion) {
+  CatalogueRules(GroupContext context, Conversion conversion, Predicate<String> hasOpenBatches) {
     this.context = context;
     this.conversion = conversion;
-    this.sites = new SiteRules(context, this);
+    this.sites = new SiteRules(context, this, hasOpenBatches);
   }
 
   Decision decide(CatalogueRequest request, Sequencer sequencer) {
@@ -67,7 +68,7 @@ final class CatalogueRules {
     TopicEntry entry = sequencer.entries().get(name);
     return switch (request.kind()) {
       case LIST -> list(sequencer.entries().tailMap(name, false).values());
-      case FIND -> entry == null ? absentWithDefaults(name) : Decision.done(List.of(entry));
+      case FIND -> entry == null ? absentWithDefaults(name) : sites.find(entry);
       case DECLARE ->
           entry == null
               ? declare(name, specOf(request), TopicSite.NONE, sequencer)
@@ -77,6 +78,7 @@ final class CatalogueRules {
       case CONVERT -> convert(entry, request, sequencer);
       case PLAN -> plan(Objects.requireNonNull(request.plan()), request.version(), sequencer);
       case REPLICATE -> sites.replicate(entry, request, sequencer);
+      case JOIN -> entry == null ? absent(name) : sites.replicate(entry, request, sequencer);
       case RESUME -> entry == null ? absent(name) : sites.resume(entry, sequencer);
       case STATUS, FOUND, UNKNOWN ->
           Decision.refused("the keeper does not know this request; upgrade it");

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
@@ -23,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,11 +63,12 @@ final class CatalogueServer {
       Proposer proposer,
       Barriers barriers,
       Conversion conversion,
-      Reconfiguration reconfiguration) {
+      Reconfiguration reconfiguration,
+      Predicate<String> hasOpenBatches) {
     this.context = context;
     this.proposer = proposer;
     this.barriers = barriers;
-    this.rules = new CatalogueRules(context, conversion);
+    this.rules = new CatalogueRules(context, conversion, hasOpenBatches);
     this.reconfiguration = reconfiguration;
   }
 
@@ -368,6 +371,23 @@ final class CatalogueServer {
         : "those of version "
             + current.settingsVersion()
             + ", which the topic has; give them a higher version";
+  }
+
+  /** Gives a topic back the sites that it has got since the backup from which it was restored. */
+  void rejoin(String name, Pull pull) {
+    Sequencer sequencer = Objects.requireNonNull(context.sequencer());
+    long version = Objects.requireNonNull(sequencer.entries().get(name)).version();
+    LogCommand command =
+        rules
+            .decide(
+                CatalogueRequest.join(name, version, pull.sites(), pull.sharedId(), true),
+                sequencer)
+            .command();
+    if (command != null) {
+      barriers.proposeOnce(name, command);
+      context.emit(
+          name, new KeeperEvent.Notice("the restored topic rejoins its sites " + pull.sites()));
+    }
   }
 
   private void carryOut(String name, CatalogueRules.Decision decision) {

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Exporter {
   /** A session ends after this long without a pull. */
-  private static final long SESSION_MS = 20_000;
+  static final long SESSION_MS = 20_000;
 
   private static final int MAX_SESSIONS = 4 * TopicSite.MAX_SITES;
 
@@ -53,6 +53,16 @@ final class Exporter {
   private final TopicTables tables;
   private final String topic;
   private final SequencedMap<PeerId, Session> sessions = new LinkedHashMap<>();
+
+  /** Changes whenever a pull in a session would get news. */
+  record Stamp(
+      long session,
+      long parts,
+      long offset,
+      long digest,
+      long version,
+      @Nullable Leadership leader,
+      @Nullable Refusal obstacle) {}
 
   private static final class Session {
     final long id;
@@ -120,8 +130,13 @@ final class Exporter {
     return tables == current;
   }
 
+  /** Ends all sessions. */
+  void close() {
+    sessions.clear();
+  }
+
   /** Answers a pull that is permitted, and returns whether it belongs to a session. */
-  boolean onPull(PeerId from, Pull pull) {
+  boolean onPull(PeerId from, Pull pull, ParkedSessions parked) {
     Session session = sessions.remove(from);
     if (session == null || session.id != pull.request()) {
       if (pull.continues()) {
@@ -140,6 +155,7 @@ final class Exporter {
     session.limit = Math.max(session.limit, pull.limit());
     session.pulledMs = context.nowMs;
     Leadership leader = context.leader();
+    Importer importer = context.sites.importers.get(topic);
     send(
         from,
         session,
@@ -147,8 +163,36 @@ final class Exporter {
             tables.origins().held().copy(),
             leader == null ? null : leader.peer(),
             tables.entry().definitionDigest(),
-            session.number == 0 ? context.topics.formerPublishersOf(topic) : List.of()));
+            session.number == 0 ? context.topics.formerPublishersOf(topic) : List.of(),
+            importer == null ? null : importer.obstacle(),
+            importer != null && importer.isPaused(),
+            pull.parks() ? parked.epochOf(from) : 0));
+    if (pull.parks()) {
+      parked.park(from, topic, this, stampOf(session));
+    }
     return true;
+  }
+
+  /** Keeps the session of an importer open as a pull would. Returns null if it has none. */
+  @Nullable Stamp renew(PeerId importer) {
+    Session session = sessions.get(importer);
+    if (session == null) {
+      return null;
+    }
+    session.pulledMs = context.nowMs;
+    return stampOf(session);
+  }
+
+  private Stamp stampOf(Session session) {
+    Importer importer = context.sites.importers.get(topic);
+    return new Stamp(
+        session.id,
+        session.number,
+        tables.lastOffset(0),
+        tables.origins().digest(),
+        tables.entry().version(),
+        context.leader(),
+        importer == null ? null : importer.obstacle());
   }
 
   static void refuse(GroupContext context, PeerId to, String topic, Pull pull, Refusal refusal) {

@@ -92,6 +92,23 @@ final class Importer implements FeedRouting.Progress {
         || feeds.values().stream().anyMatch(feed -> feed.queue.head() != null);
   }
 
+  /** Returns whether it has nothing to do until a feed is woken. */
+  boolean isParked() {
+    for (SiteFeed feed : feeds.values()) {
+      if (!feed.isParked()) {
+        return false;
+      }
+    }
+    return proposed.isEmpty();
+  }
+
+  /** Returns whether it sends no pulls, and will import nothing that it has already received. */
+  boolean isPaused() {
+    return context.topics.isFull(topic)
+        && proposed.isEmpty()
+        && feeds.values().stream().allMatch(SiteFeed::isNew);
+  }
+
   /** Returns why the imports wait, or null. */
   @Nullable Refusal obstacle() {
     Refusal refusal = context.topics.refusalOfImports(topic);
@@ -215,15 +232,17 @@ final class Importer implements FeedRouting.Progress {
   /**
    * Sends the pulls that are due. The other site takes them as a confirmation, so they must state
    * only what is durable. A restored site also relies on the first one to include all that this
-   * site will ever import of its earlier records.
+   * site will ever import of its earlier records. With a full disk, the inventory of a {@linkplain
+   * #isPaused paused} site tells it that instead.
    */
   void pull() {
     if (context.topics.isFull(topic)) {
+      feeds.values().stream().filter(feed -> !feed.isNew()).forEach(SiteFeed::restart);
       return;
     }
     for (SiteFeed feed : feeds.values()) {
       if (!feed.isNew() || proposed.stream().noneMatch(command -> feed.equals(command.feed))) {
-        feed.pull(tables.entry().site().name(), tables.origins());
+        feed.pull(tables.entry().site(), tables.origins());
       }
     }
   }

@@ -65,7 +65,9 @@ public final class KeeperPeer
   /** How long the group may wait for something before the operator is warned. */
   private static final long PATIENCE_MS = 30_000;
 
-  /** How long a restored lone keeper waits for a group that it has joined since its backup. */
+  /**
+   * How long a restored lone keeper waits for a group or sites that it has joined since its backup.
+   */
   private static final long CLAIM_WAIT_MS = 5_000;
 
   private final GroupContext context;
@@ -117,12 +119,14 @@ public final class KeeperPeer
     proposer = new Proposer(context);
     barriers = new Barriers(context, proposer);
     admission = new BatchAdmission(context, proposer);
-    exchange = new SiteExchange(context, proposer);
-    applier = new Applier(context, admission::onResult, exchange::onRecord);
     pulses = new Pulses(context, proposer, barriers);
     conversion = new Conversion(context, barriers);
     reconfiguration = new Reconfiguration(context, barriers);
-    server = new CatalogueServer(context, proposer, barriers, conversion, reconfiguration);
+    server =
+        new CatalogueServer(
+            context, proposer, barriers, conversion, reconfiguration, admission::hasOpen);
+    exchange = new SiteExchange(context, proposer, server::rejoin);
+    applier = new Applier(context, admission::onResult, exchange::onRecord);
     server.checkSettings();
     StoredMembership membership = context.membership;
     if (!membership.divergence.isEmpty()) {
@@ -137,7 +141,8 @@ public final class KeeperPeer
   }
 
   private void startAlone() {
-    boolean mayBeMember = context.membership.isReplaced && context.config.expectsGroup();
+    boolean mayBeMember =
+        context.membership.isReplaced && (context.config.expectsGroup() || mayHaveLostSites());
     context.becomeLone(mayBeMember ? context.nowMs + CLAIM_WAIT_MS : Long.MIN_VALUE);
     applier.install(TableRecovery.recover(context));
     proposer.onLeaderChanged();
@@ -148,6 +153,12 @@ public final class KeeperPeer
     round();
     // The checkpoint has recorded that the streams are closed.
     context.membership.isReplaced &= context.checkpoints.synced().index() == 0;
+  }
+
+  private boolean mayHaveLostSites() {
+    return !context.config.dataCentre().isEmpty()
+        && context.catalogue.entries().values().stream()
+            .anyMatch(entry -> !entry.site().isReplicated());
   }
 
   @Override
@@ -185,6 +196,9 @@ public final class KeeperPeer
       case In.Do(Command command) when command == Command.WAKE -> round();
       case In.Do(Command command) when command == Command.RESIGN -> reconfiguration.resign();
       case In.Do(Command start) -> {
+        if (context.role() instanceof KeeperRole.Lone lone) {
+          lone.renewDoubt(context.nowMs + CLAIM_WAIT_MS);
+        }
         context.host.handle(in);
         tick();
       }
@@ -212,7 +226,7 @@ public final class KeeperPeer
 
   private void onMessage(String topic, PeerId from, DurableMessage message) {
     boolean isOrdered = context.topics.has(topic);
-    if (isOrdered && context.isInDoubt()) {
+    if (isOrdered && context.isInDoubt() && !(message instanceof Pull)) {
       return; // Even a refusal would carry a manifest, which clients would follow.
     }
     switch (message) {
@@ -231,6 +245,8 @@ public final class KeeperPeer
       case Manage request -> server.onManage(from, null, request);
       case Pull request -> exchange.onPull(topic, from, request);
       case Supply response -> exchange.onSupply(topic, from, response);
+      case DurableMessage.IdleCheck() -> exchange.onIdleCheck(from);
+      case DurableMessage.IdleReport report -> exchange.onIdleReport(from, report);
       case Renew request -> {
         context.send(
             from,

@@ -74,7 +74,7 @@ sealed interface KeeperRole {
 
     /**
      * The time until which it serves no ordered topic, because its store may be a backup from
-     * before it joined a group.
+     * before it joined a group, or before a topic got sites.
      */
     private long doubtUntilMs;
 
@@ -100,9 +100,20 @@ sealed interface KeeperRole {
       return nowMs < doubtUntilMs;
     }
 
+    /** Returns whether it has taken no event since its restore, and belongs to no group. */
+    boolean isJustRestored(long nowMs) {
+      return claimant == null && isInDoubt(nowMs);
+    }
+
+    /** Lets a doubt last from now on, because the recovery of the store may have used it up. */
+    void renewDoubt(long untilMs) {
+      doubtUntilMs = doubtUntilMs == Long.MIN_VALUE ? doubtUntilMs : untilMs;
+    }
+
     String explainDoubt() {
       return claimant == null
-          ? "its store has been restored, and it checks that no group counts it as a member"
+          ? "its store has been restored, and it checks that no group or other site counts it as a"
+              + " member"
           : "its store is that of a lone keeper, but the group of "
               + claimant
               + " counts it as a member; start it with an empty store, or remove it from that"

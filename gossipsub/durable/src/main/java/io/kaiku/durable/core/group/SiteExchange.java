@@ -2,11 +2,15 @@ package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DurableMessage.IdleReport;
 import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.DurableMessage.Supply;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Shipment;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -16,6 +20,7 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +50,11 @@ final class SiteExchange {
   private final ImportWindows windows = new ImportWindows();
   private final Map<String, Exporter> exporters = new HashMap<>();
   private final Map<String, Importer> importers;
+  private final ParkedSessions parked;
+  private final IdleWatch idle;
+
+  /** Makes a restored ordinary topic a site of the topic that pulls from it. */
+  private final BiConsumer<String, Pull> rejoin;
 
   /** The topics that have something to send, and those that have something to import. */
   private final Set<String> exporting = new LinkedHashSet<>();
@@ -69,11 +79,14 @@ final class SiteExchange {
   private record Followed(
       @Nullable Sequencer sequencer, long revision, int topics, boolean leads) {}
 
-  SiteExchange(GroupContext context, Proposer proposer) {
+  SiteExchange(GroupContext context, Proposer proposer, BiConsumer<String, Pull> rejoin) {
+    this.rejoin = rejoin;
     this.context = context;
     this.proposer = proposer;
     this.monitor = context.sites;
     this.importers = monitor.importers;
+    this.parked = new ParkedSessions(context);
+    this.idle = new IdleWatch(context, importers.values());
   }
 
   /** Adapts to the catalogue and the leadership. */
@@ -89,9 +102,11 @@ final class SiteExchange {
       return;
     }
     followed = new Followed(sequencer, revision, topics, leads);
-    exporters
-        .entrySet()
-        .removeIf(topic -> !topic.getValue().uses(monitor.tablesOf(topic.getKey())));
+    for (String topic : List.copyOf(exporters.keySet())) {
+      if (!Objects.requireNonNull(exporters.get(topic)).uses(monitor.tablesOf(topic))) {
+        Objects.requireNonNull(exporters.remove(topic)).close();
+      }
+    }
     exporting.retainAll(exporters.keySet());
     monitor.retain(exporters.keySet());
     for (String topic : List.copyOf(importers.keySet())) {
@@ -130,6 +145,10 @@ final class SiteExchange {
 
   void onPull(String topic, PeerId from, Pull pull) {
     follow();
+    parked.unpark(from, topic);
+    if (isPullOfRival(topic, from, pull) || context.isInDoubt()) {
+      return;
+    }
     Exporter exporter = exporters.get(topic);
     Refusal refusal = refusalOf(topic, from, pull);
     if (exporter == null || refusal != null) {
@@ -137,7 +156,7 @@ final class SiteExchange {
           context, from, topic, pull, Objects.requireNonNullElse(refusal, Refusal.NOT_KEPT));
       return;
     }
-    if (!exporter.onPull(from, pull)) {
+    if (!exporter.onPull(from, pull, parked)) {
       return;
     }
     exporting.add(topic);
@@ -148,6 +167,45 @@ final class SiteExchange {
       feed.onContact(from);
       importing.add(importer);
     }
+  }
+
+  /** Handles a pull if it is permitted and concerns an ordinary topic; see {@link Rivals}. */
+  private boolean isPullOfRival(String topic, PeerId from, Pull pull) {
+    TopicTables tables = context.isStopped() ? null : context.tablesOf(topic);
+    if (tables == null
+        || tables.entry().site().isReplicated()
+        || !tables.entry().name().equals(topic)
+        || !context.topics.has(topic)
+        || context.topics.refusalOfSiteKeeper(topic, from) != null) {
+      return false;
+    }
+    if (context.role() instanceof KeeperRole.Lone lone
+        && lone.isJustRestored(context.nowMs)
+        && Rivals.isSuccessor(pull, tables)) {
+      if (pull.continues()) {
+        Exporter.refuse(context, from, topic, pull, Refusal.BUSY); // A new session names the sites.
+      } else {
+        rejoin.accept(topic, pull);
+      }
+    } else if (!context.isInDoubt()) {
+      monitor.rivals.onPull(topic, pull);
+      OriginVector held = tables.asOrigins(pull.site());
+      var inventory = new Shipment.Inventory(held, null, 0, List.of(), null, false, 0);
+      context.send(
+          from,
+          topic,
+          new Supply(pull.request(), 0, Shipment.EMPTY, inventory, Refusal.OTHER_TOPIC));
+    }
+    return true;
+  }
+
+  void onIdleCheck(PeerId from) {
+    follow();
+    context.send(from, Envelope.GROUP, parked.onCheck(from));
+  }
+
+  void onIdleReport(PeerId from, IdleReport report) {
+    idle.onReport(from, report);
   }
 
   private @Nullable Refusal refusalOf(String topic, PeerId from, Pull pull) {
@@ -161,6 +219,9 @@ final class SiteExchange {
     if (denial != null) {
       return denial;
     }
+    if (tables.entry().site().contradicts(pull.sharedId())) {
+      return Refusal.OTHER_TOPIC;
+    }
     return tables.entry().site().others().contains(pull.site()) ? null : Refusal.SITE_REMOVED;
   }
 
@@ -169,9 +230,15 @@ final class SiteExchange {
     Importer importer = importers.get(topic);
     if (importer != null) {
       monitor.suppliedMs.replace(from, context.nowMs);
-      importer.feeds.values().stream()
-          .filter(feed -> feed.awaits(from, supply))
-          .forEach(feed -> feed.onSupply(supply));
+      for (SiteFeed feed : importer.feeds.values()) {
+        if (feed.awaits(from, supply)) {
+          feed.onSupply(from, supply);
+          Shipment.Inventory inventory = supply.inventory();
+          if (inventory != null && inventory.isPaused() && feed.isLive()) {
+            monitor.onHeld(topic, feed.site, inventory.held().copy());
+          }
+        }
+      }
       importing.add(importer);
     }
   }
@@ -198,9 +265,14 @@ final class SiteExchange {
 
   void tick(Barriers barriers) {
     follow();
-    importers.values().forEach(Importer::tick);
-
-    importing.addAll(importers.values());
+    parked.tick();
+    idle.tick();
+    for (Importer importer : importers.values()) {
+      if (!importer.isParked()) {
+        importer.tick();
+        importing.add(importer);
+      }
+    }
     monitor.tick(barriers);
   }
 

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,14 +33,21 @@ final class SiteMonitor {
   /** The connected peers, and when each has last answered a pull of any topic. */
   final Map<PeerId, Long> suppliedMs = new HashMap<>();
 
+  final Rivals rivals;
+
   private final GroupContext context;
   private final Map<String, Map<String, Remote>> remotes = new HashMap<>();
   private long recordDueMs = Long.MIN_VALUE;
 
   /** What this keeper has heard from another site since it began to lead. */
   private static final class Remote {
+    /** What it had when it was first and last heard. */
     @Nullable OriginVector first;
+
     @Nullable OriginVector latest;
+
+    /** What it has last stated to be durable. */
+    @Nullable OriginVector confirmed;
 
     /** The last result of the search for its oldest missing event, and what it then had. */
     long oldestMs;
@@ -52,6 +60,7 @@ final class SiteMonitor {
 
   SiteMonitor(GroupContext context) {
     this.context = context;
+    this.rivals = new Rivals(context);
   }
 
   /** Returns the tables of a replicated topic that the store has too, or null. */
@@ -81,14 +90,22 @@ final class SiteMonitor {
   }
 
   void onPull(String topic, Pull pull) {
-    Remote remote = remoteOf(topic, pull.site());
-    remote.first = remote.first == null ? pull.held() : remote.first;
-    remote.latest = pull.held();
+    onHeld(topic, pull.site(), pull.held());
+    remoteOf(topic, pull.site()).confirmed = pull.held();
+  }
+
+  /**
+   * Takes note of what a site has, including all that it may still import from earlier sessions.
+   */
+  void onHeld(String topic, String site, OriginVector held) {
+    Remote remote = remoteOf(topic, site);
+    remote.first = remote.first == null ? held : remote.first;
+    remote.latest = held;
   }
 
   /** Returns what another site has of the events that are not its own. */
   private OriginVector confirmedBy(String site, TopicTables tables) {
-    OriginVector latest = remoteOf(tables.entry().name(), site).latest;
+    OriginVector latest = remoteOf(tables.entry().name(), site).confirmed;
     return latest == null
         ? tables.origins().confirmedBy(site)
         : latest.copyOf(origin -> !origin.equals(site));
@@ -97,7 +114,14 @@ final class SiteMonitor {
   void tick(Barriers barriers) {
     boolean records = context.nowMs >= recordDueMs;
     recordDueMs = records ? context.nowMs + RECORD_MS : recordDueMs;
-    for (String topic : importers.keySet()) {
+    if (records) {
+      rivals.review();
+    }
+    for (Map.Entry<String, Importer> importer : importers.entrySet()) {
+      if (!records && importer.getValue().isParked() && !importer.getValue().feeds.isEmpty()) {
+        continue;
+      }
+      String topic = importer.getKey();
       TopicTables tables = Objects.requireNonNull(tablesOf(topic));
       TopicEntry entry = tables.entry();
       if (entry.site().state() != TopicSite.State.ACTIVE && unrecovered(tables).isEmpty()) {
@@ -138,6 +162,14 @@ final class SiteMonitor {
           new LogCommand.Put(
               entry.version(), entry.with(entry.site().with(entry.site().others()))));
     }
+  }
+
+  /** Returns what a new or restored site waits for, or an empty string. */
+  String explainWait(String topic) {
+    return reportsOf(topic).stream()
+        .filter(Wire.SiteReport::getHoldsUp)
+        .map(report -> "the site " + report.getSite() + ": " + report.getProblem())
+        .collect(Collectors.joining("; "));
   }
 
   /** Returns the sites that a new or restored site waits for. */
@@ -207,7 +239,7 @@ final class SiteMonitor {
     return tables.entry().site().others().stream()
         .filter(
             site -> {
-              OriginVector latest = remoteOf(tables.entry().name(), site).latest;
+              OriginVector latest = remoteOf(tables.entry().name(), site).confirmed;
               return latest == null
                   || !tables.origins().held().ends().stream().allMatch(latest::has);
             })
@@ -218,7 +250,7 @@ final class SiteMonitor {
   List<Wire.SiteReport> reportsOf(String topic) {
     TopicTables tables = importers.containsKey(topic) ? tablesOf(topic) : null;
     return tables == null
-        ? List.of()
+        ? rivals.reportsOf(topic)
         : tables.entry().site().others().stream().map(site -> reportOf(site, tables)).toList();
   }
 
@@ -238,7 +270,23 @@ final class SiteMonitor {
                         .duplicatesOf(entry.name(), end.origin())
                         .eventsIn(confirmed.lastOf(end.origin()) + 1, end.last()))
             .sum();
+    Remote remote = remoteOf(entry.name(), site);
+    boolean holdsUp =
+        entry.site().state() != TopicSite.State.ACTIVE
+            && !hasRecoveredFrom(remote, entry.site(), tables);
+    String problem = feed == null ? "" : problemOf(feed, importer, entry);
+    if (holdsUp) {
+      problem =
+          "the site "
+              + entry.site().name()
+              + " takes no events until it "
+              + (remote.first == null
+                  ? "is contacted by this one"
+                  : "has imported the earlier events that this one has")
+              + (problem.isEmpty() ? "" : ", but " + problem);
+    }
     return Wire.SiteReport.newBuilder()
+        .setHoldsUp(holdsUp)
         .setSite(site)
         .setUnconfirmed(unconfirmed)
         .setOldestMs(unconfirmed == 0 ? 0 : oldestMs(site, confirmed, tables))
@@ -248,7 +296,7 @@ final class SiteMonitor {
                 .max()
                 .orElse(0))
         .setReachable(feed == null || feed.isLive())
-        .setProblem(feed == null ? "" : problemOf(feed, importer, entry))
+        .setProblem(problem)
         .build();
   }
 
@@ -280,6 +328,10 @@ final class SiteMonitor {
     Refusal obstacle = importer.obstacle();
     if (obstacle != null) {
       return "its events wait for the keeper here: " + obstacle.text();
+    }
+    Refusal remote = feed.obstacle();
+    if (remote != null) {
+      return "its keeper imports nothing, because " + remote.text();
     }
     return feed.differsFrom(entry)
         ? "the topic has other sites, limits or access lists there; repeat the last change"

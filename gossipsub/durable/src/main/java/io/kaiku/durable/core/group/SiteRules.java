@@ -11,16 +11,29 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Decides the catalogue requests that concern the sites of a topic; see {@link CatalogueRules}. */
 final class SiteRules {
   private final GroupContext context;
   private final CatalogueRules rules;
+  private final Predicate<String> hasOpenBatches;
 
-  SiteRules(GroupContext context, CatalogueRules rules) {
+  SiteRules(GroupContext context, CatalogueRules rules, Predicate<String> hasOpenBatches) {
     this.context = context;
     this.rules = rules;
+    this.hasOpenBatches = hasOpenBatches;
+  }
+
+  /** The text of the reply says what a new or restored site waits for. */
+  CatalogueRules.Decision find(TopicEntry entry) {
+    String wait =
+        entry.site().state() == TopicSite.State.ACTIVE
+            ? ""
+            : context.sites.explainWait(entry.name());
+    return new CatalogueRules.Decision(
+        new CatalogueReply(CatalogueReply.Outcome.DONE, wait, List.of(entry), null), null);
   }
 
   CatalogueRules.Decision replicate(
@@ -31,7 +44,11 @@ final class SiteRules {
     if (invalid != null) {
       return CatalogueRules.Decision.refused(invalid);
     }
-    if (entry != null && entry.site().all().equals(sites)) {
+    // A member of release 1.2 would drop the ID from its tables.
+    long sharedId = sequencer.hasLatestRules() ? request.sharedId() : 0;
+    boolean joins = request.kind() == CatalogueRequest.Kind.JOIN;
+    boolean merges = joins && entry != null && entry.site().contradicts(sharedId);
+    if (entry != null && entry.site().all().equals(sites) && !merges) {
       return awaitHandOver(entry, request.isForced());
     }
     if (request.version() != (entry == null ? 0 : entry.version())) {
@@ -39,7 +56,14 @@ final class SiteRules {
           CatalogueReply.Outcome.CONFLICT, "the topic " + name + " has been changed meanwhile");
     }
     if (entry != null && entry.site().isReplicated()) {
-      return rules.put(entry.version(), entry.with(entry.site().with(sites)), sequencer);
+      TopicSite own = entry.site();
+      if (merges && !request.isForced()) {
+        return refuseJoin(name, "it has another replicated topic of this name");
+      }
+      var next =
+          new TopicSite(
+              own.name(), sites, own.joinedMs(), own.state(), merges ? sharedId : own.sharedId());
+      return rules.put(entry.version(), entry.with(next), sequencer);
     }
     String home = TopicSite.of(sequencer.roster().plan().keepers());
     String objection = objectionTo(name, entry, request, home, sequencer);
@@ -47,11 +71,48 @@ final class SiteRules {
       return CatalogueRules.Decision.refused(
           "the topic " + name + " cannot have sites, because " + objection);
     }
-    var site = new TopicSite(home, sites, context.medianClockMs(), TopicSite.State.ACTIVE);
-    return entry == null
-        ? rules.declare(
-            name, CatalogueRules.specOf(request), site.with(TopicSite.State.NEW), sequencer)
-        : rules.put(entry.version(), entry.with(site), sequencer);
+    var site = new TopicSite(home, sites, context.medianClockMs(), TopicSite.State.NEW, sharedId);
+    if (entry == null) {
+      return rules.declare(name, CatalogueRules.specOf(request), site, sequencer);
+    }
+    if (!joins && !context.sites.rivals.isPulled(name)) {
+      return rules.put(entry.version(), entry.with(site.with(TopicSite.State.ACTIVE)), sequencer);
+    }
+    CatalogueRules.Decision obstacle =
+        request.isForced() ? null : obstacleToJoin(entry, site, request.sharedId(), sequencer);
+    return obstacle != null
+        ? obstacle
+        : rules.put(entry.version(), entry.with(site.with(TopicSite.State.RESTORED)), sequencer);
+  }
+
+  /** Returns why an ordinary topic cannot become a site of an existing topic now, or null. */
+  private CatalogueRules.@Nullable Decision obstacleToJoin(
+      TopicEntry entry, TopicSite site, long sharedId, Sequencer sequencer) {
+    String name = entry.name();
+    TopicTables tables = Objects.requireNonNull(sequencer.tablesOf(name));
+    boolean isGrowing = hasOpenBatches.test(name);
+    if (tables.lastOffset(0) == 0 && !isGrowing) {
+      return null;
+    }
+    Rivals rivals = context.sites.rivals;
+    boolean isOtherTopic = sharedId != 0 && sharedId != entry.id();
+    List<String> unheard = rivals.unheard(name, site.others());
+    if (!isOtherTopic && !unheard.isEmpty()) {
+      return CatalogueRules.Decision.of(
+          CatalogueReply.Outcome.IN_PROGRESS,
+          "the site " + site.name() + " waits to hear from " + String.join(", ", unheard));
+    }
+    String objection = rivals.objectionToJoin(tables, site.name(), isGrowing);
+    return objection == null ? null : refuseJoin(name, objection);
+  }
+
+  private static CatalogueRules.Decision refuseJoin(String name, String cause) {
+    return CatalogueRules.Decision.refused(
+        "the topic "
+            + name
+            + " cannot join the other sites, because "
+            + cause
+            + "; delete the topic in that site, or force the change");
   }
 
   private CatalogueRules.Decision awaitHandOver(TopicEntry entry, boolean isForced) {
@@ -66,7 +127,7 @@ final class SiteRules {
             CatalogueReply.Outcome.IN_PROGRESS,
             "the site "
                 + entry.site().name()
-                + " still hands its events over to "
+                + " takes no new events, and still hands its events over to "
                 + String.join(", ", behind));
   }
 

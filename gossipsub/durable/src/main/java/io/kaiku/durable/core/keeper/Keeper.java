@@ -383,7 +383,13 @@ public final class Keeper {
             refusal,
             context.order.refusalOfNewStream(to),
             lists.enforcementFor(to),
-            halt == null ? context.order.leader() : null));
+            halt == null ? context.order.leader() : null,
+            refusal != Refusal.SITE_RECOVERING
+                ? List.of()
+                : context.order.sites().stream()
+                    .filter(Wire.SiteReport::getHoldsUp)
+                    .map(Wire.SiteReport::getSite)
+                    .toList()));
   }
 
   private void inspect(PeerId from, Inspect request) {

@@ -134,16 +134,8 @@ public final class KeeperHost {
               from,
               new Envelope(
                   topic,
-                  new Description(
-                      request.client(),
-                      request.sentMs(),
-                      null,
-                      0,
-                      storeId,
-                      Refusal.NOT_KEPT,
-                      null,
-                      null,
-                      null)));
+                  Description.ofRefusal(
+                      request.client(), request.sentMs(), 0, storeId, Refusal.NOT_KEPT)));
         }
       }
       case In.Fired(Timer timer) when timer.timer != Keeper.Timer.TICK && keeps(timer.topic) ->

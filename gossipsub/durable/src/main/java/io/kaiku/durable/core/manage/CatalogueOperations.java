@@ -89,24 +89,21 @@ public final class CatalogueOperations {
    * Changes the topic. If another change comes first, {@code change} is applied again.
    *
    * @param change returns an entry with the new specification and the new list of sites
-   * @param isForced see {@link SiteOperations#change}
+   * @param isForced whether to remove a site that does not respond or whose events others lack, and
+   *     to merge another topic of the same name
    */
   public static Operation<TopicEntry> change(UnaryOperator<TopicEntry> change, boolean isForced) {
     return session ->
-        locate(
+        locateEntry(
             session,
-            (member, found) ->
-                requireEntry(
-                    session,
-                    found,
-                    entry -> {
-                      TopicEntry wanted = change.apply(entry);
-                      if (entry.site().isReplicated() || wanted.site().isReplicated()) {
-                        SiteOperations.change(change, isForced).begin(session);
-                      } else {
-                        change(session, member, wanted, change(change, isForced));
-                      }
-                    }));
+            (member, entry) -> {
+              TopicEntry wanted = change.apply(entry);
+              if (entry.site().isReplicated() || wanted.site().isReplicated()) {
+                SiteOperations.change(session, entry, change, isForced);
+              } else {
+                change(session, member, wanted, change(change, isForced));
+              }
+            });
   }
 
   private static void change(
@@ -144,7 +141,7 @@ public final class CatalogueOperations {
                 found,
                 entry -> {
                   if (id == 0 && entry.site().isReplicated()) {
-                    SiteOperations.delete(null).begin(session);
+                    SiteOperations.delete(session, entry);
                   } else if (id == 0 || entry.id() == id) {
                     delete(session, member, entry);
                   } else {
@@ -246,6 +243,13 @@ public final class CatalogueOperations {
         .toList();
   }
 
+  /** Continues with a keeper and the entry of a topic that must exist. */
+  static void locateEntry(CatalogueSession<?> session, BiConsumer<PeerId, TopicEntry> next) {
+    locate(
+        session,
+        (member, found) -> requireEntry(session, found, entry -> next.accept(member, entry)));
+  }
+
   /** Locates a topic that must exist. */
   private static void locate(
       CatalogueSession<?> session, BiConsumer<PeerId, CatalogueReply> ifFound) {
@@ -261,11 +265,20 @@ public final class CatalogueOperations {
         () ->
             session.await(
                 () -> knowsCandidates(session),
-                () -> search(session, membersOf(candidates(session)), ifFound, ifAbsent));
+                () ->
+                    search(
+                        session,
+                        membersOf(candidates(session)).stream()
+                            .sorted(Comparator.comparing(one -> !survey.hasReplicatedTopic(one)))
+                            .toList(),
+                        ifFound,
+                        ifAbsent));
     session.await(
-        () -> survey.holder() != null || knowsCandidates(session),
+        () ->
+            survey.holder(survey.isComplete() || session.isGraceOver()) != null
+                || knowsCandidates(session),
         () -> {
-          PeerId holder = survey.holder();
+          PeerId holder = survey.holder(true);
           if (holder != null && survey.keepsWithoutCatalogue(holder)) {
             ifFound.accept(
                 holder,

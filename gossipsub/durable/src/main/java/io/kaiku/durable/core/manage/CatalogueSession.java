@@ -49,7 +49,9 @@ public final class CatalogueSession<R>
   /** The defaults of the keepers that have last said that they lack the topic. */
   Optional<TopicSpec> defaults = Optional.empty();
 
-  private final long client;
+  /** A random number that is not 0. */
+  final long client;
+
   private final List<RequestEvent<R>> events = new ArrayList<>();
   private @Nullable Wait wait;
   private @Nullable Call call;

@@ -22,6 +22,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +45,10 @@ final class GroupSurvey {
 
   private final ClientConfig config;
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
+
+  /** The sites whose keepers the operation needs. */
+  private final Set<String> sites = new TreeSet<>();
+
   private List<PeerId> seeds = List.of();
 
   private static final class Contact {
@@ -65,14 +71,29 @@ final class GroupSurvey {
   }
 
   void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    seeds = config.seeds().get();
-    seeds.forEach(this::add);
+    findSeeds();
     contacts.forEach(
         (keeper, contact) -> {
           if (!contact.hasAnswered() || contact.heardMs <= nowMs - PROBE_MS) {
             probe(keeper, nowMs, out);
           }
         });
+  }
+
+  private void findSeeds() {
+    seeds =
+        Stream.concat(
+                config.seeds().get().stream(),
+                sites.stream().flatMap(site -> config.trust().unlistedKeepersIn(site).stream()))
+            .toList();
+    seeds.forEach(this::add);
+  }
+
+  /** Includes the keepers of some sites, even if the client's settings list other keepers. */
+  void include(Collection<String> needed) {
+    if (sites.addAll(needed)) {
+      findSeeds();
+    }
   }
 
   /** Includes a keeper, and returns whether it is new. */
@@ -125,16 +146,32 @@ final class GroupSurvey {
   }
 
   /**
-   * Returns a keeper that has the topic, other than for another site than the client's, or null.
+   * Returns a keeper that has the client's topic, or null. An ordinary topic of another site may
+   * only have the same name, so it counts only if no keeper has a replicated one.
+   *
+   * @param isFinal whether no further keeper is waited for
    */
-  @Nullable PeerId holder() {
-    return contacts.keySet().stream()
-        .filter(
-            keeper ->
-                Stream.ofNullable(contactOf(keeper).manifest)
-                    .anyMatch(manifest -> isOwn(manifest.site())))
-        .findFirst()
-        .orElse(null);
+  @Nullable PeerId holder(boolean isFinal) {
+    PeerId foreign = null;
+    for (Map.Entry<PeerId, Contact> contact : contacts.entrySet()) {
+      Manifest manifest = contact.getValue().manifest;
+      if (manifest == null || !isOwn(manifest.site())) {
+        continue;
+      }
+      if (manifest.site().isReplicated()
+          || List.of("", config.dataCentre()).contains(manifest.siteName())) {
+        return contact.getKey();
+      }
+      foreign = foreign == null ? contact.getKey() : foreign;
+    }
+    return isFinal && contacts.keySet().stream().noneMatch(this::hasReplicatedTopic)
+        ? foreign
+        : null;
+  }
+
+  boolean hasReplicatedTopic(PeerId keeper) {
+    Manifest manifest = contactOf(keeper).manifest;
+    return manifest != null && manifest.site().isReplicated();
   }
 
   boolean hasTopic(PeerId keeper) {

@@ -241,6 +241,12 @@ public final class Sequencer {
     if (tables.isReplicated() && tables.entry().site().isRemoved()) {
       return new Ruling.Rejected(Refusal.SITE_REMOVED);
     }
+    // The batch was admitted just before the topic joined other sites.
+    if (hasLatestRules
+        && tables.isReplicated()
+        && tables.entry().site().state() != TopicSite.State.ACTIVE) {
+      return new Ruling.Rejected(Refusal.SITE_RECOVERING);
+    }
     account(tables, -1);
     KeptBatch record = tables.append(command, step);
     account(tables, 1);

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.OriginPlace;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -30,6 +31,7 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -411,10 +413,19 @@ public final class TopicTables {
     entry = changed;
     origins.retainSites(changed.site());
     if (isReplicated() && !wasReplicated) {
-      ends.values().stream()
-          .filter(end -> LogStream.termOf(end.stream()) > 0)
-          .forEach(end -> origins.adopt(end, home()));
+      logEnds().forEach(end -> origins.adopt(end, home()));
     }
+  }
+
+  /** Returns the origins that an ordinary topic would have as a site. */
+  public OriginVector asOrigins(String site) {
+    var held = new OriginVector();
+    logEnds().forEach(end -> held.raise(end.asOrigin(site)));
+    return held;
+  }
+
+  private Stream<StreamEnd> logEnds() {
+    return ends.values().stream().filter(end -> LogStream.termOf(end.stream()) > 0);
   }
 
   void expireIds(long ageMs) {

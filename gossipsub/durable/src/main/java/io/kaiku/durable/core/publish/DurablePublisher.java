@@ -147,7 +147,7 @@ public final class DurablePublisher
   /** The events fill a long path, so the caller may admit as many more. Their result follows. */
   public record InTransit(List<Long> tokens) implements Event {}
 
-  /** The events were not sent, and will never be delivered. */
+  /** The events were not sent or were refused for good, and will never be delivered. */
   public record NotStored(List<Long> tokens, String cause, boolean isDenied) implements Event {}
 
   /** The events were sent but not acknowledged. They may still be delivered. */

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.publish;
 import io.kaiku.durable.core.client.KeeperView;
 import io.kaiku.durable.core.publish.DurablePublisher.Event;
 import io.kaiku.durable.core.publish.DurablePublisher.InTransit;
+import io.kaiku.durable.core.publish.DurablePublisher.NotStored;
 import io.kaiku.durable.core.publish.DurablePublisher.OutcomeUnknown;
 import io.kaiku.durable.core.publish.DurablePublisher.Stored;
 import io.kaiku.durable.core.publish.DurablePublisher.Timer;
@@ -263,6 +264,15 @@ final class StreamSender {
                   entry ->
                       "keeper " + entry.getKey() + " refuses, because " + entry.getValue().text())
               .collect(Collectors.joining("; "));
+      if (refusals.containsValue(Refusal.SITE_REMOVED)) {
+        // The site has said that it lacks the first batch, and it stores none any more.
+        pending.stream()
+            .filter(next -> !next.tokens.isEmpty())
+            .forEach(next -> out.emit(new NotStored(next.tokens, cause, false)));
+        pending.clear();
+        abandoned = true;
+        return;
+      }
       reportUnknown(Long.MAX_VALUE, () -> cause, out);
       abandoned =
           rule.isBlockedBy(

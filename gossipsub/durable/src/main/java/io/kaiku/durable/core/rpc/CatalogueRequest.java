@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
  * A request about the topics or the members of a group, or of a lone keeper. Each can be repeated.
  *
  * @param version the version that the topic or the roster must have for the change to be made
+ * @param sharedId see {@link TopicSite}
  */
 public record CatalogueRequest(
     Kind kind,
@@ -17,7 +18,8 @@ public record CatalogueRequest(
     @Nullable TopicSpec spec,
     @Nullable GroupPlan plan,
     boolean isForced,
-    List<String> sites) {
+    List<String> sites,
+    long sharedId) {
   /** What to do. The names of the constants are part of the wire format. */
   public enum Kind {
     /** A kind that a later release has added. */
@@ -32,7 +34,8 @@ public record CatalogueRequest(
     FOUND,
     PLAN,
     REPLICATE,
-    RESUME
+    RESUME,
+    JOIN
   }
 
   /** Creates a request without sites. */
@@ -43,7 +46,7 @@ public record CatalogueRequest(
       @Nullable TopicSpec spec,
       @Nullable GroupPlan plan,
       boolean isForced) {
-    this(kind, name, version, spec, plan, isForced, List.of());
+    this(kind, name, version, spec, plan, isForced, List.of(), 0);
   }
 
   /** Asks a keeper for its own view of its group. It needs no leader. */
@@ -87,9 +90,25 @@ public record CatalogueRequest(
    * @param isForced whether to go on although the other sites lack events
    */
   public static CatalogueRequest replicate(
-      String name, long version, TopicSpec spec, List<String> sites, boolean isForced) {
+      String name,
+      long version,
+      TopicSpec spec,
+      List<String> sites,
+      long sharedId,
+      boolean isForced) {
     return new CatalogueRequest(
-        Kind.REPLICATE, name, version, spec, null, isForced, TopicSite.sorted(sites));
+        Kind.REPLICATE, name, version, spec, null, isForced, TopicSite.sorted(sites), sharedId);
+  }
+
+  /**
+   * Makes an existing topic a site of a replicated topic that other sites already have.
+   *
+   * @param isForced whether to do so although it has other events, or would reorder its own
+   */
+  public static CatalogueRequest join(
+      String name, long version, List<String> sites, long sharedId, boolean isForced) {
+    return new CatalogueRequest(
+        Kind.JOIN, name, version, null, null, isForced, TopicSite.sorted(sites), sharedId);
   }
 
   /** Lets a new or restored site take events without waiting for the other sites. */
@@ -127,6 +146,7 @@ public record CatalogueRequest(
             .setName(name)
             .setVersion(version)
             .setForced(isForced)
+            .setSharedId(sharedId)
             .addAllSites(sites);
     if (spec != null) {
       wire.setSpec(spec.toWire());
@@ -148,6 +168,7 @@ public record CatalogueRequest(
             : null,
         kind == Kind.FOUND || kind == Kind.PLAN ? GroupPlan.fromWire(wire.getPlan()) : null,
         wire.getForced(),
-        TopicSite.sorted(wire.getSitesList()));
+        TopicSite.sorted(wire.getSitesList()),
+        wire.getSharedId());
   }
 }

@@ -83,8 +83,16 @@ public sealed interface DurableMessage {
       @Nullable Refusal refusal,
       @Nullable Refusal streamRefusal,
       @Nullable Enforcement enforcement,
-      @Nullable Leadership leader)
-      implements Response {}
+      @Nullable Leadership leader,
+      List<String> awaitedSites)
+      implements Response {
+    /** Describes a keeper that does not serve the topic. */
+    public static Description ofRefusal(
+        long client, long sentMs, long clockMs, Bytes store, @Nullable Refusal refusal) {
+      return new Description(
+          client, sentMs, null, clockMs, store, refusal, null, null, null, List.of());
+    }
+  }
 
   /**
    * Requests that batches of the sender be stored.
@@ -140,6 +148,9 @@ public sealed interface DurableMessage {
    * @param forwarded the origins of third sites whose records it wants besides the receiver's own
    * @param limit the {@linkplain Shipment#weight weight} of the whole session at which the receiver
    *     pauses
+   * @param sharedId see {@link TopicSite}
+   * @param sites all sites of the topic, or none if it continues a session
+   * @param parks whether the sender would rather send an {@link IdleCheck} than further pulls
    */
   record Pull(
       long request,
@@ -147,12 +158,28 @@ public sealed interface DurableMessage {
       boolean continues,
       OriginVector held,
       List<Long> forwarded,
-      long limit)
+      long limit,
+      long sharedId,
+      List<String> sites,
+      boolean parks)
       implements Addressed {
     @Override
     public long client() {
       return 0;
     }
+  }
+
+  /** Keeps all parked sessions of the sender open, and requests an {@link IdleReport}. */
+  record IdleCheck() implements DurableMessage {}
+
+  /**
+   * Names the parked sessions in which a pull would get news.
+   *
+   * @param epoch changes when the sender forgets a parked session; 0 if it has none
+   */
+  record IdleReport(long epoch, List<Long> changed) implements DurableMessage {
+    /** The most sessions in one report. The others follow in the next. */
+    public static final int MAX_SESSIONS = 4_096;
   }
 
   /**

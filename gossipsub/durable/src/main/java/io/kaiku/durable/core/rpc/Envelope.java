@@ -167,8 +167,15 @@ public record Envelope(String topic, DurableMessage message) {
             body.getContinues(),
             OriginVector.fromWire(body.getHeld()),
             body.getForwardedList(),
-            number(body.getLimit()));
+            number(body.getLimit()),
+            body.getSharedId(),
+            body.getSitesList(),
+            body.getParks());
       }
+      case IDLE_CHECK -> new DurableMessage.IdleCheck();
+      case IDLE_REPORT ->
+          new DurableMessage.IdleReport(
+              wire.getIdleReport().getEpoch(), wire.getIdleReport().getChangedList());
       case SUPPLY -> {
         Wire.Supply body = wire.getSupply();
         yield new Supply(
@@ -189,7 +196,8 @@ public record Envelope(String topic, DurableMessage message) {
             refusalOf(wire),
             Refusal.fromCode(body.getStreamRefusal()),
             body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null,
-            body.hasLeader() ? Leadership.fromWire(body.getLeader()) : null);
+            body.hasLeader() ? Leadership.fromWire(body.getLeader()) : null,
+            body.getAwaitedSitesList());
       }
       case APPEND ->
           new Append(

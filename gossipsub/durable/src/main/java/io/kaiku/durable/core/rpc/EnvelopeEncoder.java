@@ -37,6 +37,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Converts an {@link Envelope} to its Protocol Buffers form. */
@@ -69,7 +70,14 @@ final class EnvelopeEncoder {
                       .setContinues(request.continues())
                       .setHeld(request.held().toWire())
                       .addAllForwarded(request.forwarded())
-                      .setLimit(request.limit()));
+                      .setLimit(request.limit())
+                      .setSharedId(request.sharedId())
+                      .addAllSites(request.sites())
+                      .setParks(request.parks()));
+          case DurableMessage.IdleCheck() -> wire.setIdleCheck(true);
+          case DurableMessage.IdleReport(long epoch, List<Long> changed) ->
+              wire.setIdleReport(
+                  Wire.IdleReport.newBuilder().setEpoch(epoch).addAllChanged(changed));
           case Supply response -> {
             Wire.Supply.Builder body = response.shipment().toWire().setNumber(response.number());
             setOptional(response.inventory(), Shipment.Inventory::toWire, body::setInventory);
@@ -148,6 +156,7 @@ final class EnvelopeEncoder {
         Wire.Description.newBuilder()
             .setSentMs(response.sentMs())
             .setClockMs(response.clockMs())
+            .addAllAwaitedSites(response.awaitedSites())
             .setStreamRefusal(Refusal.codeOf(response.streamRefusal()));
     setOptional(response.manifest(), ValueEncoder::manifest, body::setManifest);
     setOptional(response.leader(), Leadership::toWire, body::setLeader);

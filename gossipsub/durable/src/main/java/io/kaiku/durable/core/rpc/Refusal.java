@@ -66,7 +66,8 @@ public enum Refusal {
           + " is lost, remove it from the topic, or run kaiku topics resume"),
   SUBJECTS_CHANGED(
       49, "the subscription has changed its subjects, which this consumer's release cannot follow"),
-  OTHER_SITE(44, "it keeps the topic for another site");
+  OTHER_SITE(44, "it keeps the topic for another site"),
+  OTHER_TOPIC(50, "it has another topic of the same name");
 
   private final int code;
   private final String text;
@@ -111,6 +112,7 @@ public enum Refusal {
           NO_RIGHT_TO_KEEP ->
           DENIED;
       case DEAD_LETTER_QUOTA -> QUOTA;
+      case OTHER_TOPIC -> NOT_KEPT;
       case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
       case NO_LEADER,
           BUSY,

@@ -42,12 +42,22 @@ public record Shipment(List<Bytes> batches, List<Need> needs) {
    *
    * @param definition see {@link TopicEntry#definitionDigest}
    * @param formerPublishers see {@link Enforcement}; only the first part of a session has them
+   * @param obstacle why the site imports nothing, or null
+   * @param isPaused whether it sends no pulls, and has dropped all that it has not imported
+   * @param epoch that of the {@link DurableMessage.IdleReport} if the session is now parked, or 0
    */
   public record Inventory(
-      OriginVector held, @Nullable PeerId leader, long definition, List<PeerId> formerPublishers) {
+      OriginVector held,
+      @Nullable PeerId leader,
+      long definition,
+      List<PeerId> formerPublishers,
+      @Nullable Refusal obstacle,
+      boolean isPaused,
+      long epoch) {
     Wire.Inventory toWire() {
       var wire = Wire.Inventory.newBuilder().setHeld(held.toWire()).setDefinition(definition);
       ValueEncoder.setOptional(leader, ValueEncoder::peer, wire::setLeader);
+      wire.setObstacle(Refusal.codeOf(obstacle)).setPaused(isPaused).setEpoch(epoch);
       return wire.addAllFormerPublishers(ValueEncoder.peers(formerPublishers)).build();
     }
 
@@ -56,7 +66,10 @@ public record Shipment(List<Bytes> batches, List<Need> needs) {
           OriginVector.fromWire(wire.getHeld()),
           wire.getLeader().isEmpty() ? null : ValueDecoder.peer(wire.getLeader()),
           wire.getDefinition(),
-          ValueDecoder.peers(wire.getFormerPublishersList()));
+          ValueDecoder.peers(wire.getFormerPublishersList()),
+          Refusal.fromCode(wire.getObstacle()),
+          wire.getPaused(),
+          wire.getEpoch());
     }
   }
 

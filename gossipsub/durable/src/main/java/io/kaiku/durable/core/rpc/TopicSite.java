@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -19,10 +20,12 @@ import org.jspecify.annotations.Nullable;
  * @param all the sites of the topic in their natural order. A site that has been removed is not
  *     among them.
  * @param joinedMs when the topic became replicated in this site
+ * @param sharedId identifies the topic in all its sites. If an ordinary topic has got sites, it is
+ *     the ID of that topic. It is 0 if a peer of release 1.2 has had a part in creating the entry.
  */
-public record TopicSite(String name, List<String> all, long joinedMs, State state) {
+public record TopicSite(String name, List<String> all, long joinedMs, State state, long sharedId) {
   /** Stands for a topic that is not replicated. */
-  public static final TopicSite NONE = new TopicSite("", List.of(), 0, State.ACTIVE);
+  public static final TopicSite NONE = new TopicSite("", List.of(), 0, State.ACTIVE, 0);
 
   public static final int MAX_SITES = 16;
   public static final int MAX_NAME_BYTES = 64;
@@ -75,6 +78,20 @@ public record TopicSite(String name, List<String> all, long joinedMs, State stat
     return isReplicated() && !all.contains(name);
   }
 
+  /** Returns whether a shared ID is known to be that of another topic. */
+  public boolean contradicts(long otherId) {
+    return sharedId != 0 && otherId != 0 && sharedId != otherId;
+  }
+
+  /** Returns whether two replicated topics are one. Without both IDs, they must share a site. */
+  public boolean isSameTopic(TopicSite other) {
+    return sharedId != 0 && other.sharedId != 0
+        ? sharedId == other.sharedId
+        : (!Collections.disjoint(all, other.all)
+            || all.contains(other.name)
+            || other.all.contains(name));
+  }
+
   /** Returns the other sites. */
   public List<String> others() {
     return all.stream().filter(site -> !site.equals(name)).toList();
@@ -89,11 +106,11 @@ public record TopicSite(String name, List<String> all, long joinedMs, State stat
   }
 
   public TopicSite with(Collection<String> sites) {
-    return new TopicSite(name, sorted(sites), joinedMs, state);
+    return new TopicSite(name, sorted(sites), joinedMs, state, sharedId);
   }
 
   public TopicSite with(State next) {
-    return new TopicSite(name, all, joinedMs, next);
+    return new TopicSite(name, all, joinedMs, next, sharedId);
   }
 
   Wire.TopicSite toWire() {
@@ -102,6 +119,7 @@ public record TopicSite(String name, List<String> all, long joinedMs, State stat
         .addAllAll(all)
         .setJoinedMs(joinedMs)
         .setState(state.name())
+        .setSharedId(sharedId)
         .build();
   }
 
@@ -119,6 +137,7 @@ public record TopicSite(String name, List<String> all, long joinedMs, State stat
         ValueDecoder.constant(State.class, wire.getState())
             .orElseThrow(
                 () ->
-                    new MalformedException("a site is in a state that a later release has added")));
+                    new MalformedException("a site is in a state that a later release has added")),
+        wire.getSharedId());
   }
 }

@@ -83,6 +83,7 @@ class GroupFormatVectors {
     Map<String, Envelope> messages = messages();
     List<String> lines = new ArrayList<>(Files.readAllLines(VECTORS.resolve("messages.txt")));
     lines.addAll(Files.readAllLines(VECTORS.resolveSibling("log-v2").resolve("messages.txt")));
+    lines.addAll(Files.readAllLines(VECTORS.resolveSibling("log-v3").resolve("messages.txt")));
     for (String line : lines) {
       String name = line.substring(0, line.indexOf(' '));
       Bytes encoded = Bytes.fromHex(line.substring(name.length() + 1));
@@ -119,7 +120,30 @@ class GroupFormatVectors {
     ofTopic().forEach((name, message) -> messages.put(name, new Envelope("orders", message)));
     ofSites().forEach((name, message) -> messages.put(name, new Envelope("orders", message)));
     ofGroup().forEach((name, message) -> messages.put(name, new Envelope(Envelope.GROUP, message)));
+    messages.putAll(ofSharedIds());
     return messages;
+  }
+
+  private static Map<String, Envelope> ofSharedIds() {
+    List<String> sites = List.of("east", "west");
+    var held = new OriginVector();
+    var inventory = new Shipment.Inventory(held, KEEPER, 1, List.of(), Refusal.DISK_FULL, true, 2);
+    TopicEntry topic = TOPIC.with(new TopicSite("east", sites, 1, TopicSite.State.NEW, 2));
+    Manifest manifest = topic.manifestOf("orders", ROSTER);
+    return Map.of(
+        "request.JOIN",
+        new Envelope("", new Manage(1, 2, CatalogueRequest.join("orders", 3, sites, 4, true))),
+        "description.waiting",
+        new Envelope(
+            "orders", new Description(1, 2, manifest, 3, STORE, null, null, null, null, sites)),
+        "pull.parking",
+        new Envelope("orders", new Pull(1, "west", false, held, List.of(), 2, 3, sites, true)),
+        "supply.paused",
+        new Envelope("orders", new Supply(1, 2, Shipment.EMPTY, inventory, Refusal.OTHER_TOPIC)),
+        "idle.check",
+        new Envelope("", new DurableMessage.IdleCheck()),
+        "idle.report",
+        new Envelope("", new DurableMessage.IdleReport(1, List.of(2L))));
   }
 
   private static Map<String, DurableMessage> ofTopic() {
@@ -135,7 +159,8 @@ class GroupFormatVectors {
                 Refusal.NO_LEADER,
                 null,
                 null,
-                LEADER),
+                LEADER,
+                List.of()),
         "forwarded", new Forwarded(OTHER, new Append(EPOCH, 4, List.of(Bytes.utf8("batch")))),
         "ack", new Ack(EPOCH, 3, STORE, Ranges.of(1, 2), null, List.of(receipt)),
         "locate", new Locate(1, 2, "billing", new StartPoint(0, 30)));
@@ -152,7 +177,7 @@ class GroupFormatVectors {
             List.of(new Shipment.Need(0, end.upTo(5), CLOCK_MS), new Shipment.Need(1, end, 0)));
     TopicEntry topic =
         TOPIC.with(
-            new TopicSite("east", List.of("east", "west"), CLOCK_MS, TopicSite.State.RESTORED));
+            new TopicSite("east", List.of("east", "west"), CLOCK_MS, TopicSite.State.RESTORED, 0));
     return Map.of(
         "describe.sites", new DurableMessage.Describe(1, 2, 3),
         "description.sites",
@@ -165,14 +190,16 @@ class GroupFormatVectors {
                 Refusal.SITE_RECOVERING,
                 null,
                 null,
-                LEADER),
-        "pull", new Pull(1, "west", true, held, List.of(7L), 1 << 20),
+                LEADER,
+                List.of()),
+        "pull", new Pull(1, "west", true, held, List.of(7L), 1 << 20, 0, List.of(), false),
         "supply",
             new Supply(
                 1,
                 2,
                 shipment,
-                new Shipment.Inventory(held, KEEPER, topic.definitionDigest(), List.of(KEEPER)),
+                new Shipment.Inventory(
+                    held, KEEPER, topic.definitionDigest(), List.of(KEEPER), null, false, 0),
                 null),
         "supply.refused", new Supply(1, 0, Shipment.EMPTY, null, Refusal.SITE_REMOVED));
   }
@@ -188,7 +215,7 @@ class GroupFormatVectors {
               1,
               2,
               kind == Kind.REPLICATE
-                  ? CatalogueRequest.replicate("orders", 3, SPEC, List.of("east", "west"), true)
+                  ? CatalogueRequest.replicate("orders", 3, SPEC, List.of("east", "west"), 0, true)
                   : new CatalogueRequest(kind, "orders", 3, spec, plan, true)));
     }
     for (var outcome : CatalogueReply.Outcome.values()) {
@@ -214,8 +241,7 @@ class GroupFormatVectors {
     for (var verdict : Pulse.Verdict.values()) {
       messages.put(
           "pulse." + verdict,
-          new Announce(
-              new Pulse(GROUP, 10, 1, CLOCK_MS, MEMBER, synced, 11, verdict, topics)));
+          new Announce(new Pulse(GROUP, 10, 1, CLOCK_MS, MEMBER, synced, 11, verdict, topics)));
     }
     return messages;
   }

@@ -80,7 +80,7 @@ class SiteFormatVectors {
   /** A topic gets sites, and then has a gap, an import that is repeated, and one out of turn. */
   private static List<LogEntry> entries() {
     var entry = new TopicEntry("orders", 0, 0, SequencerFixture.SPEC, TopicEntry.Origin.CREATED);
-    var site = new TopicSite("eu", List.of("eu", "us"), START_MS, TopicSite.State.ACTIVE);
+    var site = new TopicSite("eu", List.of("eu", "us"), START_MS, TopicSite.State.ACTIVE, 0);
     var gone = new OriginEnd(US, "us", 5, START_MS);
     long afterGap = OriginTable.digestAfter(0, gone);
     long afterImport = OriginTable.digestAfter(afterGap, place(6).endAfter(62));

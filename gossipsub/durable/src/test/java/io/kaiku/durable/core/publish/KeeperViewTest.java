@@ -71,7 +71,8 @@ class KeeperViewTest {
     view.tick(0, new Outbox<>());
     view.observe(
         new In.Received<>(
-            KEEPER, new Description(1, 0, manifest, 0, Bytes.EMPTY, forecast, null, null, null)),
+            KEEPER,
+            new Description(1, 0, manifest, 0, Bytes.EMPTY, forecast, null, null, null, List.of())),
         0,
         new Outbox<>());
     return view;

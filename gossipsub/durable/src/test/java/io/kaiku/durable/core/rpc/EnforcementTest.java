@@ -30,7 +30,8 @@ class EnforcementTest {
                 null,
                 null,
                 report,
-                null));
+                null,
+                List.of()));
 
     assertThat(Envelope.decode(sent.encode())).isEqualTo(sent);
     int longestPeerIdBytes = 44;
