@@ -32,7 +32,7 @@ class ArchitectureTest {
 
   @Test
   void theClientsOfDurableTopicsUseNeitherEachOtherNorTheKeepers() {
-    var parts = List.of("publish", "consume", "manage", "keeper", "order", "group", "log");
+    var parts = List.of("publish", "consume", "manage", "keeper", "order", "group", "sites", "log");
     for (String client : List.of("client", "publish", "consume", "manage")) {
       noClasses()
           .that()

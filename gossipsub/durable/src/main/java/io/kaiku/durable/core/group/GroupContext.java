@@ -22,6 +22,7 @@ import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.sites.SiteMonitor;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.access.Denial;
@@ -65,7 +66,8 @@ final class GroupContext implements GroupView {
   final GroupClock clock = new GroupClock(this);
   final MemberHealth health = new MemberHealth(this);
 
-  final SiteMonitor sites = new SiteMonitor(this);
+  final KeeperAsSite site = new KeeperAsSite(this);
+  final SiteMonitor sites = site.sites;
 
   Runnable progressListener = () -> {};
   long nowMs;

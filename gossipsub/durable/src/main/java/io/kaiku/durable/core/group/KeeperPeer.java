@@ -26,6 +26,7 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.sites.SiteExchange;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -125,7 +126,7 @@ public final class KeeperPeer
     server =
         new CatalogueServer(
             context, proposer, barriers, conversion, reconfiguration, admission::hasOpen);
-    exchange = new SiteExchange(context, proposer, server::rejoin);
+    exchange = new SiteExchange(context.site, context.site.logOf(proposer, barriers, server));
     applier = new Applier(context, admission::onResult, exchange::onRecord);
     server.checkSettings();
     StoredMembership membership = context.membership;
@@ -316,7 +317,7 @@ public final class KeeperPeer
     }
     reconfiguration.tick();
     conversion.tick();
-    exchange.tick(barriers);
+    exchange.tick();
     scheduleRound(0);
     if (context.nowMs >= upkeepDueMs) {
       upkeepDueMs = context.nowMs + UPKEEP_MS;

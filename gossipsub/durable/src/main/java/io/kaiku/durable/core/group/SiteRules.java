@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
+import io.kaiku.durable.core.sites.Rivals;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;

@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage.Pull;
@@ -17,20 +17,20 @@ import org.jspecify.annotations.Nullable;
  * topic of the same name that lists this site. Such a topic is an old backup of theirs, or was
  * created anew while they were unreachable.
  */
-final class Rivals {
+public final class Rivals {
   static final String REMEDY = "set the topic's sites again to join them, or delete it there";
 
   /** How long a pull counts. It is repeated each second, at one member after the other. */
   private static final long MEMORY_MS = 15_000;
 
-  private final GroupContext context;
+  private final SiteHost context;
 
   /** The latest pull of each site, by the topic. */
   private final Map<String, Map<String, Heard>> pulls = new TreeMap<>();
 
   private record Heard(Pull pull, long timeMs) {}
 
-  Rivals(GroupContext context) {
+  Rivals(SiteHost context) {
     this.context = context;
   }
 
@@ -47,7 +47,7 @@ final class Rivals {
   void onPull(String topic, Pull pull) {
     Map<String, Heard> sites = pulls.computeIfAbsent(topic, same -> new TreeMap<>());
     if (sites.size() < TopicSite.MAX_SITES || sites.containsKey(pull.site())) {
-      sites.put(pull.site(), new Heard(pull, context.nowMs));
+      sites.put(pull.site(), new Heard(pull, context.nowMs()));
     }
   }
 
@@ -67,11 +67,11 @@ final class Rivals {
     if (sites == null || tables == null || tables.isReplicated()) {
       return Collections.emptyMap();
     }
-    sites.values().removeIf(heard -> context.nowMs - heard.timeMs > MEMORY_MS);
+    sites.values().removeIf(heard -> context.nowMs() - heard.timeMs > MEMORY_MS);
     return sites;
   }
 
-  boolean isPulled(String topic) {
+  public boolean isPulled(String topic) {
     return !pullsOf(topic).isEmpty();
   }
 
@@ -93,7 +93,7 @@ final class Rivals {
   }
 
   /** Returns those of some sites that have not pulled, so that it is not known what they have. */
-  List<String> unheard(String topic, List<String> sites) {
+  public List<String> unheard(String topic, List<String> sites) {
     return sites.stream().filter(site -> !pullsOf(topic).containsKey(site)).toList();
   }
 
@@ -110,7 +110,7 @@ final class Rivals {
    *
    * @param isGrowing whether it has further events that are not stored yet
    */
-  @Nullable String objectionToJoin(TopicTables tables, String home, boolean isGrowing) {
+  public @Nullable String objectionToJoin(TopicTables tables, String home, boolean isGrowing) {
     List<Pull> heard = pullsOf(tables.entry().name()).values().stream().map(Heard::pull).toList();
     OriginVector own = tables.asOrigins(home);
     if (!isGrowing

@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 /**
  * Decides how much each {@link SiteFeed} may have in transit and waiting. A window grows by what is

@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.rpc.DurableMessage.IdleReport;
 import io.kaiku.kernel.id.PeerId;
@@ -17,7 +17,7 @@ final class ParkedSessions {
   /** How long a changed session is reported. Its importer has probably closed it by then. */
   private static final long REPORT_MS = 60_000;
 
-  private final GroupContext context;
+  private final SiteHost context;
   private final Map<PeerId, Table> tables = new HashMap<>();
 
   /** The sessions of one importer, by their topics. */
@@ -39,7 +39,7 @@ final class ParkedSessions {
     }
   }
 
-  ParkedSessions(GroupContext context) {
+  ParkedSessions(SiteHost context) {
     this.context = context;
   }
 
@@ -51,16 +51,16 @@ final class ParkedSessions {
   private Table tableOf(PeerId importer) {
     Table table = tables.computeIfAbsent(importer, same -> new Table());
     table.epoch = table.epoch == 0 ? newEpoch() : table.epoch;
-    table.heardMs = context.nowMs;
+    table.heardMs = context.nowMs();
     return table;
   }
 
   private long newEpoch() {
-    return context.random.nextLong() | 1;
+    return context.random().nextLong() | 1;
   }
 
   void park(PeerId importer, String topic, Exporter exporter, Exporter.Stamp stamp) {
-    tableOf(importer).sessions.put(topic, new Parked(exporter, stamp, context.nowMs));
+    tableOf(importer).sessions.put(topic, new Parked(exporter, stamp, context.nowMs()));
   }
 
   void unpark(PeerId importer, String topic) {
@@ -80,8 +80,8 @@ final class ParkedSessions {
     for (Iterator<Parked> all = table.sessions.values().iterator(); all.hasNext(); ) {
       Parked parked = all.next();
       if (parked.stamp.equals(parked.exporter.renew(importer))) {
-        parked.unchangedMs = context.nowMs;
-      } else if (context.nowMs - parked.unchangedMs >= REPORT_MS) {
+        parked.unchangedMs = context.nowMs();
+      } else if (context.nowMs() - parked.unchangedMs >= REPORT_MS) {
         all.remove();
         table.epoch = newEpoch();
       } else if (changed.size() < IdleReport.MAX_SESSIONS) {
@@ -92,6 +92,6 @@ final class ParkedSessions {
   }
 
   void tick() {
-    tables.values().removeIf(table -> context.nowMs - table.heardMs > Exporter.SESSION_MS);
+    tables.values().removeIf(table -> context.nowMs() - table.heardMs > Exporter.SESSION_MS);
   }
 }

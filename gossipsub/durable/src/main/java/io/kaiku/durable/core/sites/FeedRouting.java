@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.rpc.OriginEnd;
 import io.kaiku.durable.core.rpc.OriginVector;

@@ -1,8 +1,9 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage.Pull;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicEntry;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * Follows what the other sites have of each replicated topic. From that, the leader reports how far
  * they are behind, and lets a new or restored site take events.
  */
-final class SiteMonitor {
+public final class SiteMonitor {
   /** How often a changed confirmation is written to the log, and a warning is considered. */
   private static final long RECORD_MS = 10_000;
 
@@ -33,9 +34,9 @@ final class SiteMonitor {
   /** The connected peers, and when each has last answered a pull of any topic. */
   final Map<PeerId, Long> suppliedMs = new HashMap<>();
 
-  final Rivals rivals;
+  public final Rivals rivals;
 
-  private final GroupContext context;
+  private final SiteHost context;
   private final Map<String, Map<String, Remote>> remotes = new HashMap<>();
   private long recordDueMs = Long.MIN_VALUE;
 
@@ -58,18 +59,16 @@ final class SiteMonitor {
     boolean hadDisowned;
   }
 
-  SiteMonitor(GroupContext context) {
+  SiteMonitor(SiteHost context) {
     this.context = context;
     this.rivals = new Rivals(context);
   }
 
   /** Returns the tables of a replicated topic that the store has too, or null. */
-  @Nullable TopicTables tablesOf(String topic) {
-    TopicTables tables = context.isStopped() ? null : context.tablesOf(topic);
-    return tables != null
-            && tables.isReplicated()
-            && context.topics.has(topic)
-            && context.host.manifest(topic).topicId() == tables.entry().id()
+  public @Nullable TopicTables tablesOf(String topic) {
+    TopicTables tables = context.tablesOf(topic);
+    Manifest stored = tables != null && tables.isReplicated() ? context.manifestOf(topic) : null;
+    return tables != null && stored != null && stored.topicId() == tables.entry().id()
         ? tables
         : null;
   }
@@ -111,9 +110,9 @@ final class SiteMonitor {
         : latest.copyOf(origin -> !origin.equals(site));
   }
 
-  void tick(Barriers barriers) {
-    boolean records = context.nowMs >= recordDueMs;
-    recordDueMs = records ? context.nowMs + RECORD_MS : recordDueMs;
+  void tick(SiteHost.Log log) {
+    boolean records = context.nowMs() >= recordDueMs;
+    recordDueMs = records ? context.nowMs() + RECORD_MS : recordDueMs;
     if (records) {
       rivals.review();
     }
@@ -126,16 +125,16 @@ final class SiteMonitor {
       TopicEntry entry = tables.entry();
       if (entry.site().state() != TopicSite.State.ACTIVE && unrecovered(tables).isEmpty()) {
         // The first event needs a higher stamp than those that the other sites have of this one.
-        entry.site().others().forEach(site -> confirm(site, tables, barriers));
-        barriers.proposeOnce(
+        entry.site().others().forEach(site -> confirm(site, tables, log));
+        log.proposeOnce(
             List.of(topic, entry.version()),
             new LogCommand.Put(
                 entry.version(), entry.with(entry.site().with(TopicSite.State.ACTIVE))));
       }
       if (records) {
         remotes.getOrDefault(topic, new HashMap<>()).keySet().retainAll(entry.site().all());
-        entry.site().others().forEach(site -> record(site, tables, barriers));
-        leaveIfDisowned(entry, barriers);
+        entry.site().others().forEach(site -> record(site, tables, log));
+        leaveIfDisowned(entry, log);
       }
     }
   }
@@ -144,7 +143,7 @@ final class SiteMonitor {
    * Stops a site that was removed in its absence from taking events which nobody imports. The
    * refusals must last for an interval, because a site that is added again briefly gets them too.
    */
-  private void leaveIfDisowned(TopicEntry entry, Barriers barriers) {
+  private void leaveIfDisowned(TopicEntry entry, SiteHost.Log log) {
     Collection<SiteFeed> feeds = Objects.requireNonNull(importers.get(entry.name())).feeds.values();
     boolean isLasting = false;
     for (SiteFeed feed : feeds) {
@@ -157,7 +156,7 @@ final class SiteMonitor {
           entry.name(),
           "the other sites have removed this one, so it takes no more events; add it again to hand"
               + " over those that only it has");
-      barriers.proposeOnce(
+      log.proposeOnce(
           List.of(entry.name(), entry.version()),
           new LogCommand.Put(
               entry.version(), entry.with(entry.site().with(entry.site().others()))));
@@ -165,7 +164,7 @@ final class SiteMonitor {
   }
 
   /** Returns what a new or restored site waits for, or an empty string. */
-  String explainWait(String topic) {
+  public String explainWait(String topic) {
     return reportsOf(topic).stream()
         .filter(Wire.SiteReport::getHoldsUp)
         .map(report -> "the site " + report.getSite() + ": " + report.getProblem())
@@ -202,23 +201,23 @@ final class SiteMonitor {
         .allMatch(tables.origins().held()::has);
   }
 
-  private void confirm(String site, TopicTables tables, Barriers barriers) {
+  private void confirm(String site, TopicTables tables, SiteHost.Log log) {
     TopicEntry entry = tables.entry();
     OriginVector confirmed = confirmedBy(site, tables);
     if (!confirmed.equals(tables.origins().confirmedBy(site))) {
-      barriers.proposeOnce(
+      log.proposeOnce(
           List.of(entry.name(), site),
           new LogCommand.Confirm(entry.name(), entry.id(), site, confirmed));
     }
   }
 
-  private void record(String site, TopicTables tables, Barriers barriers) {
+  private void record(String site, TopicTables tables, SiteHost.Log log) {
     TopicEntry entry = tables.entry();
-    confirm(site, tables, barriers);
+    confirm(site, tables, log);
     Wire.SiteReport report = reportOf(site, tables);
     if (report.getOldestMs() > 0
         && !entry.spec().retention().keepsNeeded()
-        && context.clockMs - report.getOldestMs() > entry.spec().retention().maxAgeMs() / 2) {
+        && context.clockMs() - report.getOldestMs() > entry.spec().retention().maxAgeMs() / 2) {
       context.warn(
           entry.name(),
           "the site "
@@ -235,7 +234,7 @@ final class SiteMonitor {
   }
 
   /** Returns the remaining sites that lack something that a removed site has. */
-  List<String> undrained(TopicTables tables) {
+  public List<String> undrained(TopicTables tables) {
     return tables.entry().site().others().stream()
         .filter(
             site -> {
@@ -247,7 +246,7 @@ final class SiteMonitor {
   }
 
   /** Returns the state of a topic's other sites, if this keeper leads. */
-  List<Wire.SiteReport> reportsOf(String topic) {
+  public List<Wire.SiteReport> reportsOf(String topic) {
     TopicTables tables = importers.containsKey(topic) ? tablesOf(topic) : null;
     return tables == null
         ? rivals.reportsOf(topic)
@@ -266,7 +265,7 @@ final class SiteMonitor {
             .mapToLong(
                 end ->
                     context
-                        .topics
+                        .topics()
                         .duplicatesOf(entry.name(), end.origin())
                         .eventsIn(confirmed.lastOf(end.origin()) + 1, end.last()))
             .sum();
@@ -313,10 +312,10 @@ final class SiteMonitor {
     Remote remote = remoteOf(topic, site);
     if (!confirmed.equals(remote.searched)
         || remote.oldestMs == 0
-        || context.nowMs - remote.searchedMs >= RECORD_MS) {
+        || context.nowMs() - remote.searchedMs >= RECORD_MS) {
       remote.searched = confirmed;
-      remote.searchedMs = context.nowMs;
-      remote.oldestMs = context.topics.indexOf(topic, tables).oldestMsBeyond(confirmed);
+      remote.searchedMs = context.nowMs();
+      remote.oldestMs = context.topics().indexOf(topic, tables).oldestMsBeyond(confirmed);
     }
     return remote.oldestMs;
   }

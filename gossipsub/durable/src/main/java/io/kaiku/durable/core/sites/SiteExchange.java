@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Shipment;
@@ -20,7 +21,6 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * limits the imports that are on their way through the log, so that a catch-up does not hold up the
  * local publishers.
  */
-final class SiteExchange {
+public final class SiteExchange {
   /** The cost of the imports in the log while no local event has been stored for a while. */
   private static final long IDLE_BUDGET = 4 << 20;
 
@@ -44,17 +44,14 @@ final class SiteExchange {
   /** The longest rest after a round of imports. */
   private static final long MAX_REST_MS = 50;
 
-  private final GroupContext context;
-  private final Proposer proposer;
+  private final SiteHost context;
+  private final SiteHost.Log log;
   private final SiteMonitor monitor;
   private final ImportWindows windows = new ImportWindows();
   private final Map<String, Exporter> exporters = new HashMap<>();
   private final Map<String, Importer> importers;
   private final ParkedSessions parked;
   private final IdleWatch idle;
-
-  /** Makes a restored ordinary topic a site of the topic that pulls from it. */
-  private final BiConsumer<String, Pull> rejoin;
 
   /** The topics that have something to send, and those that have something to import. */
   private final Set<String> exporting = new LinkedHashSet<>();
@@ -79,10 +76,9 @@ final class SiteExchange {
   private record Followed(
       @Nullable Sequencer sequencer, long revision, int topics, boolean leads) {}
 
-  SiteExchange(GroupContext context, Proposer proposer, BiConsumer<String, Pull> rejoin) {
-    this.rejoin = rejoin;
+  public SiteExchange(SiteHost context, SiteHost.Log log) {
     this.context = context;
-    this.proposer = proposer;
+    this.log = log;
     this.monitor = context.sites;
     this.importers = monitor.importers;
     this.parked = new ParkedSessions(context);
@@ -91,10 +87,10 @@ final class SiteExchange {
 
   /** Adapts to the catalogue and the leadership. */
   private void follow() {
-    Sequencer sequencer = context.isStopped() ? null : context.sequencer();
+    Sequencer sequencer = context.sequencer();
     long revision = sequencer == null ? 0 : sequencer.revision() + context.storedRevision();
     boolean leads = sequencer != null && context.leads() && !context.isInDoubt();
-    int topics = context.topics.names().size();
+    int topics = context.topics().names().size();
     if (sequencer == followed.sequencer
         && revision == followed.revision
         && topics == followed.topics
@@ -126,7 +122,7 @@ final class SiteExchange {
           monitor.forget(topic);
         }
         Importer importer =
-            importers.computeIfAbsent(topic, same -> new Importer(context, proposer, tables));
+            importers.computeIfAbsent(topic, same -> new Importer(context, log, tables));
         importer.followSites(windows);
         importer.tick();
         importing.add(importer);
@@ -135,7 +131,7 @@ final class SiteExchange {
   }
 
   /** Returns the keepers of other sites that it reads from. */
-  Set<PeerId> suppliers() {
+  public Set<PeerId> suppliers() {
     return importers.values().stream()
         .flatMap(importer -> importer.feeds.values().stream())
         .map(SiteFeed::keeper)
@@ -143,7 +139,7 @@ final class SiteExchange {
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  void onPull(String topic, PeerId from, Pull pull) {
+  public void onPull(String topic, PeerId from, Pull pull) {
     follow();
     parked.unpark(from, topic);
     if (isPullOfRival(topic, from, pull) || context.isInDoubt()) {
@@ -171,21 +167,19 @@ final class SiteExchange {
 
   /** Handles a pull if it is permitted and concerns an ordinary topic; see {@link Rivals}. */
   private boolean isPullOfRival(String topic, PeerId from, Pull pull) {
-    TopicTables tables = context.isStopped() ? null : context.tablesOf(topic);
+    TopicTables tables = context.tablesOf(topic);
     if (tables == null
         || tables.entry().site().isReplicated()
         || !tables.entry().name().equals(topic)
-        || !context.topics.has(topic)
-        || context.topics.refusalOfSiteKeeper(topic, from) != null) {
+        || !context.topics().has(topic)
+        || context.topics().refusalOfSiteKeeper(topic, from) != null) {
       return false;
     }
-    if (context.role() instanceof KeeperRole.Lone lone
-        && lone.isJustRestored(context.nowMs)
-        && Rivals.isSuccessor(pull, tables)) {
+    if (context.isJustRestored() && Rivals.isSuccessor(pull, tables)) {
       if (pull.continues()) {
         Exporter.refuse(context, from, topic, pull, Refusal.BUSY); // A new session names the sites.
       } else {
-        rejoin.accept(topic, pull);
+        log.rejoin(topic, pull);
       }
     } else if (!context.isInDoubt()) {
       monitor.rivals.onPull(topic, pull);
@@ -199,23 +193,22 @@ final class SiteExchange {
     return true;
   }
 
-  void onIdleCheck(PeerId from) {
+  public void onIdleCheck(PeerId from) {
     follow();
     context.send(from, Envelope.GROUP, parked.onCheck(from));
   }
 
-  void onIdleReport(PeerId from, IdleReport report) {
+  public void onIdleReport(PeerId from, IdleReport report) {
     idle.onReport(from, report);
   }
 
   private @Nullable Refusal refusalOf(String topic, PeerId from, Pull pull) {
     TopicTables tables = monitor.tablesOf(topic);
     if (tables == null) {
-      return context.topics.has(topic) && context.host.manifest(topic).site().isReplicated()
-          ? Refusal.NO_LEADER
-          : Refusal.NOT_KEPT;
+      Manifest stored = context.manifestOf(topic);
+      return stored != null && stored.site().isReplicated() ? Refusal.NO_LEADER : Refusal.NOT_KEPT;
     }
-    Refusal denial = context.topics.refusalOfSiteKeeper(topic, from);
+    Refusal denial = context.topics().refusalOfSiteKeeper(topic, from);
     if (denial != null) {
       return denial;
     }
@@ -225,11 +218,11 @@ final class SiteExchange {
     return tables.entry().site().others().contains(pull.site()) ? null : Refusal.SITE_REMOVED;
   }
 
-  void onSupply(String topic, PeerId from, Supply supply) {
+  public void onSupply(String topic, PeerId from, Supply supply) {
     follow();
     Importer importer = importers.get(topic);
     if (importer != null) {
-      monitor.suppliedMs.replace(from, context.nowMs);
+      monitor.suppliedMs.replace(from, context.nowMs());
       for (SiteFeed feed : importer.feeds.values()) {
         if (feed.awaits(from, supply)) {
           feed.onSupply(from, supply);
@@ -243,7 +236,7 @@ final class SiteExchange {
     }
   }
 
-  void onConnectionChanged(PeerId peer, boolean isUp) {
+  public void onConnectionChanged(PeerId peer, boolean isUp) {
     monitor.suppliedMs.compute(peer, (same, known) -> isUp ? Long.valueOf(Long.MIN_VALUE) : null);
     importers
         .values()
@@ -253,17 +246,17 @@ final class SiteExchange {
   }
 
   /** Takes note of a record that the log has just produced. */
-  void onRecord(KeptBatch record) {
+  public void onRecord(KeptBatch record) {
     Lineage lineage = record.lineage();
     if (lineage != null && exporters.containsKey(record.stream().topic())) {
       exporting.add(record.stream().topic());
     }
     if (lineage == null || lineage.place().site().equals(lineage.home())) {
-      busyUntilMs = context.nowMs + BUSY_MS;
+      busyUntilMs = context.nowMs() + BUSY_MS;
     }
   }
 
-  void tick(Barriers barriers) {
+  public void tick() {
     follow();
     parked.tick();
     idle.tick();
@@ -273,11 +266,11 @@ final class SiteExchange {
         importing.add(importer);
       }
     }
-    monitor.tick(barriers);
+    monitor.tick(log);
   }
 
   /** Proposes the imports that the budget allows. */
-  void propose() {
+  public void propose() {
     follow();
     boolean isResting = isResting();
     if (importing.isEmpty()) {
@@ -285,9 +278,9 @@ final class SiteExchange {
     }
     importing.forEach(Importer::settle);
     long pending = importing.stream().mapToLong(Importer::pendingCost).sum();
-    boolean isBusy = context.nowMs < busyUntilMs;
+    boolean isBusy = context.nowMs() < busyUntilMs;
     long least = isResting ? 0 : BUSY_BUDGET;
-    long total = isBusy ? Math.max(least, proposer.openBytes() - pending) : IDLE_BUDGET;
+    long total = isBusy ? Math.max(least, log.openBytes() - pending) : IDLE_BUDGET;
     long budget = Math.min(ROUND_BUDGET, total - pending);
     for (int turns = importing.size(); turns > 0 && budget > 0; turns--) {
       Importer importer = importing.removeFirst();
@@ -296,7 +289,7 @@ final class SiteExchange {
     }
     isCutShort = budget <= 0 && (context.isLone() || total - pending > ROUND_BUDGET);
     if (isCutShort && isBusy && !isResting) {
-      workedSinceMs = context.nowMs;
+      workedSinceMs = context.nowMs();
     }
   }
 
@@ -306,17 +299,17 @@ final class SiteExchange {
    */
   private boolean isResting() {
     if (workedSinceMs != Long.MAX_VALUE) {
-      restUntilMs = context.nowMs + Math.min(MAX_REST_MS, context.nowMs - workedSinceMs);
+      restUntilMs = context.nowMs() + Math.min(MAX_REST_MS, context.nowMs() - workedSinceMs);
       workedSinceMs = Long.MAX_VALUE;
     }
-    return context.nowMs < restUntilMs;
+    return context.nowMs() < restUntilMs;
   }
 
   /**
    * Sends the records and the pulls that are due, after the round's records are durable. Returns
    * the delay in milliseconds after which it needs another round, or -1.
    */
-  long send() {
+  public long send() {
     follow();
     for (Importer importer : importing) {
       importer.settle();
@@ -328,7 +321,7 @@ final class SiteExchange {
       return 0;
     }
     return isCutShort && !importing.isEmpty()
-        ? Math.max(context.nowMs, restUntilMs) - context.nowMs
+        ? Math.max(context.nowMs(), restUntilMs) - context.nowMs()
         : -1;
   }
 }

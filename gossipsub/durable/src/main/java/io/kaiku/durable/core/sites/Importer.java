@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.OriginTable;
@@ -34,8 +34,8 @@ final class Importer implements FeedRouting.Progress {
 
   final SequencedMap<String, SiteFeed> feeds = new LinkedHashMap<>();
 
-  private final GroupContext context;
-  private final Proposer proposer;
+  private final SiteHost context;
+  private final SiteHost.Log log;
   private final TopicTables tables;
   private final String topic;
   private final FeedRouting routing = new FeedRouting(feeds, this);
@@ -48,12 +48,12 @@ final class Importer implements FeedRouting.Progress {
   /** A command on its way through the log, with the digest of the tables after it. */
   private record Proposed(long digest, long cost, @Nullable SiteFeed feed, long sinceMs) {}
 
-  Importer(GroupContext context, Proposer proposer, TopicTables tables) {
+  Importer(SiteHost context, SiteHost.Log log, TopicTables tables) {
     this.context = context;
-    this.proposer = proposer;
+    this.log = log;
     this.tables = tables;
     this.topic = tables.entry().name();
-    this.generation = proposer.generation();
+    this.generation = log.generation();
   }
 
   /** Opens and closes feeds until they are those of the topic's other sites. */
@@ -104,21 +104,21 @@ final class Importer implements FeedRouting.Progress {
 
   /** Returns whether it sends no pulls, and will import nothing that it has already received. */
   boolean isPaused() {
-    return context.topics.isFull(topic)
+    return context.topics().isFull(topic)
         && proposed.isEmpty()
         && feeds.values().stream().allMatch(SiteFeed::isNew);
   }
 
   /** Returns why the imports wait, or null. */
   @Nullable Refusal obstacle() {
-    Refusal refusal = context.topics.refusalOfImports(topic);
-    return refusal == null && context.checkpoints.usage().isReached() ? Refusal.LOG_LIMIT : refusal;
+    Refusal refusal = context.topics().refusalOfImports(topic);
+    return refusal == null && context.isLogFull() ? Refusal.LOG_LIMIT : refusal;
   }
 
   void tick() {
     feeds.values().forEach(SiteFeed::tick);
     if (obstacle() == null) {
-      routing.tick(context.nowMs);
+      routing.tick(context.nowMs());
     }
   }
 
@@ -133,13 +133,13 @@ final class Importer implements FeedRouting.Progress {
       } while (applied.digest != digest);
     }
     if (!proposed.isEmpty()
-        && (generation != proposer.generation()
-            || context.nowMs - proposed.getFirst().sinceMs > TIMEOUT_MS)) {
+        && (generation != log.generation()
+            || context.nowMs() - proposed.getFirst().sinceMs > TIMEOUT_MS)) {
       proposed.clear();
       pendingCost = 0;
       feeds.values().forEach(SiteFeed::restart);
     }
-    generation = proposer.generation();
+    generation = log.generation();
     if (proposed.isEmpty()) {
       pending.clear();
     }
@@ -148,7 +148,7 @@ final class Importer implements FeedRouting.Progress {
   /** Proposes imports up to about a cost, and returns the cost of those that it has proposed. */
   long propose(long budget) {
     long before = pendingCost;
-    boolean mayPropose = context.clock.knowsTime() && obstacle() == null;
+    boolean mayPropose = context.knowsTime() && obstacle() == null;
     for (int idle = 0; mayPropose && idle < feeds.size() && pendingCost - before < budget; ) {
       SiteFeed feed = feeds.firstEntry().getValue();
       feeds.putLast(feed.site, feed);
@@ -179,7 +179,7 @@ final class Importer implements FeedRouting.Progress {
       }
       FeedQueue.Run run = Objects.requireNonNull(item.run());
       long cost = item.weight() + RECORD_BYTES + (run.isAuthentic ? 0 : SIGNATURE_BYTES);
-      run.isAuthentic = run.isAuthentic || context.topics.isSigned(run.last);
+      run.isAuthentic = run.isAuthentic || context.topics().isSigned(run.last);
       if (!run.isAuthentic) {
         feed.onInvalid();
         return false;
@@ -204,7 +204,7 @@ final class Importer implements FeedRouting.Progress {
   private boolean skipGap() {
     FeedQueue.Item gap =
         feeds.values().stream().anyMatch(feed -> feed.queue.isAtGap())
-            ? routing.nextGap(context.nowMs)
+            ? routing.nextGap(context.nowMs())
             : null;
     if (gap != null) {
       TopicEntry entry = tables.entry();
@@ -223,10 +223,10 @@ final class Importer implements FeedRouting.Progress {
   }
 
   private void add(LogCommand command, OriginEnd end, long cost, @Nullable SiteFeed feed) {
-    proposed.add(new Proposed(OriginTable.digestAfter(digest(), end), cost, feed, context.nowMs));
+    proposed.add(new Proposed(OriginTable.digestAfter(digest(), end), cost, feed, context.nowMs()));
     pending.raise(end);
     pendingCost += cost;
-    proposer.add(command, context.medianClockMs());
+    log.propose(command);
   }
 
   /**
@@ -236,7 +236,7 @@ final class Importer implements FeedRouting.Progress {
    * #isPaused paused} site tells it that instead.
    */
   void pull() {
-    if (context.topics.isFull(topic)) {
+    if (context.topics().isFull(topic)) {
       feeds.values().stream().filter(feed -> !feed.isNew()).forEach(SiteFeed::restart);
       return;
     }

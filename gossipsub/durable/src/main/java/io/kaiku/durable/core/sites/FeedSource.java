@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
@@ -17,7 +17,7 @@ final class FeedSource {
   /** How often a leader is tried that may be the only keeper that cannot be reached. */
   private static final long LEADER_RETRY_MS = 10_000;
 
-  private final GroupContext context;
+  private final SiteHost context;
   private final String topic;
   private final String site;
   private final Runnable onChanged;
@@ -30,7 +30,7 @@ final class FeedSource {
   /** When a response last took so long that a lesser patience might not have sufficed. */
   private long slowMs;
 
-  FeedSource(GroupContext context, String topic, String site, Runnable onChanged) {
+  FeedSource(SiteHost context, String topic, String site, Runnable onChanged) {
     this.context = context;
     this.topic = topic;
     this.site = site;
@@ -43,7 +43,7 @@ final class FeedSource {
 
   /** Returns how long the present keeper has been tried. */
   long triedMs() {
-    return context.nowMs - chosenMs;
+    return context.nowMs() - chosenMs;
   }
 
   /**
@@ -51,14 +51,14 @@ final class FeedSource {
    * response can wait behind the records of other topics, so those count as a sign of life.
    */
   boolean leaveIfSilent(long awaitedSinceMs, boolean hasAnsweredSession) {
-    if (context.nowMs - slowMs > MAX_PATIENCE_MS) {
+    if (context.nowMs() - slowMs > MAX_PATIENCE_MS) {
       patienceMs = PATIENCE_MS;
     }
     Long suppliedMs = keeper == null ? null : context.sites.suppliedMs.get(keeper);
     long silentSinceMs =
         Math.max(Math.max(awaitedSinceMs, chosenMs), suppliedMs == null ? chosenMs : suppliedMs);
     if (keeper != null
-        && context.nowMs - (suppliedMs == null ? PATIENCE_MS : patienceMs) < silentSinceMs) {
+        && context.nowMs() - (suppliedMs == null ? PATIENCE_MS : patienceMs) < silentSinceMs) {
       return false;
     }
     PeerId silent = keeper;
@@ -66,21 +66,20 @@ final class FeedSource {
     if (suppliedMs != null && !(hasAnsweredSession && silent != null && silent.equals(keeper))) {
       // It may have been in the middle of a large record, which the next one will send too.
       patienceMs = Math.min(2 * patienceMs, MAX_PATIENCE_MS);
-      slowMs = context.nowMs;
+      slowMs = context.nowMs();
     }
     return true;
   }
 
   /** Takes note of a response within a running session. */
   void onAnswered(long awaitedSinceMs) {
-    if (context.nowMs - patienceMs / 3 > awaitedSinceMs) {
-      slowMs = context.nowMs;
+    if (context.nowMs() - patienceMs / 3 > awaitedSinceMs) {
+      slowMs = context.nowMs();
     }
   }
 
   void chooseNext() {
     NavigableSet<PeerId> others = new TreeSet<>(candidates());
-    others.removeIf(peer -> peer.equals(context.self) || context.isFellow(peer));
     PeerId next = keeper == null ? null : others.higher(keeper);
     choose(next != null || others.isEmpty() ? next : others.getFirst());
   }
@@ -102,20 +101,20 @@ final class FeedSource {
     if (leader != null
         && !leader.equals(keeper)
         && patienceMs == PATIENCE_MS
-        && (!leader.equals(triedLeader) || context.nowMs - triedLeaderMs >= LEADER_RETRY_MS)
+        && (!leader.equals(triedLeader) || context.nowMs() - triedLeaderMs >= LEADER_RETRY_MS)
         && prefer(leader)) {
       triedLeader = leader;
-      triedLeaderMs = context.nowMs;
+      triedLeaderMs = context.nowMs();
     }
   }
 
   private List<PeerId> candidates() {
-    return context.config.policy().keepersIn(site, topic);
+    return context.keepersIn(site, topic);
   }
 
   /** Keeps the present keeper if none is given, because announcements expire during an outage. */
   private void choose(@Nullable PeerId next) {
-    chosenMs = context.nowMs;
+    chosenMs = context.nowMs();
     if (next != null && !next.equals(keeper)) {
       keeper = next;
       onChanged.run();

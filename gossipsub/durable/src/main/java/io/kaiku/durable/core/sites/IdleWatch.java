@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.rpc.DurableMessage.IdleCheck;
 import io.kaiku.durable.core.rpc.DurableMessage.IdleReport;
@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * responds.
  */
 final class IdleWatch {
-  private final GroupContext context;
+  private final SiteHost context;
   private final Collection<Importer> importers;
 
   /** When the oldest unanswered check was sent to each keeper. */
@@ -28,21 +28,21 @@ final class IdleWatch {
 
   private long checkDueMs = Long.MIN_VALUE;
 
-  IdleWatch(GroupContext context, Collection<Importer> importers) {
+  IdleWatch(SiteHost context, Collection<Importer> importers) {
     this.context = context;
     this.importers = importers;
   }
 
   void tick() {
-    if (context.nowMs < checkDueMs) {
+    if (context.nowMs() < checkDueMs) {
       return;
     }
-    checkDueMs = context.nowMs + SiteFeed.IDLE_MS;
+    checkDueMs = context.nowMs() + SiteFeed.IDLE_MS;
     awaitedSinceMs.forEach(
         (keeper, sinceMs) -> {
           // The report can wait behind the records of other topics.
           long heardMs = context.sites.suppliedMs.getOrDefault(keeper, sinceMs);
-          if (context.nowMs - FeedSource.PATIENCE_MS >= Math.max(sinceMs, heardMs)) {
+          if (context.nowMs() - FeedSource.PATIENCE_MS >= Math.max(sinceMs, heardMs)) {
             parkedAt(keeper).forEach(feed -> feed.wake(sinceMs));
           }
         });
@@ -52,7 +52,7 @@ final class IdleWatch {
             .collect(Collectors.toCollection(TreeSet::new));
     awaitedSinceMs.keySet().retainAll(keepers);
     for (PeerId keeper : keepers) {
-      awaitedSinceMs.putIfAbsent(keeper, context.nowMs);
+      awaitedSinceMs.putIfAbsent(keeper, context.nowMs());
       context.send(keeper, Envelope.GROUP, new IdleCheck());
     }
   }

@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
@@ -48,7 +48,7 @@ final class SiteFeed {
   /** The origins of third sites that it asks for. */
   final Set<Long> forwarded = new TreeSet<>();
 
-  private final GroupContext context;
+  private final SiteHost context;
   private final String topic;
   private final ImportWindows.Window window;
   private final FeedSource source;
@@ -87,13 +87,13 @@ final class SiteFeed {
     long limit;
     long deliveredMs;
 
-    Session(GroupContext context) {
-      id = context.random.nextLong(1, Batch.MAX_NUMBER);
-      deliveredMs = context.nowMs;
+    Session(SiteHost context) {
+      id = context.random().nextLong(1, Batch.MAX_NUMBER);
+      deliveredMs = context.nowMs();
     }
   }
 
-  SiteFeed(GroupContext context, String topic, String site, ImportWindows.Window window) {
+  SiteFeed(SiteHost context, String topic, String site, ImportWindows.Window window) {
     this.context = context;
     this.topic = topic;
     this.site = site;
@@ -101,7 +101,7 @@ final class SiteFeed {
     this.queue = new FeedQueue(topic, site, this::onDecoded);
     this.source = new FeedSource(context, topic, site, this::restart);
     this.session = new Session(context);
-    this.awaitedSinceMs = context.nowMs;
+    this.awaitedSinceMs = context.nowMs();
   }
 
   /** Discards what it has received, and opens a new session at the next {@link #pull}. */
@@ -121,7 +121,7 @@ final class SiteFeed {
 
   /** Returns whether the site answers, so that what it has announced can be expected. */
   boolean isLive() {
-    return inventory != null && context.nowMs - SILENCE_MS < awaitedSinceMs;
+    return inventory != null && context.nowMs() - SILENCE_MS < awaitedSinceMs;
   }
 
   /** Returns when the site last began or ceased to answer. */
@@ -151,7 +151,7 @@ final class SiteFeed {
 
   /** Returns why the site is not live. */
   String explain() {
-    if (state instanceof State.Refused refused && context.nowMs - refused.timeMs < STALL_MS) {
+    if (state instanceof State.Refused refused && context.nowMs() - refused.timeMs < STALL_MS) {
       return refused.cause;
     }
     return keeper() == null ? "none of its keepers is known" : "its keepers do not respond";
@@ -159,7 +159,7 @@ final class SiteFeed {
 
   /** Returns whether the site has recently sent records, or some are waiting here. */
   boolean isDelivering() {
-    return queue.head() != null || context.nowMs - session.deliveredMs < STALL_MS;
+    return queue.head() != null || context.nowMs() - session.deliveredMs < STALL_MS;
   }
 
   /** Returns whether the site may send or forward the event that follows a number. */
@@ -176,7 +176,7 @@ final class SiteFeed {
 
   /** Chooses another keeper if the present one is of no use. */
   void tick() {
-    window.tick(context.nowMs);
+    window.tick(context.nowMs());
     boolean isLeaderless = inventory != null && inventory.leader() == null;
     if (!source.leaveIfSilent(awaitedSinceMs, session.parts > 0)
         && ((isLeaderless && source.triedMs() >= FeedSource.PATIENCE_MS)
@@ -188,15 +188,15 @@ final class SiteFeed {
   /** Takes note that a keeper of the site has just been heard, which ends a wait for a retry. */
   void onContact(PeerId peer) {
     if (!isLive() && session.parts == 0 && source.prefer(peer)) {
-      pulledMs = Math.min(pulledMs, context.nowMs - RETRY_MS);
+      pulledMs = Math.min(pulledMs, context.nowMs() - RETRY_MS);
     }
   }
 
   void onConnectionChanged(PeerId peer, boolean isUp) {
     if (peer.equals(keeper())) {
-      wake(isUp ? Long.MAX_VALUE : context.nowMs);
+      wake(isUp ? Long.MAX_VALUE : context.nowMs());
       if (isUp) {
-        pulledMs = Math.min(pulledMs, context.nowMs - IDLE_MS);
+        pulledMs = Math.min(pulledMs, context.nowMs() - IDLE_MS);
       } else {
         source.chooseNext();
       }
@@ -222,7 +222,7 @@ final class SiteFeed {
     awaitedSinceMs = Math.min(awaitedSinceMs, silentSinceMs);
     if (isParked()) {
       state = State.Active.OPEN;
-      pulledMs = Math.min(pulledMs, context.nowMs - IDLE_MS);
+      pulledMs = Math.min(pulledMs, context.nowMs() - IDLE_MS);
     }
   }
 
@@ -235,7 +235,7 @@ final class SiteFeed {
   void pull(TopicSite home, OriginTable origins) {
     PeerId keeper = keeper();
     long wanted = session.consumed + window.bytes();
-    long pauseMs = context.nowMs - pulledMs;
+    long pauseMs = context.nowMs() - pulledMs;
     boolean isAnswered = awaitedSinceMs == Long.MAX_VALUE;
     boolean isDue =
         (!(state instanceof State.Refused) && wanted - session.limit >= window.bytes() / 4)
@@ -245,16 +245,16 @@ final class SiteFeed {
       return;
     }
     if (!isAnswered) {
-      context.out.dial(keeper);
+      context.dial(keeper);
     }
     boolean continues = session.parts > 0;
     if (continues) {
       state = isAnswered && mayPark(home, origins) ? State.Active.PARKING : State.Active.OPEN;
     }
     session.limit = Math.max(session.limit, wanted);
-    pulledMs = context.nowMs;
+    pulledMs = context.nowMs();
     pulledDigest = origins.digest();
-    awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs);
+    awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs());
     context.send(
         keeper,
         topic,
@@ -272,7 +272,7 @@ final class SiteFeed {
 
   private boolean mayPark(TopicSite home, OriginTable origins) {
     return home.state() == TopicSite.State.ACTIVE
-        && context.nowMs - session.deliveredMs >= IDLE_MS
+        && context.nowMs() - session.deliveredMs >= IDLE_MS
         && queue.head() == null
         && origins.digest() == pulledDigest
         && inventory != null
@@ -296,7 +296,7 @@ final class SiteFeed {
       if (session.parts++ > 0) {
         source.onAnswered(awaitedSinceMs);
       }
-      liveSinceMs = isLive() ? liveSinceMs : context.nowMs;
+      liveSinceMs = isLive() ? liveSinceMs : context.nowMs();
       awaitedSinceMs = Long.MAX_VALUE;
       state =
           state == State.Active.PARKING && latest != null && latest.epoch() != 0
@@ -304,7 +304,7 @@ final class SiteFeed {
               : State.Active.OPEN;
       if (latest != null) {
         inventory = latest;
-        context.topics.addFormerPublishers(topic, latest.formerPublishers());
+        context.topics().addFormerPublishers(topic, latest.formerPublishers());
         source.follow(latest.leader());
       }
     }
@@ -324,7 +324,7 @@ final class SiteFeed {
   }
 
   private boolean isPermitted(PeerId from) {
-    Refusal denial = context.topics.refusalOfSiteKeeper(topic, from);
+    Refusal denial = context.topics().refusalOfSiteKeeper(topic, from);
     if (denial != null) {
       fail(
           null,
@@ -342,7 +342,7 @@ final class SiteFeed {
         return false;
       }
       session.received += shipment.weight();
-      session.deliveredMs = context.nowMs;
+      session.deliveredMs = context.nowMs();
     }
     queue.add(shipment);
     return decode();
@@ -370,9 +370,9 @@ final class SiteFeed {
   }
 
   private void fail(@Nullable Refusal refusal, String conduct) {
-    state = new State.Refused(refusal, "its keeper " + keeper() + " " + conduct, context.nowMs);
+    state = new State.Refused(refusal, "its keeper " + keeper() + " " + conduct, context.nowMs());
     inventory = null;
-    awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs);
+    awaitedSinceMs = Math.min(awaitedSinceMs, context.nowMs());
     restart();
   }
 }

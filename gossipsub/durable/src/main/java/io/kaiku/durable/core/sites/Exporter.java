@@ -1,4 +1,4 @@
-package io.kaiku.durable.core.group;
+package io.kaiku.durable.core.sites;
 
 import io.kaiku.durable.core.keeper.OriginIndex;
 import io.kaiku.durable.core.order.OriginTable;
@@ -49,7 +49,7 @@ final class Exporter {
   /** The most that one step reads for a session. */
   private static final int STEP_BYTES = 1 << 20;
 
-  private final GroupContext context;
+  private final SiteHost context;
   private final TopicTables tables;
   private final String topic;
   private final SequencedMap<PeerId, Session> sessions = new LinkedHashMap<>();
@@ -120,7 +120,7 @@ final class Exporter {
     }
   }
 
-  Exporter(GroupContext context, TopicTables tables) {
+  Exporter(SiteHost context, TopicTables tables) {
     this.context = context;
     this.tables = tables;
     this.topic = tables.entry().name();
@@ -143,7 +143,7 @@ final class Exporter {
         refuse(context, from, topic, pull, Refusal.BUSY);
         return false;
       }
-      OriginIndex index = context.topics.indexOf(topic, tables);
+      OriginIndex index = context.topics().indexOf(topic, tables);
       session = new Session(pull.request(), pull.held().copy(), index.skip(pull.held()::has));
     }
     sessions.put(from, session);
@@ -153,7 +153,7 @@ final class Exporter {
     session.known.raiseTo(pull.held(), tables.origins().held());
     session.forwarded = new HashSet<>(pull.forwarded());
     session.limit = Math.max(session.limit, pull.limit());
-    session.pulledMs = context.nowMs;
+    session.pulledMs = context.nowMs();
     Leadership leader = context.leader();
     Importer importer = context.sites.importers.get(topic);
     send(
@@ -163,7 +163,7 @@ final class Exporter {
             tables.origins().held().copy(),
             leader == null ? null : leader.peer(),
             tables.entry().definitionDigest(),
-            session.number == 0 ? context.topics.formerPublishersOf(topic) : List.of(),
+            session.number == 0 ? context.topics().formerPublishersOf(topic) : List.of(),
             importer == null ? null : importer.obstacle(),
             importer != null && importer.isPaused(),
             pull.parks() ? parked.epochOf(from) : 0));
@@ -179,7 +179,7 @@ final class Exporter {
     if (session == null) {
       return null;
     }
-    session.pulledMs = context.nowMs;
+    session.pulledMs = context.nowMs();
     return stampOf(session);
   }
 
@@ -195,7 +195,7 @@ final class Exporter {
         importer == null ? null : importer.obstacle());
   }
 
-  static void refuse(GroupContext context, PeerId to, String topic, Pull pull, Refusal refusal) {
+  static void refuse(SiteHost context, PeerId to, String topic, Pull pull, Refusal refusal) {
     context.send(to, topic, new Supply(pull.request(), 0, Shipment.EMPTY, null, refusal));
   }
 
@@ -205,12 +205,12 @@ final class Exporter {
         .entrySet()
         .removeIf(
             session ->
-                context.nowMs - session.getValue().pulledMs > SESSION_MS
-                    || context.topics.refusalOfSiteKeeper(topic, session.getKey()) != null);
+                context.nowMs() - session.getValue().pulledMs > SESSION_MS
+                    || context.topics().refusalOfSiteKeeper(topic, session.getKey()) != null);
     if (sessions.isEmpty()) {
       return false;
     }
-    OriginIndex index = context.topics.indexOf(topic, tables);
+    OriginIndex index = context.topics().indexOf(topic, tables);
     boolean hasMore = false;
     for (Map.Entry<PeerId, Session> session : sessions.entrySet()) {
       hasMore |= advance(session.getKey(), session.getValue(), index);
@@ -258,7 +258,7 @@ final class Exporter {
         session.followsGap = false;
         for (OriginEnd end : origins.held().ends()) {
           session.addGap(
-              end, origins.hasUnrecordedLoss(end.origin()) ? context.clockMs : index.horizonMs());
+              end, origins.hasUnrecordedLoss(end.origin()) ? context.clockMs() : index.horizonMs());
         }
       }
       return 0;
