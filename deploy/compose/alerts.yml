@@ -284,7 +284,7 @@ groups:
 
   - name: kaiku-keeper-groups
     rules:
-      # A keeper that serves topics with publisher order needs no group.
+      # A keeper of release 1.2 needs no group for topics with publisher order.
       - alert: KaikuGroupWithoutLeader
         expr: >-
           kaiku_keeper_group_has_leader == 0

@@ -208,7 +208,7 @@ services:
           kaiku-keepers --found /var/lib/kaiku . eu=eu us=us ap=ap
           echo shop.data=/data/events > keeper.new
         else
-          printf '%s\n' shop.data=/data shop.order=publisher > keeper.new
+          echo shop.data=/data > keeper.new
         fi
         mv keeper.new keeper.properties
 

@@ -7,7 +7,6 @@ shop:
   data: data/keeper-${kaiku.bus.data-centre}
   keys: data/keys
   keepers: eu # the data centres that have a keeper
-  order: topic
 
 kaiku:
   bus:
@@ -21,5 +20,4 @@ kaiku:
       directory: ${shop.data}
     settings:
       durable.catalogue.enabled: true
-      durable.topic.order: ${shop.order}
       durable.topic.forward-live: true # for subscribers that cannot reach the publisher

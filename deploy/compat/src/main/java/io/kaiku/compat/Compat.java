@@ -138,6 +138,7 @@ public final class Compat {
   private void runMixed(Build released) throws Exception {
     report("mixed bus", MixedBus.faults(current, released, ""));
     report("mixed keepers, groups and calls", MixedFleet.faults(current, released, false));
+    report("upgraded lone keeper", MixedFleet.faultsOfLoneKeeper(current, released));
   }
 
   private void runMixedInFull(Build released) throws Exception {
@@ -152,6 +153,7 @@ public final class Compat {
     report(
         "mixed keepers, groups and calls with a policy",
         MixedFleet.faults(current, released, true));
+    report("missed conversion", MixedFleet.faultsAfterMissedConversion(current, released));
     report("mixed sites", MixedSites.faults(current, released));
     report(
         "mixed keepers and consumers with failing events", MixedFailures.faults(current, released));

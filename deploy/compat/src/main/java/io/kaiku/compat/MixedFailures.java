@@ -34,8 +34,8 @@ final class MixedFailures {
   }
 
   private void run(Build current, Build release) throws Exception {
+    replicas.startGroup(release);
     ProbeProcess old = replicas.start("a", release);
-    replicas.start("b", release);
     ProbeProcess now = replicas.start("c", current);
     now.execute("stored 0");
     block(now);

@@ -51,8 +51,7 @@ final class MixedFleet {
                   "shop, @members may publish, consume, keep, call, serve * as *",
                   List.of(replicas.idOf("a"), replicas.idOf("b"), replicas.idOf("c")))
               : "";
-      replicas.start("a", release);
-      replicas.start("b", release);
+      replicas.startGroup(release);
       replicas.start("c", current, settings);
       fleet.check("mixed");
       replicas.start("b", current, settings);
@@ -62,6 +61,50 @@ final class MixedFleet {
       if (!hasPolicy) {
         fleet.close(replicas, current, work.path());
       }
+      return fleet.faults;
+    }
+  }
+
+  /**
+   * Upgrades keepers whose topic still has publisher order, and kills each of them after a part of
+   * the one command that converts it.
+   */
+  static List<String> faultsAfterMissedConversion(Build current, Build release) throws Exception {
+    try (var work = new WorkDirectory();
+        var replicas = new Replicas(FleetMember.class, work.path())) {
+      var fleet = new MixedFleet(replicas.running());
+      for (String name : Replicas.KEEPERS) {
+        replicas.start(name, release);
+      }
+      fleet.check("released");
+      for (String name : Replicas.KEEPERS) {
+        replicas.start(name, current).await("ready");
+      }
+      fleet.checkReplays("sealed");
+      for (String name : Replicas.KEEPERS) {
+        var unused = replicas.command(current, "topics convert orders --timeout 0");
+        replicas.kill(name);
+        replicas.start(name, current).await("address");
+      }
+      replicas.require(current, "topics convert orders", "has one order");
+      fleet.check("converted");
+      return fleet.faults;
+    }
+  }
+
+  /** Upgrades the clients of a lone keeper whose topic has publisher order, and then the keeper. */
+  static List<String> faultsOfLoneKeeper(Build current, Build release) throws Exception {
+    try (var work = new WorkDirectory();
+        var replicas = new Replicas(FleetMember.class, work.path(), List.of())) {
+      var fleet = new MixedFleet(replicas.running());
+      String keep = "kaiku.durable.keep = [orders]";
+      replicas.start("a", release, keep);
+      replicas.start("b", release);
+      replicas.start("c", current);
+      fleet.check("released-keeper");
+      replicas.start("a", current, keep).await("address");
+      replicas.start("c", current).await("address");
+      fleet.check("upgraded-keeper");
       return fleet.faults;
     }
   }
@@ -130,12 +173,20 @@ final class MixedFleet {
           phase + ", calls of " + entry.getKey(),
           List.copyOf(replicas.keySet()),
           replica.printed("response " + phase));
-      replica.execute("replay " + phase);
-      compare(
-          phase + ", replay of " + entry.getKey(), published, replica.printed("replayed " + phase));
     }
+    checkReplays(phase);
     for (String consumer : CONSUMERS) {
       compare(phase + ", " + consumer, events, handled(consumer, events));
+    }
+  }
+
+  private void checkReplays(String phase) throws Exception {
+    for (var entry : replicas.entrySet()) {
+      entry.getValue().execute("replay " + phase);
+      compare(
+          phase + ", replay of " + entry.getKey(),
+          published,
+          entry.getValue().printed("replayed " + phase));
     }
   }
 

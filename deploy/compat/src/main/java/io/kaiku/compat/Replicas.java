@@ -7,12 +7,15 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
 /** The keepers of the topic {@code orders} and their clients, which can each run any build. */
 final class Replicas implements AutoCloseable {
+  static final List<String> KEEPERS = List.of("a", "b", "c");
+
   private final Class<?> program;
   private final Path directory;
   private final String settings;
@@ -23,7 +26,7 @@ final class Replicas implements AutoCloseable {
    * and seeds.
    */
   Replicas(Class<?> program, Path directory) throws IOException {
-    this(program, directory, List.of("a", "b", "c"));
+    this(program, directory, KEEPERS);
   }
 
   /** Prepares the given keepers. Without any, the topic is not in the settings. */
@@ -39,7 +42,7 @@ final class Replicas implements AutoCloseable {
             ? ""
             : "kaiku.durable.topics.orders { version = 1, delay-leases = off, keepers.eu = "
                 + keepers
-                + " }";
+                + " }\nkaiku.durable.catalogue { enabled = on, managers = all }";
   }
 
   String idOf(String name) throws IOException {
@@ -67,6 +70,38 @@ final class Replicas implements AutoCloseable {
     ProbeProcess replica = ProbeProcess.probe(build, program, arguments.toArray(String[]::new));
     running.put(name, replica);
     return replica;
+  }
+
+  /** Starts all keepers with publisher order, and converts their topic as before an upgrade. */
+  void startGroup(Build release) throws Exception {
+    List<String> ids = new ArrayList<>();
+    for (String name : KEEPERS) {
+      start(name, release).await("address");
+      ids.add("eu=" + idOf(name));
+    }
+    require(release, "group found " + String.join(" ", ids), "healthy");
+    require(release, "topics convert orders", "has one order");
+  }
+
+  /** Runs the command of a build against the running replicas, and returns its output. */
+  List<String> command(Build build, String words) throws Exception {
+    List<String> arguments =
+        new ArrayList<>(List.of("-cp", build.classPathArgument(), "io.kaiku.app.Main"));
+    arguments.addAll(List.of(words.split(" ")));
+    for (ProbeProcess seed : running.values()) {
+      arguments.addAll(List.of("--seed", seed.await("address")));
+    }
+    try (var command =
+        new ProbeProcess("kaiku " + words, Map.of("KAIKU_OPEN", "true"), arguments)) {
+      return command.awaitOutput();
+    }
+  }
+
+  void require(Build build, String words, String result) throws Exception {
+    List<String> output = command(build, words);
+    if (output.stream().noneMatch(line -> line.contains(result))) {
+      throw new IllegalStateException("kaiku " + words + " has failed: " + output + warnings());
+    }
   }
 
   void stop(String name) {

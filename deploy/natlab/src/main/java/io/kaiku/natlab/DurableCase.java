@@ -91,8 +91,7 @@ final class DurableCase extends FaultCase {
         possible.containsAll(faults), "the layout " + layout + " has only the faults " + possible);
     faults = faults.isEmpty() ? possible : faults;
     requireOption(
-        !withoutSync || layout == DurableLayout.PUBLISHER,
-        "--without-sync needs --layout publisher");
+        !withoutSync || layout == DurableLayout.LONE, "--without-sync needs --layout lone");
     if (!LoopDisk.isSupported()) {
       System.err.println("This case needs loop devices: run it as root.");
       return UNSUPPORTED;
@@ -131,9 +130,7 @@ final class DurableCase extends FaultCase {
         .filter(fault -> fault.destroysEvents(layout))
         .map(this::stepOf)
         .forEach(steps::add);
-    if (layout.isOrdered()) {
-      steps.add(new Step<>("repeated IDs", DurableCase::checkIdsWereRepeated));
-    }
+    steps.add(new Step<>("repeated IDs", DurableCase::checkIdsWereRepeated));
     return steps;
   }
 

@@ -33,8 +33,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   private static final Duration STALL = Duration.ofSeconds(15);
 
   /** With this window, no event ID is forgotten during a run. */
-  private static final String ORDERED =
-      "kaiku.durable.topic { order = topic, deduplication-window = 1d }\n";
+  private static final String ORDERED = "kaiku.durable.topic { deduplication-window = 1d }\n";
 
   private static final String CATALOGUE =
       "kaiku.durable { catalogue.enabled = on, keep = [" + TOPIC + "] }\n";
@@ -54,7 +53,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
 
   private final Map<DurableNode, String> listedAddresses = new EnumMap<>(DurableNode.class);
   private int rate;
-  private boolean usesIds;
+  private boolean usesIds = true;
   private long slowDownAt = Long.MAX_VALUE;
 
   /**
@@ -71,8 +70,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
     this.layout = layout;
 
     this.eventBytes = eventBytes;
-    this.usesIds = layout.isOrdered();
-    this.history = new DurableHistory(new SharedHistory(historyFile()), layout.isOrdered());
+    this.history = new DurableHistory(new SharedHistory(historyFile()));
     this.overrides = overrides;
     layout.keepers().forEach(this::addKeeper);
     DurableNode.CLIENTS.forEach(this::giveNewHost);
@@ -260,16 +258,11 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   }
 
   private String settingsOf(DurableNode node) {
-    String scope = layout.isOrdered() ? "topic" : "topics." + TOPIC;
     String settings =
         keepers.stream()
             .map(keeper -> keeper.dataCentre() + " = [\"" + listedAddresses.get(keeper) + "\"]")
             .collect(
-                Collectors.joining(
-                    ", ", "kaiku.durable." + scope + ".keepers { ", " }\n" + overrides));
-    if (!layout.isOrdered()) {
-      return "kaiku.durable.topic.order = publisher\n" + settings;
-    }
+                Collectors.joining(", ", "kaiku.durable.topic.keepers { ", " }\n" + overrides));
     return node.isKeeper() ? ORDERED + CATALOGUE + settings : settings;
   }
 }

@@ -84,10 +84,10 @@ enum DurableFault {
           LOG_TRUNCATED,
           LOG_BITS_FLIPPED,
           HASTY_RESTART,
-          DOUBLE_FAULT ->
+          DOUBLE_FAULT,
+          DATA_CENTRE_KILLED,
+          PARTITION ->
           layout == DurableLayout.GROUP;
-      case DATA_CENTRE_KILLED, PARTITION ->
-          layout == DurableLayout.GROUP || layout == DurableLayout.PUBLISHER;
       case GROWTH_INTERRUPTED, REPLACEMENT_INTERRUPTED -> layout == DurableLayout.GROWING;
       case TOPIC_FILLS_DISKS -> layout == DurableLayout.SMALL_DISKS;
       default -> layout != DurableLayout.GROWING && layout != DurableLayout.SMALL_DISKS;

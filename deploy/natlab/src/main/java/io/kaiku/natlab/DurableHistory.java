@@ -18,7 +18,6 @@ import java.util.stream.Stream;
  */
 final class DurableHistory {
   private final SharedHistory history;
-  private final boolean isOrdered;
   private final Map<Integer, String> names = new HashMap<>();
   private final Map<Integer, List<Entry>> replays = new HashMap<>();
   private final Map<Long, Event> firstWithId = new HashMap<>();
@@ -27,9 +26,8 @@ final class DurableHistory {
   private DurableHistoryChecker checker;
   private Verdict previous;
 
-  DurableHistory(SharedHistory history, boolean isOrdered) {
+  DurableHistory(SharedHistory history) {
     this.history = history;
-    this.isOrdered = isOrdered;
     beginHistory();
   }
 
@@ -43,9 +41,7 @@ final class DurableHistory {
     lastForgotten = lastPublished.clone();
     firstWithId.clear();
     checker = new DurableHistoryChecker();
-    if (isOrdered) {
-      checker.requireTopicOrder();
-    }
+    checker.requireTopicOrder();
     previous = checker.verdict();
   }
 

@@ -3,15 +3,13 @@ package io.kaiku.natlab;
 import java.util.List;
 import java.util.Locale;
 
-/** The keepers of {@link DurableCase}, and how they order its topic. */
+/** The keepers of {@link DurableCase}. */
 enum DurableLayout {
-  /** Three keepers with one order and a leader. */
+  /** Three keepers with a leader. */
   GROUP,
-  /** One keeper with one order. */
+  /** One keeper. */
   LONE,
-  /** Three keepers with one order for each publisher. */
-  PUBLISHER,
-  /** One keeper with one order, which becomes a group. */
+  /** One keeper, which becomes a group. */
   GROWING,
   /** A group whose disks are so small that a topic can fill them. */
   SMALL_DISKS;
@@ -22,10 +20,6 @@ enum DurableLayout {
 
   int diskMib() {
     return this == SMALL_DISKS ? 512 : 16 << 10;
-  }
-
-  boolean isOrdered() {
-    return this != PUBLISHER;
   }
 
   /** Returns the keepers at the start. */

@@ -30,9 +30,7 @@ final class SiteCluster extends WorkerCluster<String> {
 
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String KEEPER =
-      "kaiku.durable { topic.order = topic, catalogue.enabled = on, keep = ["
-          + DURABLE_TOPIC
-          + "] }";
+      "kaiku.durable { catalogue.enabled = on, keep = [" + DURABLE_TOPIC + "] }";
 
   final SiteNetwork network;
   final SiteNodes nodes;

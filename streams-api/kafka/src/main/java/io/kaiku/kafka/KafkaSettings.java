@@ -51,9 +51,7 @@ record KafkaSettings(
       List.of(
           "order",
           "keepers",
-          "retired",
           "version",
-          "force-version",
           "max-dead-letters-per-consumer",
           "forward-live",
           "delay-leases");

@@ -304,7 +304,6 @@ record Hostility(String name, boolean reads, String reason, Script script) {
             null,
             null,
             null,
-            null,
             List.of());
       }
       case Locate locate -> {

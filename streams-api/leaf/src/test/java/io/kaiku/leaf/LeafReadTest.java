@@ -15,6 +15,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -154,17 +155,19 @@ class LeafReadTest {
 
   @Test
   @Tag("long")
-  void aReplicatedTopicNeedsAMajorityOfItsKeepersAmongTheServers() throws IOException {
+  void aKeeperGroupNeedsAMajorityOfItsKeepersAmongTheServers() throws IOException {
     List<Identity> keys =
-        IntStream.range(0, 3)
+        IntStream.range(0, 2)
             .mapToObj(at -> Identity.ed25519(Bytes.utf8(String.valueOf(at).repeat(32))))
             .toList();
     String manifest =
-        "durable.topic { order = publisher, delay-leases = off, keepers = "
+        "durable.topic { delay-leases = off, keepers = "
             + keys.stream().map(key -> "\"" + key.peerId() + "\"").toList()
             + " }";
     List<Peer> keepers = new ArrayList<>();
-    for (Identity key : keys.subList(0, 2)) {
+    List<String> ids = keys.stream().map(key -> key.peerId().toString()).toList();
+    StoppedKeepers.found(new StoppedKeepers.Place(directory.resolve(ids.getFirst()), ""), ids, "");
+    for (Identity key : keys) {
       keepers.add(
           backend.start(
               keeper(directory.resolve(key.peerId().toString()), TOPIC)

@@ -3,7 +3,6 @@ package io.kaiku.nats;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.typesafe.config.ConfigUtil;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Meta;
@@ -26,14 +25,12 @@ import io.nats.client.api.PublishAck;
 import io.nats.client.api.RetentionPolicy;
 import io.nats.client.api.StreamConfiguration;
 import io.nats.client.impl.Headers;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 class JetStreamTest extends StreamFixture {
   @BeforeEach
@@ -300,22 +297,5 @@ class JetStreamTest extends StreamFixture {
         .hasMessageContaining("10014");
     assertThat(manager.deleteStream("ORDERS")).isTrue();
     assertThatThrownBy(() -> manager.getStreamInfo("ORDERS")).hasMessageContaining("10059");
-  }
-
-  @Test
-  void aTopicThatIsOrderedByPublisherIsNoStream(@TempDir Path directory) throws Exception {
-    network.start(
-        "legacy",
-        keeper ->
-            keeper
-                .config("kaiku.durable.directory = " + ConfigUtil.quoteString(directory.toString()))
-                .keep("legacy")
-                .config("kaiku.durable.topic.order = publisher"));
-    Connection other = connect(gateway("b"));
-
-    assertThatThrownBy(() -> other.jetStream().publish("legacy", bytes("tea")))
-        .hasMessageContaining("no single order");
-    assertThatThrownBy(() -> other.jetStreamManagement().getStreamInfo("legacy"))
-        .hasMessageContaining("no single order");
   }
 }

@@ -56,20 +56,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An acknowledged event reaches every named subscription at least once, also one whose consumers
  * were down, unless a stated limit of the topic has deleted it. Live subscribers of the topic
- * receive each event once it is stored, in the order of its publisher. The order of the stored
- * events is a property of the topic:
+ * receive each event once it is stored, in the order of its publisher.
  *
- * <ul>
- *   <li>In an <em>ordered topic</em>, one keeper leads and gives each event an {@linkplain
- *       Message#offset offset}. If an event was acknowledged before another with the same key was
- *       published, it is handled first, whichever processes have published them. Events are
- *       {@linkplain Meta#eventId(String) deduplicated by ID}. Publishing needs a majority of the
- *       keepers.
- *   <li>A topic that is <em>ordered by publisher</em> has no leader. The events of one publisher
- *       with the same key are handled in order. Those of different publishers, or from before and
- *       after a restart, are merged by timestamp, and can be handled in another order than they
- *       were published in.
- * </ul>
+ * <p>One keeper leads, and gives each event an {@linkplain Message#offset offset}. If an event was
+ * acknowledged before another with the same key was published, it is handled first, whichever
+ * processes have published them. Events are {@linkplain Meta#eventId(String) deduplicated by ID}.
+ * Publishing needs a majority of the keepers.
  *
  * <p>The settings below {@code kaiku.durable.topics.NAME.kafka} put a topic on Kafka instead. Its
  * brokers then take the place of the keepers, and its events are ordered within each partition.

@@ -34,7 +34,7 @@ class AcknowledgementTest {
 
   @BeforeAll
   static void publish() {
-    keeper = BUSES.start("eu", Orders.keptIn(directory) + Orders.BY_PUBLISHER);
+    keeper = BUSES.start("eu", Orders.keptIn(directory));
     Orders.publish(keeper, 1, 30);
     orders = Orders.of(keeper);
   }

@@ -25,9 +25,7 @@ import org.apache.pekko.Done;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -241,14 +239,10 @@ class ConsumerContractTest {
     }
 
     @BeforeAll
-    static void startBuses(@TempDir Path directory, TestInfo test) {
-      String order =
-          test.getTestClass().filter(OnOrderedTopic.class::isAssignableFrom).isPresent()
-              ? ""
-              : Orders.BY_PUBLISHER;
+    static void startBuses(@TempDir Path directory) {
       List<String> kept = IntStream.range(0, KEPT_TOPICS).mapToObj(i -> "stored" + i).toList();
       USED_TOPICS.set(0);
-      keeper = BUSES.start("eu", Orders.keptIn(directory) + order + "durable.keep = " + kept);
+      keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.keep = " + kept);
       service = BUSES.start("eu", "", keeper);
     }
 
@@ -368,17 +362,6 @@ class ConsumerContractTest {
       assertThat(subscriptions()).isEmpty();
     }
   }
-
-  /** Marks the consumers whose keeper orders its topics. */
-  interface OnOrderedTopic {}
-
-  @Nested
-  @Tag("long")
-  class OrderedDurable extends Durable implements OnOrderedTopic {}
-
-  @Nested
-  @Tag("long")
-  class OrderedReplayed extends Replayed implements OnOrderedTopic {}
 
   private record ReplayHandle(CompletableFuture<Done> result) implements ConsumerHandle {
     @Override

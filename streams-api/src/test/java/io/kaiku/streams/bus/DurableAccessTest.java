@@ -46,12 +46,7 @@ class DurableAccessTest {
   }
 
   private EventBus keeper(String settings, EventBus... neighbours) {
-    return buses.start("eu", Orders.keptIn(directory) + order() + settings, neighbours);
-  }
-
-  /** Returns the settings for the order of the topic. */
-  String order() {
-    return Orders.BY_PUBLISHER;
+    return buses.start("eu", Orders.keptIn(directory) + settings, neighbours);
   }
 
   private static Set<PeerId> ids(EventBus... buses) {

@@ -10,6 +10,7 @@ import io.kaiku.harness.Wait;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.bus.ConsumerProgram.Handler;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import io.kaiku.streams.testing.FixedPorts;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -67,12 +68,18 @@ class DurableConsumerProcessTest {
     var list = new StringJoiner(", ", "[", "]");
     for (int index = 0; index < 3; index++) {
       addresses.add("/ip4/127.0.0.1/tcp/" + FixedPorts.reserved());
-      var id = Keys.plain(directory.resolve("key" + index)).loadOrCreate().peerId();
-      list.add(ConfigUtil.quoteString(addresses.getLast() + "/p2p/" + id));
+      list.add(ConfigUtil.quoteString(addresses.getLast() + "/p2p/" + idAt(index)));
     }
-    settings = "kaiku.durable.topic { order = publisher, keepers = " + list + " }\n";
+    settings = "kaiku.durable.topic { keepers = " + list + " }\n";
+    List<String> members =
+        addresses.stream().map(address -> idAt(addresses.indexOf(address))).toList();
+    StoppedKeepers.found(new StoppedKeepers.Place(directory.resolve("events0"), ""), members, "");
     startKeepers();
     operator = EventBus.builder().config(settings).listen("127.0.0.1:0").startBlocking();
+  }
+
+  private static String idAt(int index) {
+    return Keys.plain(directory.resolve("key" + index)).loadOrCreate().peerId().toString();
   }
 
   private static void startKeepers() throws IOException {

@@ -57,11 +57,7 @@ abstract class JdbcFixture {
   }
 
   String keptIn(String name) {
-    return Orders.keptIn(directory.resolve(name)) + (isOrdered() ? "" : Orders.BY_PUBLISHER);
-  }
-
-  boolean isOrdered() {
-    return false;
+    return Orders.keptIn(directory.resolve(name));
   }
 
   /** Starts a consumer that gives up an event after one failure. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
@@ -131,7 +132,7 @@ class JdbcOutboxTest extends JdbcFixture {
 
     awaitRows(0);
 
-    assertThat(Orders.replay(keeper)).isEqualTo(isOrdered() ? List.of(1, 2) : List.of(1, 1, 2));
+    assertThat(Orders.replay(keeper)).isEqualTo(List.of(1, 2));
     consume(keeper, BOOK);
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(1, 2);
@@ -215,8 +216,7 @@ class JdbcOutboxTest extends JdbcFixture {
       TestDatabase.execute(blocker, "ROLLBACK");
 
       awaitRows(0);
-      assertThat(Orders.replay(slow))
-          .isEqualTo(isOrdered() ? List.of(1, 2, 3) : List.of(1, 2, 2, 3));
+      assertThat(Orders.replay(slow)).isEqualTo(List.of(1, 2, 3));
       consume(slow, BOOK);
       awaitCaughtUp(slow);
       assertThat(database.ledger()).containsExactly(1, 2, 3);
@@ -325,5 +325,29 @@ class JdbcOutboxTest extends JdbcFixture {
           .hasMessageContaining("outside a transaction");
     }
     assertThat(database.count("kaiku_outbox")).isOne();
+  }
+
+  @Test
+  @Tag("long")
+  void anotherReplicaRepeatsNothingThatARelayHasPublishedBeforeItsCrash() throws Exception {
+    EventBus crashing = buses.start("eu", "streams.shutdown-timeout = 50ms", keeper);
+    JdbcOutbox<Integer> first = outboxOf(crashing);
+    try (Connection connection = begin()) {
+      for (int number : Orders.numbers(0, 29)) {
+        Meta meta = Meta.key("k" + number % 10).eventId("cause");
+        first.add(connection, number, meta.header(TopicSpec.REPUBLISHED_HEADER, "true"));
+      }
+      connection.commit();
+      TestDatabase.execute(connection, "SELECT FROM kaiku_outbox FOR UPDATE");
+      first.startRelay();
+      Wait.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+      outboxOf(buses.start("eu", "", keeper)).startRelay();
+      crashing.close();
+      killActiveRelay();
+    }
+    awaitRows(0);
+
+    assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(0, 29));
+    assertThat(Wait.value(Orders.of(keeper).status()).lastOffset()).isEqualTo(40);
   }
 }

@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -331,5 +332,19 @@ class JdbcPositionsTest extends JdbcFixture {
 
     awaitCaughtUp(keeper);
     assertThat(database.count("kaiku_positions")).isEqualTo(4);
+  }
+
+  @Test
+  @Tag("long")
+  void rowsHaveTheTimestampsByWhichTheKeeperExpiresTheirEvents() {
+    Stored stored = Wait.value(Orders.of(keeper).publish(1));
+    consume(keeper, BOOK);
+    awaitCaughtUp(keeper);
+
+    Instant atKeeper =
+        Wait.value(Orders.of(keeper).status()).keepers().getFirst().oldest().orElseThrow();
+    assertThat(stored.publishedAt()).isEqualTo(atKeeper);
+    assertThat(database.column("SELECT published_ms FROM kaiku_positions"))
+        .containsExactly(Long.toString(atKeeper.toEpochMilli()));
   }
 }

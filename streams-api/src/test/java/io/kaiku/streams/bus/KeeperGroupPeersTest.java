@@ -9,7 +9,6 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
-import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
@@ -24,7 +23,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -105,48 +103,6 @@ class KeeperGroupPeersTest {
     Wait.value(declare(shop, "news"));
     Wait.value(shop.topic("news", Codec.utf8()).durable().createSubscription("all", Start.now()));
     traffic.stopAndCheckFrom(1);
-  }
-
-  @ParameterizedTest
-  @Tag("long")
-  @ValueSource(ints = {1, 3})
-  void aTopicIsConvertedWhileItIsInUse(int size) {
-    EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
-    List<PeerId> ids = identities(size);
-    ids.forEach(
-        id -> start(id, listing(ids) + Orders.BY_PUBLISHER + "durable.keep = [orders]", shop));
-    var traffic = new Traffic(shop);
-    if (size > 1) {
-      Wait.value(catalogueOf(shop).found(ids.getFirst(), planOf(ids), text -> {}));
-    }
-
-    TopicEntry entry = Wait.value(catalogueOf(shop).convert("orders", false, text -> {}));
-
-    assertThat(entry.origin()).isEqualTo(TopicEntry.Origin.CONVERTED);
-    traffic.stopAndCheckFrom(traffic.stored.get() + 2);
-  }
-
-  @Test
-  @Tag("long")
-  void aKeeperJoinsOnlyIfItsSettingsAllowIt() {
-    EventBus shop = BUSES.start("eu", TestBuses.ADMIN);
-    List<PeerId> ids = identities(2);
-    start(ids.getFirst(), listing(ids), shop);
-    start(
-        ids.getLast(),
-        listing(ids) + Orders.BY_PUBLISHER + "durable { keep = [orders], catalogue.enabled = off }",
-        shop);
-    List<String> progress = new CopyOnWriteArrayList<>();
-
-    var founding = catalogueOf(shop).found(ids.getFirst(), planOf(ids), progress::add);
-
-    Wait.until(
-        "the remedy is reported", () -> progress.toString().contains("catalogue.enabled = on"));
-    assertThat(founding.cancel(false)).isTrue();
-    assertThat(volumes.get(ids.getLast()).resolve("group-log")).doesNotExist();
-    assertThat(keepers.values())
-        .allSatisfy(
-            keeper -> assertThat(PeerAccess.durableOf(keeper.peer()).keeperProblem()).isEmpty());
   }
 
   @ParameterizedTest

@@ -166,22 +166,6 @@ class KeeperRightsTest extends PolicyFixture {
     publish("logs", "a topic that no member may keep does not stop the others");
   }
 
-  @Test
-  @Tag("system")
-  void aKeeperOfATopicWithoutOrderGetsNoFurtherEvent() throws Exception {
-    EventBus[] keepers = startKeepers(Orders.BY_PUBLISHER + "durable.keep = [orders]");
-    publish("orders", "the first order");
-    Wait.until("the keeper has the event", () -> holds(0, "the first order"));
-
-    apply(admin, REDUCED, keepers);
-    publish("orders", "the second order");
-    publish("orders", "the third order");
-
-    assertThat(holds(0, "the second order")).isFalse();
-    apply(admin, POLICY, keepers);
-    Wait.until("the keeper has caught up", () -> holds(0, "the second order"));
-  }
-
   private EventBus[] startKeepers(String settings) throws IOException {
     var keepers = new EventBus[3];
     for (int i = 0; i < keepers.length; i++) {

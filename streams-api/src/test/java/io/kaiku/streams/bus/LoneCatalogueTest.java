@@ -84,10 +84,10 @@ class LoneCatalogueTest {
 
   @Test
   void aKeeperWithoutACatalogueHasNoManager() {
-    EventBus keeper = BUSES.start("eu", Orders.BY_PUBLISHER + Orders.keptIn(directory));
+    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "durable.topic.keepers = " + idsOf(keeper), keeper);
 
-    assertThat(Wait.value(declare(shop, "orders"))).isEmpty();
+    assertThat(Wait.value(declare(shop, "orders"))).isPresent();
     assertDenied(declare(shop, "news"));
     assertDenied(catalogueOf(shop).convert("orders", true, progress -> {}));
     assertDenied(

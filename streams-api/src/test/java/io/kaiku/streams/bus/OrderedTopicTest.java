@@ -34,12 +34,7 @@ class OrderedTopicTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) {
-    keeper =
-        BUSES.start(
-            "eu",
-            Orders.keptIn(directory)
-                + "durable.topics.orders.order = publisher\n"
-                + "durable.catalogue.enabled = on");
+    keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.catalogue.enabled = on");
     shop = BUSES.start("eu", TestBuses.ADMIN, keeper);
   }
 
@@ -139,28 +134,6 @@ class OrderedTopicTest {
     Wait.value(topic.resetSubscription("audit", Start.atOffset(2)));
     Wait.until("two are repeated", () -> handled.size() >= 3);
     assertThat(handled).containsExactly("c", "b", "c");
-  }
-
-  @Test
-  void aTopicThatIsOrderedByPublisherHasNoOffsetsAndKeepsCopies() {
-    DurableTopic<Integer> orders = Orders.of(shop);
-    for (int copy = 0; copy < 2; copy++) {
-      assertThat(Wait.value(orders.publish(1, Meta.none().eventId("same"))))
-          .returns(0L, Stored::offset)
-          .returns(false, Stored::duplicate);
-    }
-
-    assertThat(Orders.messagesOf(orders)).map(Message::offset).containsExactly(0L, 0L);
-    assertThat(Wait.value(orders.status()))
-        .returns(false, LogStatus::ordered)
-        .returns(Optional.empty(), LogStatus::leader);
-    assertThat(
-            List.of(
-                orders.createSubscription("audit", Start.atOffset(1)),
-                orders.replay(Start.atOffset(1)).forEach(message -> {}),
-                orders.skip("audit", "1")))
-        .allSatisfy(
-            stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("no offsets"));
   }
 
   /**

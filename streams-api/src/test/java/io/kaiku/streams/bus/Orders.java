@@ -14,9 +14,6 @@ import java.util.stream.IntStream;
 
 /** The durable topic of the tests, whose events are numbers. */
 final class Orders {
-  /** The settings that give the topics of a new keeper publisher order. */
-  static final String BY_PUBLISHER = "durable.topic.order = publisher\n";
-
   private Orders() {}
 
   static DurableTopic<Integer> of(EventBus bus) {

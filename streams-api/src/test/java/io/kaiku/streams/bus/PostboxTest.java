@@ -40,13 +40,7 @@ class PostboxTest {
         buses.start(
             "eu",
             homeOf("keeper")
-                + "durable { keep = [notes.postbox], topic.max-events-per-publisher = 200 }\n"
-                + order());
-  }
-
-  /** Returns the settings for the order of the topic. */
-  String order() {
-    return Orders.BY_PUBLISHER;
+                + "durable { keep = [notes.postbox], topic.max-events-per-publisher = 200 }\n");
   }
 
   @AfterEach

@@ -8,13 +8,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.stream.Collectors;
-import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -28,62 +22,8 @@ class ReplicatedTopicTest {
 
   @TempDir private Path directory;
 
-  private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
-
-  /** Starts a keeper with its key, and with a store that may be new. */
-  private EventBus keeper(String dataCentre, String store, EventBus... neighbours) {
-    String keepers =
-        DATA_CENTRES.stream()
-            .map(place -> place + " = [\"" + idOf(place) + "\"]")
-            .collect(Collectors.joining(", "));
-    return BUSES.start(
-        dataCentre,
-        Orders.keptIn(directory.resolve(dataCentre))
-            + Orders.BY_PUBLISHER
-            + "durable.topic.keepers { "
-            + keepers
-            + " }, durable.directory = "
-            + ConfigUtil.quoteString(directory.resolve(store).toString()),
-        neighbours);
-  }
-
   private PeerId idOf(String dataCentre) {
     return Keys.plain(directory.resolve(dataCentre).resolve("key")).loadOrCreate().peerId();
-  }
-
-  @Test
-  void acknowledgedEventsSurviveTheLossOfEachStoreInTurn() {
-    EventBus shop = BUSES.start("eu", "");
-    Map<String, EventBus> keepers = new HashMap<>();
-    DATA_CENTRES.forEach(place -> keepers.put(place, keeper(place, place + "-1", shop)));
-    int published = 0;
-
-    for (String place : DATA_CENTRES) {
-      Orders.publish(shop, published + 1, published += 500);
-      Wait.value(keepers.get(place).stop());
-      Orders.publish(shop, published + 1, published += 500);
-      keepers.put(place, keeper(place, place + "-2", shop));
-      long all = published;
-      Wait.until(
-          "the new store has caught up",
-          () ->
-              Wait.value(Orders.of(shop).status()).keepers().stream()
-                  .allMatch(keeper -> keeper.events() == all));
-    }
-
-    List<Integer> handled = new CopyOnWriteArrayList<>();
-    DurableConsumer billing =
-        Orders.of(shop).consumer("billing").start(message -> handled.add(message.value()));
-    Wait.until("all events are handled", () -> handled.size() >= 3_000);
-    billing.close();
-    assertThat(handled).isEqualTo(Orders.numbers(1, 3_000));
-    Wait.value(keepers.get("eu").stop());
-    Wait.value(keepers.get("us").stop());
-    // One keeper of three serves all events, but cannot confirm that there are no more.
-    var replayed =
-        Orders.of(shop).replay(Start.beginning()).source().map(Message::value).take(handled.size());
-    assertThat(Wait.value(replayed.runWith(Sink.<Integer>seq(), BUSES.system())))
-        .isEqualTo(handled);
   }
 
   @Test

@@ -21,8 +21,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks what services see of their rights. The access matrix checks peers that ignore them. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -154,10 +152,9 @@ class ServiceRightsTest {
     Wait.until("the event has arrived", () -> seen.contains("after"));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {Orders.BY_PUBLISHER, ""})
-  void keepersGiveEachServiceItsOwnRightsAndSubscription(String order) throws Exception {
-    EventBus keeper = network.start("keeper", Orders.keptIn(data) + order, admin);
+  @Test
+  void keepersGiveEachServiceItsOwnRightsAndSubscription() throws Exception {
+    EventBus keeper = network.start("keeper", Orders.keptIn(data), admin);
     EventBus orders = network.start("orders", "", keeper);
     EventBus billing = network.start("billing", "", keeper);
     List<String> seen = new CopyOnWriteArrayList<>();

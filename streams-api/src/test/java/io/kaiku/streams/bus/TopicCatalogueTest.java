@@ -45,8 +45,6 @@ class TopicCatalogueTest {
             .dataFolder(directory)
             .keepOrdered("fixed")
             .keepOrdered()
-            .config("kaiku.durable.keep = [unordered]")
-            .config("kaiku.durable.topics.unordered.order = publisher")
             .config("kaiku.durable.topics.configured.max-age = 30d")
             .config("kaiku.durable.catalogue.managers = [\"" + manager.id() + "\"]");
     builder.peer().system(BUSES.system());
@@ -267,18 +265,6 @@ class TopicCatalogueTest {
   void theTopicsOfTheSettingsCanOnlyBeDeclared() {
     Wait.value(catalogue.declare(TopicDefinition.of("fixed")));
     assertRefused(catalogue.delete("fixed"), false, "in the settings of its keepers");
-
-    TopicDefinition unordered = TopicDefinition.of("unordered");
-    Wait.value(catalogue.declare(unordered));
-    Wait.value(catalogue.declare(unordered.withMaxAge(Duration.ofDays(1))));
-    assertRefused(catalogue.declare(unordered.withMaxAge(MONTH)), false, "max-age is auto");
-    Stream.of(
-            catalogue.declare(unordered.withReaders(Set.of())),
-            catalogue.declare(unordered.withDeduplicationWindow(Duration.ofMinutes(1))),
-            catalogue.find("unordered"),
-            catalogue.change("unordered", same -> same),
-            catalogue.delete("unordered"))
-        .forEach(stage -> assertRefused(stage, false, "publisher order"));
   }
 
   @Test

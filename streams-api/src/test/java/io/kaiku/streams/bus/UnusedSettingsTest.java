@@ -30,7 +30,7 @@ class UnusedSettingsTest {
   void aPeerWarnsOfEachSettingThatMissesItsTarget(@TempDir Path directory) {
     try (var log = new CapturedLog();
         var buses = new TestBuses()) {
-      EventBus bus = buses.start("eu", Orders.keptIn(directory) + Orders.BY_PUBLISHER + SETTINGS);
+      EventBus bus = buses.start("eu", Orders.keptIn(directory) + SETTINGS);
       var unused =
           List.of(
               bus.topic("payments", Codec.utf8()),

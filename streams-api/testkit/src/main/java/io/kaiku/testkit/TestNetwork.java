@@ -70,7 +70,7 @@ public final class TestNetwork implements AutoCloseable {
       kaiku.streams.overlay = off
       kaiku.trust { ticket = off, ticket-file = "" }
       kaiku.durable { keep = [], jdbc.url = "", topic.keepers = [], topic.delay-leases = off }
-      kaiku.durable { topic.retired = [], topics = null, topics = {} }
+      kaiku.durable { topics = null, topics = {} }
       kaiku.durable.catalogue { enabled = off, managers = all, prefixes = [] }
       """;
 

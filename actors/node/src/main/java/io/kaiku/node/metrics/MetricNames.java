@@ -270,7 +270,7 @@ public final class MetricNames {
 
   /**
    * Gauge that is 1 while a keeper refuses new events; tags {@code peer, topic} and {@code reason},
-   * which is {@code store_failed}, {@code disk_full}, {@code size_limit}, {@code stream_limit},
+   * which is {@code store_failed}, {@code disk_full}, {@code size_limit}, {@code unconverted},
    * {@code clock_behind} or {@code retired}.
    */
   public static final String KEEPER_REFUSING = "kaiku.keeper.refusing";

@@ -145,7 +145,7 @@ public final class DoctorCommand implements Callable<Integer> {
     }
     try {
       for (GroupReport group : groups.status("")) {
-        // A keeper needs no group for topics that have publisher order.
+        // A keeper of release 1.2 needs no group for topics that have publisher order.
         Status otherwise = group.role() == GroupReport.Role.WAITING ? Status.NOTE : Status.WARN;
         report.add(
             group.isHealthy() ? Status.OK : otherwise,

@@ -177,15 +177,15 @@ final class CatalogueCommands {
   @Command(
       name = "convert",
       description =
-          "Give one order to a topic that has publisher order, keeping its events, positions"
-              + " and dead letters. It cannot be undone. A lone keeper needs --keeper. Several need"
-              + " kaiku.durable.catalogue.enabled = on, and then `kaiku group found`.")
+          "Convert a topic that several keepers have stored with the publisher order of release"
+              + " 1.2. It founds their group, keeps the events, positions and dead letters, and"
+              + " cannot be undone.")
   static final class Convert extends OnTopic {
     @TypedOnly
     @Option(
         names = "--force",
         description =
-            "Convert it even if events are unavailable, or a majority"
+            "Convert it even if events are unavailable, a retired keeper is gone, or a majority"
                 + " is weaker than its acknowledgement rule.")
     private boolean force;
 

@@ -21,6 +21,7 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.PeerAccess;
+import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -50,8 +51,7 @@ class DurableApiTest {
         new KeeperNode(
             directory,
             "durable.keep = [\"orders/eu\", managed, acked, slow, dead, gone, silent, crash, stuck,"
-                + " paged, hooks, patient, letters, mislabelled, waiting]\n"
-                + "durable.topics { managed.order = publisher, mislabelled.order = publisher }",
+                + " paged, hooks, patient, letters, mislabelled, waiting]",
             () -> "");
   }
 
@@ -437,25 +437,20 @@ class DurableApiTest {
   @Tag("long")
   void deadLettersAreListedWithoutAMajority(@TempDir Path directory) throws IOException {
     var homes = List.of(directory.resolve("first"), directory.resolve("second"));
-    var keepers =
-        "durable.topic.order = publisher, durable.topics.orders.keepers = "
-            + Stream.of("first", "second", "absent")
-                .map(
-                    home ->
-                        Keys.plain(directory.resolve(home + "/data/key")).loadOrCreate().peerId())
-                .toList();
+    var keepers = foundGroup(homes);
     try (var first = new KeeperNode(homes.getFirst(), keepers, () -> "")) {
-      try (var second = new KeeperNode(homes.getLast(), keepers, () -> "");
-          var consumer =
-              second.open("/api/durable/orders/subscriptions/billing/events?attempts=1")) {
-        Wait.value(second.bus.peer().connect(first.bus.peer().addresses().getFirst()));
-        second.call("POST", "/api/durable/orders/events", "bad");
-        second.call("POST", pathOf(consumer.next("message"), "nack"), "");
-        Wait.until(
-            "it is given up",
-            () ->
-                first.call("GET", "/api/durable/orders", "").at("/subscriptions/0/lag").asLong()
-                    == 0);
+      try (var second = new KeeperNode(homes.getLast(), keepers, () -> "")) {
+        connect(second, first);
+        try (var consumer =
+            second.open("/api/durable/orders/subscriptions/billing/events?attempts=1")) {
+          second.call("POST", "/api/durable/orders/events", "bad");
+          second.call("POST", pathOf(consumer.next("message"), "nack"), "");
+          Wait.until(
+              "it is given up",
+              () ->
+                  first.call("GET", "/api/durable/orders", "").at("/subscriptions/0/lag").asLong()
+                      == 0);
+        }
       }
 
       var page = first.call("GET", "/api/durable/orders/dead-letters/page", "");
@@ -584,11 +579,7 @@ class DurableApiTest {
   void theBytesThatWaitForTheirKeepersAreLimited(@TempDir Path directory) throws IOException {
     var events = "/api/durable/orders/events";
     var homes = List.of(directory.resolve("first"), directory.resolve("second"));
-    var ids =
-        homes.stream()
-            .map(home -> Keys.plain(home.resolve("data/key")).loadOrCreate().peerId())
-            .toList();
-    var keepers = "durable.topic.order = publisher, durable.topics.orders.keepers = " + ids;
+    var keepers = foundGroup(homes);
     var event = "x".repeat(1_000_000);
     try (var first = new KeeperNode(homes.getFirst(), keepers, () -> "");
         var threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -655,17 +646,15 @@ class DurableApiTest {
   @Tag("long")
   void aPublishThatWaitsForASecondKeeperStillGetsItsResponse(@TempDir Path directory)
       throws IOException {
-    String self;
-    try (var first = new KeeperNode(directory, "", () -> "")) {
-      self = first.bus.id();
-    }
-    var keepers =
-        "durable.topic.order = publisher, durable.topics.orders.keepers = ["
-            + self
-            + ", "
-            + node.bus.id()
-            + "]";
-    try (var alone = new KeeperNode(directory, keepers, () -> "")) {
+    var homes = List.of(directory.resolve("first"), directory.resolve("second"));
+    var keepers = foundGroup(homes);
+    try (var alone = new KeeperNode(homes.getFirst(), keepers, () -> "")) {
+      try (var second = new KeeperNode(homes.getLast(), keepers, () -> "")) {
+        connect(second, alone);
+      }
+      Wait.until(
+          "it has no leader",
+          () -> alone.call("GET", "/api/durable/orders", "").path("leader").isNull());
       assertFails(
           alone.send("POST", "/api/durable/orders/events", "one"),
           503,
@@ -673,6 +662,24 @@ class DurableApiTest {
       assertThat(alone.call("GET", "/api/durable/orders", "").findValuesAsText("problem"))
           .contains("it does not respond");
     }
+  }
+
+  /** Founds a group of the keepers in some directories, and returns their settings. */
+  private static String foundGroup(List<Path> homes) {
+    List<String> ids =
+        homes.stream()
+            .map(home -> Keys.plain(home.resolve("data/key")).loadOrCreate().peerId().toString())
+            .toList();
+    StoppedKeepers.found(new StoppedKeepers.Place(homes.getFirst().resolve("data"), ""), ids, "");
+    return "durable.topics.orders.keepers = " + ids;
+  }
+
+  /** Connects the keepers of a new group, and waits until both have the topic. */
+  private static void connect(KeeperNode one, KeeperNode other) {
+    Wait.value(one.bus.peer().connect(other.bus.peer().addresses().getFirst()));
+    Wait.until(
+        "the group has the topic",
+        () -> one.send("GET", "/api/catalogue/orders", "").statusCode() == 200);
   }
 
   private static void assertFails(HttpResponse<String> response, int status, String text) {

@@ -3,7 +3,6 @@ package io.kaiku.app.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,11 +18,7 @@ class ManagementApiTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) throws IOException {
-    node =
-        new KeeperNode(
-            directory,
-            "durable { keep = [old], topics.old.order = publisher, catalogue.enabled = on }",
-            () -> "");
+    node = new KeeperNode(directory, "durable { keep = [old], catalogue.enabled = on }", () -> "");
   }
 
   @Test
@@ -129,16 +124,14 @@ class ManagementApiTest {
   }
 
   @Test
-  void aTopicKeepsItsOrderUntilItIsConverted() {
-    assertThat(node.call("POST", "/api/durable/old/events", "x").path("offset").isNull()).isTrue();
-    assertThat(node.send("DELETE", "/api/catalogue/old", "").statusCode()).isEqualTo(409);
+  void theConversionOfAnOrderedTopicChangesNothing() {
+    assertThat(node.call("POST", "/api/durable/old/events", "x").path("offset").asInt()).isOne();
 
-    Wait.until(
-        "it is converted",
-        () -> node.call("POST", "/api/catalogue/old/convert", "").path("progress").isNull());
+    assertThat(node.call("POST", "/api/catalogue/old/convert", "").path("progress").isNull())
+        .isTrue();
 
     assertThat(node.call("POST", "/api/durable/old/events", "y").path("offset").asInt())
-        .isEqualTo(1);
+        .isEqualTo(2);
   }
 
   @Test

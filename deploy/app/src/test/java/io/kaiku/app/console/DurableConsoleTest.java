@@ -63,7 +63,6 @@ class DurableConsoleTest {
                 .listen(CommandPeer.LOOPBACK)
                 .dataFolder(directory.resolve("data"))
                 .keepOrdered()
-                .config("kaiku.durable.topic.order = publisher")
                 .config("kaiku.durable.topics.orders.max-age = 7d")
                 .config("kaiku.durable.keep = [orders, " + ConfigUtil.quoteString(MARKUP) + "]"));
     admin.start(keeper, () -> false, TreeMap::new, List::of);

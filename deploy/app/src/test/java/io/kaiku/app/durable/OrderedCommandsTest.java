@@ -71,25 +71,6 @@ class OrderedCommandsTest {
   }
 
   @Test
-  void conversionIsExplicit() {
-    user.start("eu", "--keep orders,unused -Dkaiku.durable.topic.order=publisher");
-    user.run(OK, "pub orders a --durable --event-id 1" + user.seed("eu"))
-        .contains("does not deduplicate");
-    user.run(FAILED, "topics convert orders" + user.admin("eu")).contains("--keeper");
-    user.kill("eu");
-    user.run(USAGE, "group found --offline " + user.path("eu") + " " + user.id("eu"))
-        .contains("already has topics");
-    user.run(FAILED, "store remove " + user.path("eu") + " unused").contains("--yes");
-    user.run(OK, "store remove " + user.path("eu") + " unused --yes").contains("removed unused");
-
-    user.start("eu", "--keeper --keep orders,fresh");
-    user.run(OK, "topics list" + user.admin("eu")).contains("fresh").doesNotContain("orders");
-    user.run(OK, "topics convert orders" + user.seed("eu")).contains("has one order");
-    user.run(OK, "pub orders b --durable" + user.seed("eu")).contains("offset 1");
-    user.run(OK, "replay orders" + user.seed("eu")).isEqualTo("a\nb");
-  }
-
-  @Test
   void oneKeeperGrowsToThreeAndOutlivesTheirLoss() throws IOException {
     user.start("eu", "--keeper --keep orders");
     String admin = user.admin("eu");

@@ -61,7 +61,7 @@ class KeeperScriptsTest {
     assertThat(startKeepers(0)).isZero();
 
     String key = Files.readString(state.resolve("secret/kaiku-keeper-0.key")).strip();
-    assertThat(state.resolve("configmap")).content().contains("order = topic", key);
+    assertThat(state.resolve("configmap")).content().contains(key);
     assertThat(state.resolve("founded")).exists();
     assertThat(state.resolve("role")).exists();
     assertThat(state.resolve("permit")).doesNotExist();
@@ -138,7 +138,7 @@ class KeeperScriptsTest {
     runComposeJob();
     runComposeJob();
 
-    assertThat(state.resolve("manifest.conf")).content().contains("order = topic");
+    assertThat(state.resolve("manifest.conf")).content().contains("topic.keepers");
     assertThat(state.resolve("founded")).hasContent("founded");
   }
 

@@ -28,8 +28,7 @@ record RetentionSample(Path directory) implements Samples.Sample {
         topics {
           settings-week { order = topic, max-age = 7d }
           settings-month { order = topic, max-age = 30d }
-          publisher-order-week { order = publisher, max-age = 7d }
-          publisher-order-default { order = publisher }
+          publisher-order-week { max-age = 7d }
         }
       }
       """;

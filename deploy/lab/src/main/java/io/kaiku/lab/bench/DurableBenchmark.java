@@ -57,16 +57,6 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
   private List<String> rivalSync = new ArrayList<>();
 
   @Option(
-      names = "--order",
-      split = ",",
-      paramLabel = "topic,publisher",
-      defaultValue = "topic",
-      description =
-          "The orders of Kaiku's topics, whose results are named kaiku and kaiku-publisher. The"
-              + " first is compared with the rivals (default: ${DEFAULT-VALUE}).")
-  private List<String> orders = new ArrayList<>();
-
-  @Option(
       names = "--copies",
       split = ",",
       paramLabel = "N",
@@ -81,7 +71,7 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
       defaultValue = "throughput,latency,catch-up,concurrent,restart",
       description =
           "The workloads to run; concurrent and restart have no rivals, and restart has one keeper"
-              + " (default: ${DEFAULT-VALUE}). Four more have three keepers, the order topic and no"
+              + " (default: ${DEFAULT-VALUE}). Four more have three keepers and no"
               + " rivals: leader-site and other-site count the round trips of an acknowledgement"
               + " across three data centres, idle measures what 1,000 unused topics cost a keeper,"
               + " and idle-consumers what a consumer of each costs in ten processes and at the"
@@ -114,11 +104,9 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
         against.isEmpty() || options.roundTripMs == 0,
         "--round-trip-ms measures only Kaiku; leave out --against");
     checkChoices("--rival-sync", rivalSync, List.of("always", "default"));
-    checkChoices("--order", orders, List.of("topic", "publisher"));
     checkChoices("--copies", copies, List.of(1, 3));
     checkChoices(
         "--only", only, Stream.of(DurableWorkload.values()).map(DurableWorkload::label).toList());
-    results.rate(kaikuWith(orders.getFirst()));
     Set<DurableWorkload> workloads = EnumSet.allOf(DurableWorkload.class);
     workloads.removeIf(workload -> !only.contains(workload.label()));
     List<DurableWorkload> separate =
@@ -171,16 +159,10 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     }
   }
 
-  private static DurableSystem kaikuWith(String order) {
-    return order.equals("topic") ? DurableSystem.KAIKU : DurableSystem.KAIKU_PUBLISHER;
-  }
-
   private Set<Setup> setups(List<Integer> counts, List<DurableSystem> rivals) {
     var setups = new LinkedHashSet<Setup>();
     for (int count : counts) {
-      for (String order : orders) {
-        setups.add(new Setup(kaikuWith(order), true, count));
-      }
+      setups.add(new Setup(DurableSystem.KAIKU, true, count));
       for (String sync : rivalSync) {
         rivals.forEach(rival -> setups.add(new Setup(rival, sync.equals("always"), count)));
       }
@@ -216,7 +198,6 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             .addTo(results.json(), results.table)
             .put("seconds", options.seconds)
             .put("warmUpSeconds", options.warmUpS)
-            .put("orders", orders)
             .put("topics", options.topics)
             .put("deduplicationSeconds", options.deduplicationS)
             .put("sitesRoundTripMs", options.roundTripMsOf(DurableWorkload.LEADER_SITE))

@@ -39,8 +39,6 @@ final class DurableResults {
   private final Set<Setup> setups = new LinkedHashSet<>();
   private final Map<Metric, Integer> minimums = new HashMap<>();
 
-  private DurableSystem rated = DurableSystem.KAIKU;
-
   /** Workloads that share their servers, and so fail together. */
   record Series(int copies, Set<DurableWorkload> workloads) {}
 
@@ -65,11 +63,6 @@ final class DurableResults {
       return metric.equals(BusWorkload.RATE) ? 0.75 : 0.8;
     }
     return 1;
-  }
-
-  /** Chooses the order of Kaiku that is compared with the rivals. */
-  void rate(DurableSystem kaiku) {
-    rated = kaiku;
   }
 
   void add(Setup setup, Set<DurableWorkload> workloads, Map<Metric, Double> values) {
@@ -105,7 +98,7 @@ final class DurableResults {
     for (Setup setup : setups) {
       if (!setup.system().isKaiku() && setup.syncs() && setup.copies() == row.workload().copies) {
         double target = target(row.metric(), setup.copies(), setup.label());
-        row.ratio(rated.label(), setup.label()::equals)
+        row.ratio(DurableSystem.KAIKU.label(), setup.label()::equals)
             .ifPresent(ratio -> ratios.add(new Ratio(setup.label(), ratio, target)));
       }
     }

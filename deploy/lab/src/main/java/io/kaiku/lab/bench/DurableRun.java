@@ -8,7 +8,6 @@ import io.kaiku.lab.bench.bus.DeliveryFaults;
 import io.kaiku.lab.bench.bus.FileTrees;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.durable.AcknowledgedLoad;
-import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.DurableWorker;
 import io.kaiku.lab.bench.durable.RivalCluster;
 import io.kaiku.lab.bench.durable.Setup;
@@ -176,12 +175,10 @@ final class DurableRun implements AutoCloseable {
     while (keepers.size() < setup.copies()) {
       keepers.add(startKeeper(keepers.size()));
     }
-    if (setup.system() == DurableSystem.KAIKU) {
-      if (setup.copies() > 1) {
-        keepers.getFirst().execute("found " + String.join(" ", dataCentres));
-      }
-      keepers.getFirst().execute("declare");
+    if (setup.copies() > 1) {
+      keepers.getFirst().execute("found " + String.join(" ", dataCentres));
     }
+    keepers.getFirst().execute("declare");
   }
 
   private WorkerProcess startKeeper(int index) throws IOException {

@@ -2,7 +2,6 @@ package io.kaiku.lab.bench;
 
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
-import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.lab.bench.durable.Setup;
 import io.kaiku.lab.bench.durable.TopicSet;
@@ -88,12 +87,7 @@ final class KeeperLayout {
     if (hasSites) {
       settings.put("node.announce", List.of(withoutId(delayed.get(index))));
     }
-    if (setup.system() == DurableSystem.KAIKU) {
-      settings.put("durable.catalogue.enabled", true);
-    } else {
-      settings.put("durable.keep", topics.names());
-      settings.put("durable.topic.order", "publisher");
-    }
+    settings.put("durable.catalogue.enabled", true);
     if (topics.hasIds()) {
       settings.put("durable.topic.deduplication-window", topics.deduplicationS() + "s");
     }

@@ -121,14 +121,12 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
         servers.put(node, addressOf(node) + "/p2p/" + Keys.plain(key).loadOrCreate().peerId());
       }
     }
-    if (options.isOrdered || options.hasSites) {
-      List<String> members =
-          groupMembers().stream()
-              .map(keeper -> keeper.dataCentre + "=" + servers.get(keeper))
-              .toList();
-      var unused =
-          StoppedKeepers.found(new StoppedKeepers.Place(dataOf(Node.KEEPER_EU), ""), members, "");
-    }
+    List<String> members =
+        groupMembers().stream()
+            .map(keeper -> keeper.dataCentre + "=" + servers.get(keeper))
+            .toList();
+    var unused =
+        StoppedKeepers.found(new StoppedKeepers.Place(dataOf(Node.KEEPER_EU), ""), members, "");
   }
 
   List<Node> nodes() {
@@ -266,14 +264,11 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     servers.forEach(
         (keeper, address) ->
             lines.add(
-                (options.isOrdered ? "kaiku.durable.topic" : topic)
+                "kaiku.durable.topic"
                     + (".keepers." + keeper.dataCentre)
                     + (" = [" + ConfigUtil.quoteString(address) + "]")));
     lines.add(
         topic + " { max-age = 1h, when-full = discard-oldest, max-bytes = " + storeBytes() + " }");
-    if (!options.isOrdered) {
-      lines.add(topic + ".order = publisher");
-    }
     return lines;
   }
 

@@ -72,11 +72,6 @@ final class SoakOptions {
   boolean quic;
 
   @Option(
-      names = "--ordered",
-      description = "Found a keeper group, and give the durable topic one order.")
-  boolean isOrdered;
-
-  @Option(
       names = "--sites",
       description =
           "Connect the three data centres by border nodes, and replicate the durable topic. One"
@@ -132,8 +127,6 @@ final class SoakOptions {
         spec,
         Files.isDirectory(directory) && Files.isWritable(directory),
         "--directory must be a writable directory, not " + directory);
-    OptionChecks.require(
-        spec, !(hasSites && isOrdered), "--sites has an ordered topic already; omit --ordered");
     OptionChecks.checkJvmOptions(spec, jvmOptions);
     for (String setting : settings) {
       try {

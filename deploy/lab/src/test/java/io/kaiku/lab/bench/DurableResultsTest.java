@@ -53,7 +53,6 @@ class DurableResultsTest {
   @Test
   void threeCopiesMustMeetTheTargetOfEachRival() {
     add(DurableSystem.KAIKU, true, 3, 800, 1);
-    add(DurableSystem.KAIKU_PUBLISHER, true, 3, 5_000, 1);
     add(DurableSystem.NATS, true, 3, 900, 1);
     add(DurableSystem.KAFKA, true, 3, 1_000, 1);
 

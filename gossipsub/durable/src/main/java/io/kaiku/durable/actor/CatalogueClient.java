@@ -45,7 +45,7 @@ public final class CatalogueClient {
 
   /** Returns whether this peer, or a peer that it has discovered, can keep ordered topics. */
   public boolean knowsCatalogue() {
-    return settings.allowsOrder(module.keptTopics()) || module.finder.knowsOrderingKeeper();
+    return settings.isKeeper(module.keptTopics()) || module.finder.knowsOrderingKeeper();
   }
 
   /** Returns whether a known keeper can have topics that it does not announce by their names. */

@@ -179,7 +179,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     kept.forEach(topic -> claims.add(keeperOf(topic)));
     // Clients must still find the stored topics of a catalogue that has been turned off.
     boolean hasCatalogue = settings.catalogue.enabled() || !kept.containsAll(mirror.names());
-    if (hasCatalogue || settings.allowsOrder(kept) || !mirror.names().isEmpty()) {
+    if (hasCatalogue || !kept.isEmpty()) {
       claims.add(ORDERING_KEEPER);
     }
     if (hasCatalogue) {
@@ -325,9 +325,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
         && (catalogue.rule() != CatalogueSettings.Rule.AUTO || !catalogue.prefixes().isEmpty())) {
       LOG.warn("no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off");
     }
-    if (catalogue.awaitsGroup() && !settings.allowsOrder(kept)) {
+    if (catalogue.awaitsGroup() && !settings.isKeeper(kept)) {
       throw new IllegalArgumentException(
-          "kaiku.durable.catalogue.await-group is on, but this peer is no keeper of ordered topics;"
+          "kaiku.durable.catalogue.await-group is on, but this peer is no keeper;"
               + " also set kaiku.durable.catalogue.enabled = on");
     }
     configuredTopics().distinct().forEach(lists::requireEffective);

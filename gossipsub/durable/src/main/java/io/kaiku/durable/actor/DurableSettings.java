@@ -169,11 +169,9 @@ public final class DurableSettings {
     return Stream.concat(Stream.of(defaults), topics.values().stream());
   }
 
-  /**
-   * Returns whether a keeper of some topics has opted into ordered topics, and so may join a group.
-   */
-  boolean allowsOrder(List<String> kept) {
-    return catalogue.enabled() || kept.stream().map(this::of).anyMatch(ManifestSettings::isOrdered);
+  /** Returns whether a peer that has some topics in its settings is a keeper. */
+  boolean isKeeper(List<String> kept) {
+    return catalogue.enabled() || !kept.isEmpty();
   }
 
   /** Returns the other keepers of a peer's topics and of its catalogue. */
@@ -191,7 +189,8 @@ public final class DurableSettings {
   List<String> keptBy(PeerId self) {
     List<String> kept =
         Stream.concat(
-                keep.stream(), topics.keySet().stream().filter(topic -> of(topic).lists(self)))
+                keep.stream(),
+                topics.keySet().stream().filter(topic -> of(topic).keepers().containsKey(self)))
             .distinct()
             .toList();
     if (kept.size() > MAX_KEPT) {

@@ -25,14 +25,10 @@ final class GroupMetrics {
 
   private record Series(String name, Map<String, String> tags) {}
 
-  /**
-   * Creates the metrics. A keeper that is not configured for ordered topics exports none, because
-   * they would wrongly report a missing leader.
-   */
-  GroupMetrics(PeerId self, boolean isExported) {
+  GroupMetrics(PeerId self) {
     this.self = self;
     this.peerTag = Metrics.peerTag(self);
-    this.isExported = isExported && Metrics.isEnabled();
+    this.isExported = Metrics.isEnabled();
   }
 
   synchronized void onLoss() {

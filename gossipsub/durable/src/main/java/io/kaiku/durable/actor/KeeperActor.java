@@ -2,7 +2,6 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.KeeperPeer;
-import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
@@ -27,7 +26,6 @@ import io.kaiku.node.protocol.ProtocolContext;
 import java.security.SecureRandom;
 import java.util.Collections;
 import java.util.IdentityHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -51,7 +49,6 @@ final class KeeperActor
   private static final long HAND_OVER_TIMEOUT_MS = 3_000;
   private static final long HAND_OVER_POLL_MS = 20;
 
-  private final List<Keeper.Config> topics;
   private final CatalogueConfig catalogue;
   private final Managers managers;
   private final CatalogueMirror mirror;
@@ -80,11 +77,10 @@ final class KeeperActor
   private volatile boolean isMember;
 
   /**
-   * Opens the topics on the calling thread, so that a store or a manifest that is unusable fails
-   * the start.
+   * Opens the topics on the calling thread, so that a store or settings that are unusable fail the
+   * start.
    */
   KeeperActor(KeeperSetup setup, Managers managers, CatalogueMirror mirror, KeeperFinder finder) {
-    this.topics = setup.topics();
     this.catalogue =
         setup.catalogue(
             this::isManager,
@@ -93,11 +89,7 @@ final class KeeperActor
             () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)));
     this.managers = managers;
     this.mirror = mirror;
-    this.connections =
-        new KeeperConnections(
-            finder,
-            setup.kept,
-            setup.settings.allowsOrder(setup.kept) ? catalogue.others() : List.of());
+    this.connections = new KeeperConnections(finder, setup.kept, catalogue.others());
     StoreSettings settings = setup.settings.store;
     this.store = new StoreSupervisor(settings, () -> actor().execute(this::resume));
     try {
@@ -110,14 +102,13 @@ final class KeeperActor
       store.close();
       throw e;
     }
-    this.metrics = new KeeperSampler(setup.self, topics);
-    this.groupMetrics = new GroupMetrics(setup.self, setup.settings.allowsOrder(setup.kept));
+    this.metrics = new KeeperSampler(setup.self, catalogue.configured());
+    this.groupMetrics = new GroupMetrics(setup.self);
     this.disk = settings.files().map(directory -> new DiskMonitor(directory, setup.self));
   }
 
   private KeeperPeer open() {
-    var opened =
-        new KeeperPeer(topics, catalogue, store.current(), new SecureRandom(), monotonicMs());
+    var opened = new KeeperPeer(catalogue, store.current(), new SecureRandom(), monotonicMs());
     opened.reportProgressTo(watchdog::onProgress);
     mirror.updateAll(opened);
     problem = opened.problem().orElse(null);
@@ -151,10 +142,13 @@ final class KeeperActor
     }
     try {
       KeeperLog.reportDamagedState(store.current());
-      for (String topic : rollbacks.topicsRolledBackIn(store.current())) {
-        KeeperLog.reportRollback(topic, context().tools());
-        groupMetrics.onLoss();
-      }
+      rollbacks
+          .topicRolledBackIn(store.current())
+          .ifPresent(
+              topic -> {
+                KeeperLog.reportRollback(topic, context().tools());
+                groupMetrics.onLoss();
+              });
       replaceKeeper();
     } catch (RuntimeException e) {
       onStoreFailed(Causes.describe(e));
@@ -225,9 +219,6 @@ final class KeeperActor
     if (hasAcknowledged) {
       syncTimes.accept(System.nanoTime() - startNanos);
     }
-    if (in instanceof In.Fired(KeeperHost.Timer timer) && !timer.topic().equals(Envelope.GROUP)) {
-      rollbacks.forgetDeleted(timer.topic(), store.current());
-    }
   }
 
   /**
@@ -245,13 +236,9 @@ final class KeeperActor
     }
     metrics.onAcknowledged(topic, ack);
     var stream = new StreamId(topic, to, ack.epoch());
-    if (!keeper.manifest(topic).isOrdered()) {
-      rollbacks.onAcknowledged(stream, ack.events().highest());
-      return true;
-    }
     // A member has the events in its log, and writes them again if its store lacks them.
     if (!isMember && !ack.receipts().isEmpty()) {
-      rollbacks.onOrdered(stream, ack.receipts().getLast().offset());
+      rollbacks.onAcknowledged(stream, ack.receipts().getLast().offset());
     }
     return !isMember;
   }
@@ -285,7 +272,7 @@ final class KeeperActor
     watchdog.onProgress();
     watchdog.onLogChecked(keeper.hang());
     connections.maintain(keeper, sampleGroup().roster(), context());
-    rollbacks.forgetDeleted(Envelope.GROUP, store.current());
+    rollbacks.forgetDeleted(store.current());
     schedule(UPKEEP_MS, this::upkeep);
   }
 

@@ -81,7 +81,7 @@ final class KeeperFinder {
       List<PeerId> listed =
           settings.all().flatMap(manifest -> listed(manifest, context).stream()).toList();
       return union(
-          union(selfIf(settings.allowsOrder(kept)), listed),
+          union(selfIf(settings.isKeeper(kept)), listed),
           catalogues(DurableModule.ORDERING_KEEPER, topic, context));
     }
     List<PeerId> catalogues = catalogues(DurableModule.catalogueOf(topic), topic, context);
@@ -182,7 +182,7 @@ final class KeeperFinder {
 
   /** Returns whether the settings list a peer as a keeper of a topic, or it announces the topic. */
   boolean isKeeper(String topic, PeerId peer) {
-    return settings.of(topic).lists(peer) || announcersOf(topic).containsKey(peer);
+    return settings.of(topic).keepers().containsKey(peer) || announcersOf(topic).containsKey(peer);
   }
 
   /** Returns whether a keeper that this peer would accept announces a topic, or recently has. */

@@ -64,27 +64,10 @@ final class KeeperLog {
           tools.log().note("batch.refused", from, text);
         }
       }
-      case KeeperEvent.ConflictingManifest(PeerId keeper) -> {
-        tools.counters().count("manifest.conflict");
-        tools
-            .log()
-            .warn(
-                "manifest.conflict",
-                keeper,
-                () ->
-                    "the keeper "
-                        + keeper
-                        + " has another manifest of topic "
-                        + topic
-                        + " with the same version; give all keepers one manifest with a higher"
-                        + " version");
-      }
       case KeeperEvent.Warning(String text) -> LOG.warn("{}: {}", subjectOf(topic), text);
       case KeeperEvent.Loss(String text) -> LOG.error("{}: {}", subjectOf(topic), text);
       case KeeperEvent.Notice(String text) -> LOG.info("{}: {}", subjectOf(topic), text);
       case KeeperEvent.Changed() -> {}
-      case KeeperEvent.Retired(long version) ->
-          LOG.info("version {} of the manifest of topic {} retires this keeper", version, topic);
     }
   }
 

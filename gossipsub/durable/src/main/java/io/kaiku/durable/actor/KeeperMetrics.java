@@ -101,7 +101,7 @@ final class KeeperMetrics {
             Refusal.STORE_FAILED,
             Refusal.DISK_FULL,
             Refusal.SIZE_LIMIT,
-            Refusal.STREAM_LIMIT,
+            Refusal.UNCONVERTED,
             Refusal.CLOCK_BEHIND,
             Refusal.RETIRED)) {
       gauges.addTrouble(

@@ -1,7 +1,7 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.KeeperPeer;
-import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.KeeperStatus;
@@ -77,14 +77,15 @@ final class KeeperSampler {
   }
 
   /** Registers the series of the topics in the settings. */
-  KeeperSampler(PeerId self, List<Keeper.Config> configured) {
+  KeeperSampler(PeerId self, Map<String, CatalogueConfig.Configured> configured) {
     this.self = self;
-    this.capacity = configured.size() + MAX_SPARSE_TOPICS;
-    for (Keeper.Config config : configured) {
-      own.put(
-          config.topic(),
-          new KeeperMetrics(self, config.topic(), config.manifest().retention(), false));
-    }
+    this.capacity = 2 * configured.size() + MAX_SPARSE_TOPICS;
+    configured.forEach(
+        (name, settings) -> {
+          for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
+            own.put(topic, new KeeperMetrics(self, topic, settings.spec().retention(), false));
+          }
+        });
   }
 
   /** Samples the next topics, and returns the pause that should follow, in milliseconds. */

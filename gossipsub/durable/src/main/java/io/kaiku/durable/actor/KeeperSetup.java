@@ -5,7 +5,6 @@ import io.kaiku.durable.core.group.CataloguePolicy;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.TopicAccess;
@@ -19,7 +18,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Derives the configuration of a keeper from the settings of its peer. */
@@ -48,24 +46,7 @@ final class KeeperSetup {
     this.dataCentre = dataCentre;
     this.lists = lists;
     this.rights = rights;
-    this.provider = settings.allowsOrder(kept) ? GroupLogProvider.find() : Optional.empty();
-  }
-
-  /**
-   * Returns the configurations of the topics in the settings and of their dead-letter topics. A
-   * configuration applies only if its topic has publisher order.
-   */
-  List<Keeper.Config> topics() {
-    return kept.stream()
-        .flatMap(topic -> Stream.of(topic, DeadLetterRecord.topicFor(topic)))
-        .map(
-            topic ->
-                settings
-                    .of(topic)
-                    .keeperConfig(
-                        topic, self, dataCentre, lists.configuredFor(topic), verifier::verify)
-                    .withDeclared(lists.declaredFor(topic)))
-        .toList();
+    this.provider = settings.isKeeper(kept) ? GroupLogProvider.find() : Optional.empty();
   }
 
   /**
@@ -82,10 +63,19 @@ final class KeeperSetup {
     SortedMap<String, CatalogueConfig.Configured> configured = new TreeMap<>();
     for (String topic : kept) {
       ManifestSettings manifest = settings.of(topic);
+      if (!manifest.keepers().isEmpty() && !manifest.keepers().containsKey(self)) {
+        throw new IllegalArgumentException(
+            "this peer is to keep the topic "
+                + topic
+                + ", but "
+                + manifest.path()
+                + ".keepers does not list its PeerId "
+                + self);
+      }
       configured.put(
           topic,
           new CatalogueConfig.Configured(
-              manifest.specOf(topic, lists.configuredFor(topic)), manifest.isOrdered()));
+              manifest.specOf(topic, lists.configuredFor(topic)), manifest.keepers()));
     }
     GroupLog.Factory logs =
         (group, founds, appliedIndex) ->
@@ -107,7 +97,7 @@ final class KeeperSetup {
         configured,
         settings.catalogue.prefixes(),
         new Policy(managers, finder, rights, settings),
-        this::orderedTopic,
+        this::topicConfig,
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
         whyNoGroup(),
@@ -172,10 +162,10 @@ final class KeeperSetup {
     }
   }
 
-  private Keeper.Config orderedTopic(String topic, Manifest manifest) {
+  private Keeper.Config topicConfig(String topic, Manifest manifest) {
     return settings
         .of(topic)
-        .configOf(topic, self, manifest, Keeper.Succession.CHECKED, verifier::verify)
+        .configOf(topic, self, manifest, verifier::verify)
         .withDeclared(lists.declaredFor(topic));
   }
 
@@ -183,14 +173,8 @@ final class KeeperSetup {
     return whyNoGroup().isEmpty();
   }
 
-  /**
-   * Returns why this keeper cannot join a group, or an empty string. A group changes the stores of
-   * its members, so the settings must opt in.
-   */
+  /** Returns why this keeper cannot join a group, or an empty string. */
   private String whyNoGroup() {
-    if (!settings.allowsOrder(kept)) {
-      return "its settings do not allow a keeper group; set kaiku.durable.catalogue.enabled = on";
-    }
     if (provider.isEmpty()) {
       return "it lacks the library for keeper groups; add the dependency"
           + " io.kaiku:kaiku-keeper-group";

@@ -80,9 +80,10 @@ final class Managers {
   private boolean mayRequest(
       PeerId peer, CatalogueRequest request, @Nullable Roster roster, ProtocolContext context) {
     boolean isSelf = peer.equals(context.localPeer());
-    if (!settings.catalogue.enabled()
-        || (isSelf && (roster == null || roster.members().size() == 1))) {
-      return settings.catalogue.enabled();
+    boolean isEnabled =
+        settings.catalogue.enabled() || request.kind() == CatalogueRequest.Kind.CONVERT;
+    if (!isEnabled || (isSelf && (roster == null || roster.members().size() == 1))) {
+      return isEnabled;
     }
     Authorizer authorizer = lists.authorizer();
     boolean isKeeper =

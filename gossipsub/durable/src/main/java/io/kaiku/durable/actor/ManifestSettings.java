@@ -5,7 +5,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.keeper.DeclaredAccess;
 import io.kaiku.durable.core.keeper.Keeper;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -19,7 +19,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.config.ConfigValues;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
@@ -37,20 +36,16 @@ import org.jspecify.annotations.Nullable;
 record ManifestSettings(
     String path,
     long version,
-    boolean forced,
     SequencedMap<PeerId, String> keepers,
-    List<PeerId> retired,
     Map<PeerId, List<Multiaddr>> addresses,
     int copies,
     int dataCentres,
     long leaseDelayMs,
     int maxDeadLetters,
     boolean forwardsLive,
-    boolean isOrdered,
     long deduplicationMs,
     Manifest.Retention retention,
     Manifest.Access access) {
-  private static final int DEFAULT_COPIES = 2;
   private static final int POSTBOX_QUOTA = 10_000;
 
   /** Parses the section at a path. An invalid value causes an {@link IllegalArgumentException}. */
@@ -74,10 +69,10 @@ record ManifestSettings(
     require(
         whenFull.equals("refuse") || whenFull.equals("discard-oldest"),
         path + ".when-full must be refuse or discard-oldest, but is " + whenFull);
-    String order = topic.getString("order");
     require(
-        order.equals("topic") || order.equals("publisher"),
-        path + ".order must be topic or publisher, but is " + order);
+        topic.getString("order").equals("topic"),
+        path + ".order can only be topic; remove it, and see the changelog on publisher order");
+    require(topic.getLong("version") > 0, path + ".version must be at least 1");
     long deduplicationMs = topic.getDuration("deduplication-window").toMillis();
     require(
         deduplicationMs >= 0 && deduplicationMs <= maxAgeMs,
@@ -86,16 +81,13 @@ record ManifestSettings(
         new ManifestSettings(
             path,
             topic.getLong("version"),
-            topic.getLong("force-version") == topic.getLong("version"),
             keepers,
-            peers(path, topic, "retired", addresses),
             addresses,
             count(path, topic, "copies"),
             count(path, topic, "data-centres"),
             topic.getBoolean("delay-leases") ? Leases.DURATION_MS : 0,
             count(path, topic, "max-dead-letters-per-consumer"),
             topic.getBoolean("forward-live"),
-            order.equals("topic"),
             deduplicationMs,
             new Manifest.Retention(
                 Math.min(maxAgeMs, Batch.MAX_NUMBER),
@@ -107,61 +99,30 @@ record ManifestSettings(
                 allowed(path, topic, "readers"),
                 allowed(path, topic, "managers")));
     if (!keepers.isEmpty()) {
-      var unused = settings.manifestOf(keepers, settings.retention, TopicAccess.OPEN);
+      require(
+          keepers.size() <= Manifest.MAX_KEEPERS,
+          path + ".keepers can list at most " + Manifest.MAX_KEEPERS + " keepers");
+      require(
+          keepers.values().stream().allMatch(DurableMessage::fitsText),
+          path + ".keepers has a data centre whose name is too long");
+      require(
+          settings.copies <= keepers.size(),
+          path + ".copies must be 1 to the number of keepers, " + keepers.size());
+      long places = keepers.values().stream().distinct().count();
+      require(
+          settings.dataCentres <= places,
+          path + ".data-centres must be 1 to those of the keepers, " + places);
     }
     return settings;
   }
 
-  /** Returns whether a peer is a current or a retired keeper. */
-  boolean lists(PeerId peer) {
-    return keepers.containsKey(peer) || retired.contains(peer);
-  }
-
-  /**
-   * Returns the configuration of a keeper.
-   *
-   * @param live the access lists of the topic's live events
-   */
-  Keeper.Config keeperConfig(
-      String topic,
-      PeerId self,
-      String dataCentre,
-      TopicAccess live,
-      Predicate<GossipMessage> isSigned) {
-    require(
-        keepers.isEmpty() || lists(self),
-        "this peer is to keep the topic "
-            + topic
-            + ", but "
-            + path
-            + ".keepers does not list its PeerId "
-            + self);
-    Manifest manifest =
-        manifestOf(
-            keepers.isEmpty() ? new TreeMap<>(Map.of(self, dataCentre)) : keepers,
-            withDefaultQuota(topic, retention),
-            live);
-    Keeper.Succession listed = forced ? Keeper.Succession.FORCED : Keeper.Succession.CHECKED;
-    return configOf(
-        topic,
-        self,
-        DeadLetterRecord.isDeadLetters(topic) ? manifest.forDeadLetters() : manifest,
-        keepers.isEmpty() ? Keeper.Succession.IMPLICIT : listed,
-        isSigned);
-  }
-
   /** Returns the configuration of a keeper with a given manifest. */
   Keeper.Config configOf(
-      String topic,
-      PeerId self,
-      Manifest manifest,
-      Keeper.Succession succession,
-      Predicate<GossipMessage> isSigned) {
+      String topic, PeerId self, Manifest manifest, Predicate<GossipMessage> isSigned) {
     return new Keeper.Config(
         topic,
         self,
         manifest,
-        succession,
         leaseDelayMs,
         isSigned,
         nowMs -> System.currentTimeMillis(),
@@ -169,7 +130,7 @@ record ManifestSettings(
         DeclaredAccess.NONE);
   }
 
-  /** Returns the rules of a topic if it is ordered. */
+  /** Returns the rules of a topic. */
   TopicSpec specOf(String topic, TopicAccess live) {
     return new TopicSpec(
         withDefaultQuota(topic, retention),
@@ -193,24 +154,6 @@ record ManifestSettings(
         ? new Manifest.Retention(
             retention.maxAgeMs(), retention.maxBytes(), retention.discardsOldest(), POSTBOX_QUOTA)
         : retention;
-  }
-
-  private Manifest manifestOf(
-      SequencedMap<PeerId, String> all, Manifest.Retention limits, TopicAccess live) {
-    int stores = copies > 0 ? copies : Math.min(DEFAULT_COPIES, all.size());
-    int places = Math.min(Math.min(DEFAULT_COPIES, stores), new HashSet<>(all.values()).size());
-    try {
-      return new Manifest(
-          version,
-          all,
-          retired,
-          stores,
-          dataCentres > 0 ? dataCentres : places,
-          limits,
-          accessWith(live));
-    } catch (IllegalArgumentException e) {
-      throw new IllegalArgumentException(path + ": " + e.getMessage(), e);
-    }
   }
 
   private static @Nullable List<PeerId> orElse(

@@ -1,38 +1,31 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
-import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Detects a store that has returned in an older state, as after a failover to an asynchronous
- * standby. Such a store lacks its newest writes, so it is enough to check the last acknowledged
- * event of each topic. Ordered topics are synced together, and share one such event under {@link
- * Envelope#GROUP}.
+ * standby. Such a store lacks its newest writes, and all topics are synced together, so it is
+ * enough to check the last acknowledged event.
  */
 final class RollbackDetector {
-  private final Map<String, Event> newest = new TreeMap<>();
+  private @Nullable Event newest;
 
-  /** An event of a publisher's stream. If it is ordered, the number is its offset. */
-  private record Event(StreamId stream, long number, boolean isOrdered) {
+  private record Event(StreamId publisher, long offset) {
     boolean isIn(EventStore store) {
-      TopicStore topic = store.topic(stream.topic());
-      if (!isOrdered) {
-        return topic.held(stream).contains(number);
-      }
-      long lane = LogStream.laneOf(stream);
+      TopicStore topic = store.topic(publisher.topic());
+      long lane = LogStream.laneOf(publisher);
       for (StreamId id : topic.streams()) {
         LogStream log = LogStream.of(id);
         if (log != null
             && log.lane() == lane
-            && number > log.base()
-            && topic.held(id).contains(number - log.base())) {
+            && offset > log.base()
+            && topic.held(id).contains(offset - log.base())) {
           return true;
         }
       }
@@ -40,36 +33,33 @@ final class RollbackDetector {
     }
   }
 
-  void onAcknowledged(StreamId stream, long number) {
-    newest.put(stream.topic(), new Event(stream, number, false));
-  }
-
-  /** Records an event of an ordered topic. One from before a conversion has the offset 0. */
-  void onOrdered(StreamId publisher, long offset) {
+  /** Records an event. One from before a conversion has the offset 0. */
+  void onAcknowledged(StreamId publisher, long offset) {
     if (offset > 0) {
-      newest.put(Envelope.GROUP, new Event(publisher, offset, true));
+      newest = new Event(publisher, offset);
     }
   }
 
-  /** Forgets the events of a topic that may have been deleted or converted. */
+  /** Forgets the event of a topic that may have been deleted. */
   void forget(String topic) {
-    newest.values().removeIf(event -> event.stream.topic().equals(topic));
+    if (newest != null && newest.publisher.topic().equals(topic)) {
+      newest = null;
+    }
   }
 
-  /** Forgets the event of a topic if the store has deleted it. It needs no I/O. */
-  void forgetDeleted(String topic, EventStore store) {
+  /** Forgets the event if the store has deleted it. It needs no I/O. */
+  void forgetDeleted(EventStore store) {
     try {
-      newest.computeIfPresent(topic, (same, event) -> event.isIn(store) ? event : null);
+      newest = newest != null && newest.isIn(store) ? newest : null;
     } catch (StoreException.Failed e) {
       // The event is looked up in the reopened store.
     }
   }
 
-  /** Returns the topics whose last acknowledged event a reopened store lacks. */
-  List<String> topicsRolledBackIn(EventStore store) {
-    return newest.values().stream()
+  /** Returns the topic of the last acknowledged event if a reopened store lacks that event. */
+  Optional<String> topicRolledBackIn(EventStore store) {
+    return Optional.ofNullable(newest)
         .filter(event -> !event.isIn(store))
-        .map(event -> event.stream.topic())
-        .toList();
+        .map(event -> event.publisher.topic());
   }
 }

@@ -4,11 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.SimPeer;
-import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,11 +27,8 @@ class DurableSettingsTest {
         Optional.empty());
   }
 
-  private static Manifest manifestOf(String hocon) {
-    return parse(hocon)
-        .of("orders")
-        .keeperConfig("orders", A, "eu", TopicAccess.OPEN, message -> true)
-        .manifest();
+  private static ManifestSettings settingsOf(String hocon) {
+    return parse(hocon).of("orders");
   }
 
   @ParameterizedTest
@@ -41,33 +36,32 @@ class DurableSettingsTest {
       delimiter = '|',
       textBlock =
           """
-          keep = [orders]                                         | 1 | 1 | 1
-          topic.keepers = [$A, $B, $C]                            | 3 | 2 | 1
-          topic.keepers { 0 = $A, 1 = $B }                        | 2 | 2 | 1
-          topic.keepers { eu = [$A, $B], us = [$C] }              | 3 | 2 | 2
-          topic { keepers { eu = [$A], us = [$B] }, copies = 1 }  | 2 | 1 | 1
-          topic.keepers.eu = [$B], topics.orders.keepers.us = [$A] | 1 | 1 | 1
+          keep = [orders]                                          | 0
+          topic.keepers = [$A, $B, $C]                             | 3
+          topic.keepers { 0 = $A, 1 = $B }                         | 2
+          topic.keepers { eu = [$A, $B], us = [$C] }               | 3
+          topic.keepers.eu = [$B], topics.orders.keepers.us = [$A] | 1
           """)
-  void theDefaultRuleIsTheSafestThatTheKeepersAllow(
-      String hocon, int keepers, int copies, int dataCentres) {
-    Manifest manifest = manifestOf(hocon);
-
-    assertThat(List.of(manifest.keepers().size(), manifest.copies(), manifest.dataCentres()))
-        .containsExactly(keepers, copies, dataCentres);
+  void keepersAreListedInSeveralForms(String hocon, int keepers) {
+    assertThat(settingsOf(hocon).keepers()).hasSize(keepers);
   }
 
   @Test
-  void theOrderAndTheAddressesOfPeersDoNotChangeAManifest() {
-    assertThat(manifestOf("topic { keepers = [$A, $B], readers = [$B, $C] }"))
-        .isEqualTo(
-            manifestOf("topic { keepers = [\"/dns4/b/tcp/1/p2p/$B\", $A], readers = [$C, $B] }"));
+  void theOrderAndTheAddressesOfPeersDoNotChangeADefinition() {
+    var plain = settingsOf("topic { keepers = [$A, $B], readers = [$B, $C] }");
+    var other =
+        settingsOf("topic { keepers = [\"/dns4/b/tcp/1/p2p/$B\", $A], readers = [$C, $B] }");
+
+    assertThat(other.keepers()).containsExactlyEntriesOf(plain.keepers());
+    assertThat(other.specOf("orders", TopicAccess.OPEN))
+        .isEqualTo(plain.specOf("orders", TopicAccess.OPEN));
   }
 
   @Test
   void aPeerKeepsTheTopicsThatListIt() {
     DurableSettings settings =
         parse(
-            "topics { a.keepers = [$A], b { keepers = [$B], retired = [$A] }, c.keepers = [$B],"
+            "topics { a.keepers = [$A], b { keepers = [$B, $A] }, c.keepers = [$B],"
                 + " d.max-age = 1h }");
 
     assertThat(settings.keptBy(A)).containsExactly("a", "b");
@@ -79,12 +73,12 @@ class DurableSettingsTest {
       delimiter = '|',
       textBlock =
           """
-          topic.keepers = [$B]                       | does not list its PeerId
+          topic.order = publisher                    | can only be topic
           topic.keepers = [nobody]                   | kaiku.durable.topic.keepers
           topic.keepers = ["/dns4/b/tcp/1"]          | does not end in /p2p/
           topic.keepers { eu = [$A], us = [$A] }     | twice
-          topic.copies = 2                           | copies must be 1 to the number of keepers
-          topic { keepers = [$A, $B], data-centres = 2 } | allow 1 to 1 data centres
+          topic { keepers = [$A], copies = 2 }       | copies must be 1 to the number of keepers
+          topic { keepers = [$A, $B], data-centres = 2 } | must be 1 to those of the keepers
           topic.copies = 0                           | auto or at least 1
           topic.max-age = 5m                         | at least 1h
           topic.when-full = drop                     | refuse or discard-oldest
@@ -95,7 +89,7 @@ class DurableSettingsTest {
           jdbc.url = "jdbc:postgresql:d?password=p"  | password-file
           """)
   void anInvalidSettingNamesItsCause(String hocon, String message) {
-    assertThatThrownBy(() -> manifestOf(hocon))
+    assertThatThrownBy(() -> settingsOf(hocon))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(message);
   }
@@ -103,12 +97,7 @@ class DurableSettingsTest {
   @ParameterizedTest
   @CsvSource({"keep = [orders], 10000", "topic.delay-leases = off, 0"})
   void leasesAreDelayedUnlessThatIsTurnedOff(String hocon, long delayMs) {
-    assertThat(
-            parse(hocon)
-                .of("orders")
-                .keeperConfig("orders", A, "eu", TopicAccess.OPEN, message -> true)
-                .leaseDelayMs())
-        .isEqualTo(delayMs);
+    assertThat(settingsOf(hocon).leaseDelayMs()).isEqualTo(delayMs);
   }
 
   @Test

@@ -7,10 +7,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.kaiku.durable.core.group.StoppedKeeper;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
-import io.kaiku.durable.core.rpc.Definition;
-import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
-import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.FailureState;
@@ -20,7 +17,6 @@ import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.store.EventStore;
-import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,8 +28,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Opens a store of format version 2, which {@link #write} has left. Never regenerate the sample:
- * add another for a new version.
+ * Opens a store of format version 2. It has a converted topic, a closed stream, duplicates,
+ * positions, and a record after the checkpoint. Never regenerate the sample: add another for a new
+ * version.
  */
 class OrderedSampleStoreTest {
   private static final Path SAMPLE = Path.of("src/test/resources/store-v2");
@@ -49,33 +46,6 @@ class OrderedSampleStoreTest {
       }
     }
     check(data);
-  }
-
-  @Test
-  void continuesTheSameStoreAsThisReleaseWritesIt(@TempDir Path data) {
-    write(data);
-    check(data);
-  }
-
-  /**
-   * Writes a converted topic, a closed stream, duplicates, positions, and a record after the
-   * checkpoint.
-   */
-  private static void write(Path data) {
-    try (var keeper = new ScriptedKeeper(ScriptedKeeper.open(data), 1)) {
-      keeper.publish(LEGACY, "old", "older");
-      subscribe(keeper, LEGACY, 1);
-      keeper.manage(CatalogueRequest.convert(LEGACY, false));
-      keeper.declare(ORDERS);
-      keeper.publish(LEGACY, "new");
-      keeper.publish(ORDERS, "a", "b", "a");
-      subscribe(keeper, ORDERS, 2);
-      keeper.abort();
-    }
-    try (var keeper = new ScriptedKeeper(ScriptedKeeper.open(data), 2)) {
-      keeper.publish(ORDERS, "b", "c");
-      keeper.abort();
-    }
   }
 
   private static void check(Path data) {
@@ -104,14 +74,6 @@ class OrderedSampleStoreTest {
       assertThat(keeper.events(ORDERS)).containsExactly("1/1 a", "1/2 b", "2/5 c", "3/8 d");
       assertThat(keeper.events(LEGACY)).containsExactly("0/0 old", "0/0 older", "1/1 new");
     }
-  }
-
-  private static void subscribe(ScriptedKeeper keeper, String topic, long position) {
-    var definition =
-        new Definition(
-            BILLING, GENERATION, false, List.of(), Map.of(), Bytes.EMPTY, Definition.Options.NONE);
-    keeper.request(topic, new Define(1, 1, definition), DurableMessage.Defined.class);
-    assertThat(commit(keeper, topic, position, 1)).containsExactly(BucketOffsets.of(position));
   }
 
   /**

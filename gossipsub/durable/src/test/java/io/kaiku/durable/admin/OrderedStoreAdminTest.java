@@ -66,8 +66,8 @@ class OrderedStoreAdminTest {
         .extracting(
             TopicAudit.Result::name, TopicAudit.Result::isOrdered, TopicAudit.Result::events)
         .containsExactly(
-            tuple(LEGACY, false, 0L),
-            tuple("legacy.dead", false, 0L),
+            tuple(LEGACY, true, 0L),
+            tuple("legacy.dead", true, 0L),
             tuple(ORDERS, true, 2L),
             tuple("orders.dead", true, 0L));
 
@@ -120,14 +120,17 @@ class OrderedStoreAdminTest {
 
   @Test
   void removesOnlyTopicsOutsideTheCatalogue() {
-    assertThat(StoreAdmin.remove(data.toString(), LEGACY)).containsExactly(LEGACY, "legacy.dead");
-    for (String absent : List.of(LEGACY, "")) {
+    try (EventStore store = ScriptedKeeper.open(data)) {
+      ScriptedKeeper.addUnconverted(store, "old");
+    }
+    assertThat(StoreAdmin.remove(data.toString(), "old")).containsExactly("old", "old.dead");
+    for (String absent : List.of("old", "")) {
       assertThatThrownBy(() -> StoreAdmin.remove(data.toString(), absent))
           .hasMessageContaining("has no topic");
     }
     assertThatThrownBy(() -> StoreAdmin.remove(data.toString(), ORDERS))
         .hasMessageContaining("kaiku topics delete");
-    assertThat(verify().topics()).hasSize(2);
+    assertThat(verify().topics()).hasSize(4);
   }
 
   @Test

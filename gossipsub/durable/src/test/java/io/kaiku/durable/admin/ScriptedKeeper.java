@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.KeeperPeer;
+import io.kaiku.durable.core.keeper.EarlierStore;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
@@ -57,7 +58,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScriptedKeeper implements AutoCloseable {
   public static final PeerId SELF = SimPeer.numbered(0);
 
-  /** A topic in the settings, which has publisher order until it is converted. */
+  /** A topic in the settings, which the sample stores have converted from publisher order. */
   public static final String LEGACY = "legacy";
 
   static final long START_MS = 1_700_000_000_000L;
@@ -87,16 +88,15 @@ public final class ScriptedKeeper implements AutoCloseable {
     this.store = store;
     this.random = new SplittableRandom(start);
     this.nowMs = 60_000L * start;
-    var manifest =
-        new Manifest(
-            1, new TreeMap<>(Map.of(SELF, "")), List.of(), 1, 1, RETENTION, Manifest.Access.OPEN);
     var config =
         new CatalogueConfig(
             SELF,
             "",
             List.of(),
             new TreeMap<>(
-                Map.of(LEGACY, new CatalogueConfig.Configured(SPEC.withSettingsVersion(1), false))),
+                Map.of(
+                    LEGACY,
+                    new CatalogueConfig.Configured(SPEC.withSettingsVersion(1), new TreeMap<>()))),
             List.of(),
             (manager, any) -> true,
             ScriptedKeeper::configOf,
@@ -104,15 +104,7 @@ public final class ScriptedKeeper implements AutoCloseable {
             (group, founds, applied) -> new SoloLog(),
             "",
             CatalogueConfig.Limits.DEFAULT);
-    peer =
-        new KeeperPeer(
-            List.of(
-                configOf(LEGACY, manifest),
-                configOf(DeadLetterRecord.topicFor(LEGACY), manifest.forDeadLetters())),
-            config,
-            store,
-            random,
-            nowMs);
+    peer = new KeeperPeer(config, store, random, nowMs);
     step(new In.Do<>(KeeperPeer.Command.START));
     runOneSecond();
   }
@@ -125,9 +117,17 @@ public final class ScriptedKeeper implements AutoCloseable {
         new LogStore.Options(1 << 20, 0, 1 << 20));
   }
 
+  /** Adds an empty topic with publisher order, as release 1.2 stores it. */
+  public static void addUnconverted(EventStore store, String topic) {
+    var manifest =
+        new Manifest(
+            1, new TreeMap<>(Map.of(SELF, "")), List.of(), 1, 1, RETENTION, Manifest.Access.OPEN);
+    EarlierStore.putManifest(store, topic, manifest);
+    EarlierStore.putManifest(store, DeadLetterRecord.topicFor(topic), manifest);
+  }
+
   private static Keeper.Config configOf(String topic, Manifest manifest) {
-    return new Keeper.Config(
-        topic, SELF, manifest, Keeper.Succession.CHECKED, 0, message -> true, ms -> START_MS + ms);
+    return new Keeper.Config(topic, SELF, manifest, 0, message -> true, ms -> START_MS + ms);
   }
 
   public void declare(String topic) {

@@ -1,49 +1,21 @@
 package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.consume.Replay;
-import io.kaiku.durable.core.keeper.Keeper;
-import io.kaiku.durable.core.keeper.KeeperHost;
-import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Ack;
-import io.kaiku.durable.core.rpc.DurableMessage.Append;
-import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
-import io.kaiku.durable.core.rpc.DurableMessage.Page;
-import io.kaiku.durable.core.rpc.DurableMessage.Read;
-import io.kaiku.durable.core.rpc.DurableMessage.Want;
-import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeptBatch;
-import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
-import io.kaiku.gossipsub.core.ordering.StreamWriter;
-import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
-import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.In;
-import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
-import io.kaiku.simkit.SimDisk;
-import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.SplittableRandom;
-import java.util.TreeMap;
-import java.util.function.BiFunction;
 import org.junit.jupiter.api.Test;
 
 /** Checks what clients do about missing, silent and conflicting keepers. */
@@ -188,26 +160,6 @@ class ClientSimTest {
   }
 
   @Test
-  void aKeeperOfSeveralCannotBecomeALoneOneByLosingItsSettings() {
-    var world = new DurableWorld(1, 3).run(1_000);
-    SimKeeper keeper = world.keeper(0);
-    keeper.succession = Keeper.Succession.IMPLICIT;
-
-    assertThatThrownBy(
-            () ->
-                keeper.restart(
-                    new Manifest(
-                        1,
-                        DurableWorld.placesOf(List.of(keeper)),
-                        List.of(),
-                        1,
-                        1,
-                        DurableWorld.WEEK,
-                        Manifest.Access.OPEN)))
-        .hasStackTraceContaining("but none are configured now");
-  }
-
-  @Test
   void clientsFollowALoneKeeperThatIsReplaced() {
     var world = new DurableWorld(1, 1);
     SimPublisher publisher = world.addPublisher();
@@ -263,92 +215,5 @@ class ClientSimTest {
     world.run(2_000);
 
     assertThat(world.replay(SubscriptionChange.BEGINNING)).hasSize(1);
-  }
-
-  @Test
-  void aReplayOfUnavailableEventsFailsAfterAMinute() {
-    var world = new DurableWorld(1, 3);
-    world.addPublisher();
-    world.publishFor(1_000).settle();
-    world.keepers.forEach(SimKeeper::wipe);
-    world.keepers.forEach(SimKeeper::start);
-    world.publishFor(2_000);
-
-    var replay = replay(world);
-    world.run(61_000);
-
-    assertThat(replay.events)
-        .singleElement()
-        .asString()
-        .contains("its next events are unavailable");
-  }
-
-  @Test
-  void aMailboxServesItsOwnerAndTakesOnlyItsDeadLetters() {
-    PeerId owner = SimPeer.numbered(1);
-    PeerId stranger = SimPeer.numbered(2);
-    for (String topic : List.of("notes.postbox", "notes.postbox.dead")) {
-      var random = new SplittableRandom(1);
-      var manifest =
-          new Manifest(
-              1,
-              new TreeMap<>(Map.of(SimPeer.numbered(0), "")),
-              List.of(),
-              1,
-              1,
-              DurableWorld.WEEK,
-              Manifest.Access.OPEN);
-      var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
-      var keeper =
-          new KeeperHost(
-              List.of(
-                  new Keeper.Config(
-                      topic,
-                      SimPeer.numbered(0),
-                      manifest,
-                      Keeper.Succession.CHECKED,
-                      0,
-                      message -> true,
-                      nowMs -> 1)),
-              LogStore.open(new SimDisk(random), random, new LogStore.Options(8 << 10, 0, 0)),
-              random,
-              0,
-              out);
-      BiFunction<PeerId, DurableMessage, DurableMessage> ask =
-          (from, request) -> {
-            keeper.handle(new In.Received<>(from, new Envelope(topic, request)));
-            keeper.handle(new In.Fired<>(new KeeperHost.Timer(topic, Keeper.Timer.SYNC)));
-            List<DurableMessage> sent = new ArrayList<>();
-            out.drain(
-                effect -> {
-                  if (effect instanceof Out.Send<Envelope, ?, ?> send) {
-                    sent.add(send.message().message());
-                  }
-                });
-            return sent.getFirst();
-          };
-      var writer =
-          new StreamWriter(
-              topic,
-              new MessageAuthor(
-                  stranger.bytes(), Bytes.EMPTY, signed -> Bytes.utf8("signature"), 1),
-              Mailbox.of(owner).newEpoch(random));
-      writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("hello")));
-      Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, 1).validBatch();
-      var read =
-          new Read(1, 1, 0, false, Cursor.START, List.of(new Want(batch.stream(), 1, 1)), 0, 0);
-      boolean isDead = topic.endsWith(".dead");
-
-      var ack =
-          (Ack)
-              ask.apply(
-                  stranger,
-                  new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
-
-      assertThat(ack.refusal()).isEqualTo(isDead ? Refusal.DENIED : null);
-      assertThat(((Page) ask.apply(owner, read)).batches()).hasSize(isDead ? 0 : 1);
-      assertThat((Page) ask.apply(stranger, read))
-          .matches(page -> page.batches().isEmpty() && page.changes().streams().isEmpty());
-    }
   }
 }

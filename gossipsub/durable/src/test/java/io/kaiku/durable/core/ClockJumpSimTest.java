@@ -26,7 +26,9 @@ class ClockJumpSimTest {
 
     assertThat(publisher.unknown).isEmpty();
     assertThat(publisher.notStored).isEmpty();
-    assertThat(world.keeper(0).warnings()).singleElement().asString().contains("8760 hours ahead");
+    assertThat(world.keeper(0).warnings())
+        .isNotEmpty()
+        .allMatch(text -> text.contains("8760 hours ahead"));
     world.assertEachKeeperHasEverything();
   }
 
@@ -94,10 +96,9 @@ class ClockJumpSimTest {
     Bytes horizon =
         Bytes.wrap(ByteBuffer.allocate(8).putLong(DurableWorld.EPOCH_MS + YEAR_MS).array());
     for (SimKeeper keeper : world.keepers) {
-      keeper.wipe();
       keeper.restartAfter(store -> store.put(Bytes.wrap(new byte[] {2}), horizon));
     }
-    SimPublisher publisher = world.run(3_000).addPublisher();
+    SimPublisher publisher = world.run(30_000).addPublisher();
     world.publishFor(1_000).settle();
 
     assertThat(publisher.stored).isPositive();

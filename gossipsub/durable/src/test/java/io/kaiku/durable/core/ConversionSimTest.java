@@ -5,39 +5,122 @@ import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static io.kaiku.durable.core.DurableWorld.WEEK;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
-import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.client.RequestEvent;
+import io.kaiku.durable.core.manage.CatalogueOperations;
+import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.DurableMessage.Description;
-import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
-import io.kaiku.simkit.Loss;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Topics that have publisher order become ordered topics. */
+/** Topics that release 1.2 has stored with publisher order become ordered topics. */
 class ConversionSimTest {
-  private static final CatalogueRequest CONVERT = CatalogueRequest.convert(TOPIC, false);
+  private static final String LETTERS = DeadLetterRecord.topicFor(TOPIC);
 
-  private static DurableWorld start(long seed, int keepers) {
-    var world = new DurableWorld(seed);
-    world.keepsDeadLetters = true;
+  private DurableWorld world;
+  private SimPublisher publisher;
+  private SimPublisher letters;
+
+  private void storeWithEarlierRelease() {
+    world = EarlierKeeper.start(new DurableWorld(1));
     world.leaseDelayMs = 0;
-    world.startKeepers(keepers, SimKeeper.Order.PUBLISHER, WEEK, Manifest.Access.OPEN);
-    if (keepers > 1) {
-      world.operator().found(world.keepers);
+    letters = world.addPublisher(it -> it.topic = LETTERS);
+    publisher = world.addPublisher();
+    letters.store(2);
+    IntStream.range(0, 5).forEach(unused -> publisher.store(1));
+  }
+
+  private void upgrade(int keepers) {
+    EarlierKeeper.stop(world, keepers, List.of());
+    world.keepers.forEach(SimKeeper::start);
+  }
+
+  private SimClient<?, ?, RequestEvent<TopicEntry>> convert(boolean isForced) {
+    return new SimClient<>(
+        world,
+        (config, own) -> new CatalogueSession<>(config),
+        CatalogueOperations.convert(isForced));
+  }
+
+  private boolean isOrdered() {
+    return world.keepers.stream()
+        .allMatch(
+            keeper ->
+                keeper.machine().keeps(TOPIC) && keeper.machine().manifest(TOPIC).isOrdered());
+  }
+
+  private void assertWhole() {
+    world.runUntil("the topic is ordered", this::isOrdered);
+    world.run(3_000).checker.requireTopicOrder();
+    publisher.kill();
+    publisher.start();
+    publisher.store(1);
+    letters.store(1);
+    world.addMember();
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(letters.receipts.getLast().offset()).isEqualTo(1);
+    for (SimKeeper keeper : world.keepers) {
+      assertThat(world.replayAt(keeper, LETTERS)).isEqualTo(letters.acknowledged);
+      world.assertComplete(keeper);
     }
-    return world;
+  }
+
+  @Test
+  void aLoneKeeperConvertsByItselfUnderLoad() {
+    storeWithEarlierRelease();
+    publisher.publishEvery(50);
+    world.run(1_000);
+
+    upgrade(1);
+
+    assertWhole();
+    assertThat(publisher.receipts.stream().filter(receipt -> receipt.offset() > 0))
+        .hasSizeGreaterThan(10);
+    assertThat(publisher.failures()).isEmpty();
+    assertThat(world.keeper(0).warnings()).isEmpty();
+  }
+
+  @Test
+  void severalKeepersServeReadersUntilOneCommandConvertsThem() {
+    storeWithEarlierRelease();
+    upgrade(3);
+    SimMember member = world.addMember();
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    member.stop();
+
+    assertThat(publisher.refusal()).contains("run `kaiku topics convert orders`");
+    assertThat(publisher.unknown).isEmpty();
+    assertThat(world.keeper(0).warnings()).anyMatch(text -> text.contains("topics convert orders"));
+    assertThat(world.skipDays(30).replayToEnd(TOPIC, BEGINNING)).isEqualTo(publisher.acknowledged);
+
+    var one = convert(false);
+    var concurrent = convert(false);
+    assertWhole();
+    assertThat(List.of(one, concurrent))
+        .allMatch(client -> client.events.getLast() instanceof RequestEvent.Done);
+  }
+
+  @Test
+  void aGroupConvertsByItself() {
+    storeWithEarlierRelease();
+    upgrade(3);
+
+    world.operator().found(world.keepers);
+
+    assertWhole();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
-  void positionsAndDeadLettersSurvive(int keepers) {
-    convertWithPowerCut(keepers, Integer.MAX_VALUE);
+  void thePowerCanFailDuringAConversion(int keepers) {
+    assertThat(IntStream.of(1, 4, 9, 14)).allMatch(step -> convertWithPowerCut(keepers, step));
   }
 
   @ParameterizedTest
@@ -51,129 +134,123 @@ class ConversionSimTest {
     assertThat(operations).isGreaterThan(20);
   }
 
-  /**
-   * Returns whether the conversion has taken more than so many operations on the disk of the first
-   * keeper.
-   */
-  private static boolean convertWithPowerCut(int keepers, int operations) {
-    var world = start(1, keepers);
+  /** Returns whether the first keeper has needed more than so many operations on its disk. */
+  private boolean convertWithPowerCut(int keepers, int operations) {
+    storeWithEarlierRelease();
+    EarlierKeeper.stop(world, keepers, List.of());
     SimKeeper first = world.keeper(0);
-    SimPublisher letters = world.addPublisher(it -> it.topic = DeadLetterRecord.topicFor(TOPIC));
-    SimPublisher publisher = world.addPublisher();
-    SimMember member = world.addMember(it -> it.isPoison = event -> event.number() == 3);
-    letters.store(2);
-    publisher.store(5);
-    world.runUntil("an event is given up", () -> !member.givenUp.isEmpty());
-    member.stop();
-
-    publisher.publishEvery(300);
     first.disk.crashAfter(operations);
-    world.runUntil(
-        "the conversion ends",
-        () -> first.hasFailed || world.operator().ask(first, CONVERT).outcome() == Outcome.DONE);
+    try {
+      world.keepers.forEach(SimKeeper::start);
+      var client = convert(false);
+      world.runUntil("the conversion ends", () -> first.hasFailed || isOrdered());
+      client.kill();
+    } catch (StoreException.Failed e) {
+      first.hasFailed = true;
+    }
     boolean wasInterrupted = first.hasFailed;
-    assertThat(wasInterrupted || publisher.failures().isEmpty()).isTrue();
     world.keepers.forEach(SimKeeper::cutPower);
     world.keepers.forEach(SimKeeper::start);
-    world.operator().perform(CONVERT);
-    world.checker.requireTopicOrder();
-    letters.store(1);
-    publisher.store(1);
-    publisher.kill();
-
-    SimMember fixed = world.addMember();
-    assertThat(world.settle())
-        .as("after %d operations", operations)
-        .matches(Verdict::isExactlyOnce);
-    world.intervene(null, member.retries());
-    world.runUntil(
-        "the dead letter is retried", () -> fixed.handled.containsAll(member.deadLetters));
-    assertThat(world.replayAt(first, letters.topic)).isEqualTo(letters.acknowledged);
-    assertThat(letters.receipts.getLast().offset()).isEqualTo(1);
-    world.assertComplete(first);
+    convert(false);
+    assertWhole();
     return wasInterrupted;
   }
 
   @Test
   void aBatchAfterAGapIsStoredAgain() {
-    var world = start(1, 1);
-    SimPublisher publisher = world.addPublisher();
-    publisher.store(1);
+    storeWithEarlierRelease();
     publisher.mutedTo = peer -> true;
     publisher.publish(1);
     world.run(10);
     publisher.mutedTo = peer -> false;
     publisher.publish(1);
-    // The publisher repeats the missing batch before it learns of the conversion.
-    world.run(10).net.loss((envelope, own) -> envelope.message() instanceof Description);
-    world.operator().perform(CONVERT);
-    world.run(3_000).net.loss(Loss.none());
-    publisher.awaitResults();
+    world.run(300);
 
-    assertThat(world.replayToEnd(TOPIC, BEGINNING)).hasSize(3).isEqualTo(publisher.acknowledged);
+    upgrade(1);
+
+    assertWhole();
+    assertThat(publisher.acknowledged).hasSize(8);
   }
 
   @Test
-  void aBatchThatWaitsForItsSyncIsKept() {
-    var world = start(1, 1);
-    SimPublisher publisher = world.addPublisher();
-    publisher.store(1);
-    world.keeper(0).syncMs = 3_000;
-    publisher.publish(1);
-    world.run(10).keeper(0).syncMs = 2;
-    world.operator().perform(CONVERT);
-    publisher.awaitResults();
+  void aKeeperThatHasLostItsStoreCopiesTheTopicBeforeTheConversion() {
+    storeWithEarlierRelease();
+    upgrade(3);
+    world.run(3_000).keeper(1).wipe();
+    var client = convert(false);
+    world.run(8_000);
+    assertThat(client.events).asString().contains("waits for the keeper " + world.keeper(1).id);
 
-    assertThat(publisher.receipts).extracting(Receipt::offset).containsExactly(0L, 0L);
-    world.assertComplete(world.keeper(0));
+    world.keeper(1).start();
+
+    assertWhole();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void wipedKeepersWithTheOldSettingsLoseNothingUnnoticed(boolean reachSurvivor) {
-    var world = start(1, 3);
-    world.operator().perform(CONVERT);
-    SimKeeper survivor = world.run(1_000).keeper(0);
-    assertThat(survivor.warnings()).anyMatch(text -> text.contains("remove order = publisher"));
-    List<SimKeeper> wiped = world.followers();
-    wiped.forEach(SimKeeper::wipe);
-    survivor.force();
+  @Test
+  void eventsWithoutACopyStopTheConversionUntilAllKeepersHaveGivenThemUp() {
+    storeWithEarlierRelease();
+    EarlierKeeper.stop(world, 3, List.of());
+    SimKeeper survivor = world.keeper(2);
+    survivor.ignores = message -> message instanceof Page page && !page.batches().isEmpty();
+    world.keepers.forEach(SimKeeper::start);
+    world.run(5_000).keeper(0).wipe();
+    world.keeper(1).wipe();
+    survivor.stop();
+    survivor.ignores = message -> false;
     survivor.start();
-    survivor.mutedTo = peer -> !reachSurvivor;
+    world.keeper(0).start();
+    SimMember member = world.addMember();
     world.run(5_000);
-    wiped.forEach(SimKeeper::start);
-    SimPublisher publisher = world.run(500).addPublisher(it -> it.mutedTo = survivor.id::equals);
-    publisher.publish(1);
-    world.run(1_000);
-    assertThat(publisher.stored).isEqualTo(reachSurvivor ? 0 : 1);
+    survivor.giveUp();
+    long unavailable = world.run(12_000).keeper(2).status().report().getUnavailable();
+    assertThat(unavailable).as("while a keeper is unreachable").isPositive();
 
-    survivor.mutedTo = peer -> false;
-    world.operator().send(survivor, CatalogueRequest.found(SimOperator.planOf(world.keepers, "")));
-    if (reachSurvivor) {
-      publisher.store(1);
-      world.assertComplete(survivor);
-    } else {
-      world.runUntil(
-          "a keeper reports its events",
-          () -> wiped.getFirst().machine().problem().orElse("").contains("back them up"));
-    }
+    world.keeper(1).start();
+    var client = convert(false);
+    world.run(20_000);
+    assertThat(client.events.getLast()).asString().contains("are at no keeper");
+    assertThat(world.finish(world.startReplay(TOPIC, BEGINNING)).getLast())
+        .asString()
+        .contains("its next events are unavailable");
+
+    survivor.giveUp();
+    world.run(3_000);
+    convert(true);
+    world.runUntil("the topic is ordered", this::isOrdered);
+    assertThat(world.settle().lost()).isEqualTo(unavailable).isEqualTo(member.missed);
   }
 
   @Test
-  void aWipedKeeperKeepsThePublisherOrderOfTheOthers() {
-    var world = new DurableWorld(1, 3);
-    SimPublisher publisher = world.addPublisher();
-    publisher.store(5);
-    world.keeper(0).wipe();
+  void aSilentRetiredKeeperIsGivenUpOnlyByForce() {
+    storeWithEarlierRelease();
+    var retired = new SimKeeper(world, "eu");
+    retired.order = SimKeeper.Order.UNLISTED;
+    retired.manifest = world.keeper(0).manifest;
+    retired.start();
+    retired.kill();
+    EarlierKeeper.stop(world, 1, List.of(retired));
+    world.keeper(0).start();
+
+    var client = convert(false);
+    world.run(20_000);
+    assertThat(client.events).asString().contains("are gone, force the conversion");
+    assertThat(isOrdered()).isFalse();
+
+    convert(true);
+    assertWhole();
+  }
+
+  @Test
+  void settingsThatWereRolledBackShortenNoRetention() {
+    storeWithEarlierRelease();
+    EarlierKeeper.stop(world, 3, List.of());
     for (SimKeeper keeper : world.keepers) {
-      keeper.order = SimKeeper.Order.TOPIC;
-      keeper.restart(keeper.manifest);
+      keeper.restart(1, WEEK.withAge(3_600_000));
     }
 
-    world.run(10_000).keeper(1).kill();
-    publisher.store(5);
+    convert(false);
 
-    assertThat(world.keeper(0).machine().manifest(TOPIC).isOrdered()).isFalse();
-    assertThat(world.run(2_000).keeper(0).status().report().getHeld()).isEqualTo(10);
+    assertWhole();
+    assertThat(world.keeper(0).machine().manifest(TOPIC).retention()).isEqualTo(WEEK);
   }
 }

@@ -79,9 +79,6 @@ final class DurableWorld {
 
   long leaseDelayMs = DurableMessage.Leases.DURATION_MS;
 
-  /** Whether keepers also keep the dead letters of a topic that has publisher order. */
-  boolean keepsDeadLetters;
-
   /** Whether the logs lose, delay and repeat some proposals. */
   boolean disturbsProposals;
 
@@ -105,10 +102,17 @@ final class DurableWorld {
     net.latency((from, to, own) -> latencyMs(processes.get(from), processes.get(to), own));
   }
 
-  /** Starts the keepers of a topic that has publisher order. */
+  /** Starts a lone keeper or a group whose settings have the topic. */
   DurableWorld(long seed, int keeperCount, Manifest.Retention retention, Manifest.Access access) {
     this(seed);
-    startKeepers(keeperCount, SimKeeper.Order.PUBLISHER, retention, access);
+    startKeepers(keeperCount, SimKeeper.Order.TOPIC, retention, access);
+    if (keeperCount > 1) {
+      operator().found(keepers);
+      runUntil(
+          "all keepers have the topic",
+          () -> keepers.stream().allMatch(keeper -> keeper.machine().keeps(TOPIC)));
+    }
+    checker.requireTopicOrder();
   }
 
   DurableWorld(long seed, int keeperCount) {
@@ -454,19 +458,15 @@ final class DurableWorld {
     return replayed;
   }
 
-  /** Cuts all power, and then checks a replay from each keeper while it runs alone. */
+  /** Cuts all power, and then checks a replay from each keeper. */
   void assertEachKeeperHasEverything() {
     List<SimKeeper> running = running();
     run(2_000);
-    processes.forEach(SimProcess::kill);
-    for (SimKeeper keeper : running) {
-      keeper.disk.crash();
-      keeper.start();
-      assertThat(checker.verdictOf(replay(SubscriptionChange.BEGINNING)))
-          .as("replay from keeper %s", keeper.name())
-          .matches(Verdict::isExactlyOnce);
-      keeper.kill();
-    }
+    Stream.concat(publishers.stream(), members.stream()).forEach(SimProcess::kill);
+    running.forEach(SimKeeper::cutPower);
+    running.forEach(SimKeeper::start);
+    run(10_000);
+    running.forEach(this::assertComplete);
   }
 
   /** A stand-in for a signature, because real ones would dominate the run time. */

@@ -91,13 +91,4 @@ class IdlePublisherSimTest {
 
     assertReadableAfterTheStreamIsForgotten(world);
   }
-
-  @Test
-  void aShorterRetentionThatThePublisherNeverSawDoesNotBlockIt() {
-    var world = new DurableWorld(1, 3);
-    world.addPublisher().publish(5);
-    retain(world.run(65_000), MINUTE);
-
-    assertReadableAfterTheStreamIsForgotten(world);
-  }
 }

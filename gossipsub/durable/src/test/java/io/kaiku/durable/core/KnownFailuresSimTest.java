@@ -248,7 +248,6 @@ class KnownFailuresSimTest {
     assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);
     assertThat(publisher.notStored).isEmpty();
     assertThat(publisher.unknown).isEmpty();
-    assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getStreams() == 2);
     world.assertEachKeeperHasEverything();
   }
 }

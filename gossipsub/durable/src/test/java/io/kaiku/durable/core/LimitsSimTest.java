@@ -8,12 +8,9 @@ import io.kaiku.durable.core.consume.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.store.StateMap;
-import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.durable.core.store.TopicStore;
-import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
-import io.kaiku.simkit.SimPeer;
 import org.junit.jupiter.api.Test;
 
 /** Checks what publishers and consumers experience when a topic has reached a limit. */
@@ -24,38 +21,6 @@ class LimitsSimTest {
       new DurableWorld(
           1, 1, new Manifest.Retention(60_000, Long.MAX_VALUE, false), Manifest.Access.OPEN);
   private final SimKeeper keeper = world.keeper(0);
-
-  @Test
-  void aTopicWithTooManyStreamsRefusesOnlyNewOnes() {
-    SimPublisher service = world.addPublisher();
-    world.publishFor(1_000).run(1_000);
-    keeper.restartAfter(
-        store -> {
-          for (int job = 1; job < 8_192; job++) {
-            var stream =
-                new StreamId(
-                    DurableWorld.TOPIC,
-                    SimPeer.numbered(100 + job),
-                    Bytes.wrap(new byte[StreamId.EPOCH_BYTES]));
-            store.append(new StoredBatch(stream, 1, 1, DurableWorld.EPOCH_MS, Bytes.EMPTY));
-          }
-        });
-    long storedBefore = service.stored;
-    SimPublisher job = world.addPublisher();
-    world.publishFor(3_000);
-
-    assertThat(service.stored).isGreaterThan(storedBefore);
-    assertThat(service.notStored).isEmpty();
-    assertThat(job.unknown).isEmpty();
-    assertThat(job.notStored).isNotEmpty().allMatch(cause -> cause.contains("too many streams"));
-    assertThat(keeper.warnings()).singleElement().asString().contains("8,192 of 8,192");
-
-    service.kill();
-    service.start();
-    world.publishFor(1_000);
-    assertThat(service.unknown).isEmpty();
-    assertThat(service.notStored).isNotEmpty();
-  }
 
   @Test
   void aFullStateStopsNeitherConsumersNorExpiryAndCommitsResumeWhenThereIsRoom() {

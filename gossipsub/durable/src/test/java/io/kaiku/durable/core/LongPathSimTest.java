@@ -3,6 +3,7 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayList;
@@ -17,7 +18,9 @@ class LongPathSimTest {
   private static final int EVENTS_PER_MIB = 16;
 
   private static DurableWorld world(int keepers) {
-    var world = new DurableWorld(1, keepers);
+    var world = new DurableWorld(1);
+    world.limits = CatalogueConfig.Limits.DEFAULT;
+    world.startOrdered(keepers, DurableWorld.SPEC);
     world.net.latency((from, to, random) -> ROUND_TRIP_MS / 2);
     return world;
   }

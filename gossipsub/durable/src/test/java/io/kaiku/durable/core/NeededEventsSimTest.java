@@ -41,10 +41,6 @@ class NeededEventsSimTest {
   private static final Manifest.Retention STATED_WEEK =
       DurableWorld.WEEK.withAge(Manifest.Retention.stated(7 * DurableWorld.DAY_MS));
 
-  private static DurableWorld worldOf(boolean isOrdered, int keepers) {
-    return isOrdered ? DurableWorld.ordered(1, keepers) : new DurableWorld(1, keepers);
-  }
-
   private static List<Long> held(List<SimKeeper> keepers) {
     return keepers.stream().map(keeper -> keeper.status().report().getHeld()).toList();
   }
@@ -63,9 +59,9 @@ class NeededEventsSimTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true,1", "true,3", "false,1", "false,3"})
-  void aSubscriptionThatReturnsAfterMonthsMissesNothing(boolean isOrdered, int keepers) {
-    DurableWorld world = worldOf(isOrdered, keepers);
+  @CsvSource({"1", "3"})
+  void aSubscriptionThatReturnsAfterMonthsMissesNothing(int keepers) {
+    DurableWorld world = DurableWorld.ordered(1, keepers);
     SimPublisher publisher = world.addPublisher();
     SimMember member = absentMemberOf(world);
     for (int round = 0; round < 3; round++) {
@@ -94,7 +90,7 @@ class NeededEventsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
   void aSubscriptionWithoutABacklogHoldsNothingAndDoesNotLapse(int keepers) {
-    DurableWorld world = worldOf(true, keepers);
+    DurableWorld world = DurableWorld.ordered(1, keepers);
     SimPublisher publisher = world.addPublisher();
     SimMember member = absentMemberOf(world);
 
@@ -110,7 +106,7 @@ class NeededEventsSimTest {
 
   @Test
   void aRunningSubscriptionDoesNotHoldTheEventsOfOtherSubjects() {
-    DurableWorld world = worldOf(true, 1);
+    DurableWorld world = DurableWorld.ordered(1, 1);
     world.addPublisher();
     world.addMember(
         member ->
@@ -130,7 +126,7 @@ class NeededEventsSimTest {
 
   @Test
   void deletingAnAbandonedSubscriptionFreesItsSpace() {
-    DurableWorld world = worldOf(true, 3);
+    DurableWorld world = DurableWorld.ordered(1, 3);
     world.addPublisher();
     absentMemberOf(world);
     world.publishFor(1_000).run(2_000).skipDays(8);
@@ -154,16 +150,10 @@ class NeededEventsSimTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true,1,false", "true,3,true", "false,3,false"})
-  void anOpenDeadLetterKeepsItselfAndItsEvent(boolean isOrdered, int keepers, boolean discards) {
+  @CsvSource({"1,false", "3,true"})
+  void anOpenDeadLetterKeepsItselfAndItsEvent(int keepers, boolean discards) {
     var world = new DurableWorld(1);
-    world.keepsDeadLetters = true;
-    if (isOrdered) {
-      world.startOrdered(keepers, DurableWorld.SPEC);
-    } else {
-      world.startKeepers(
-          keepers, SimKeeper.Order.PUBLISHER, DurableWorld.WEEK, Manifest.Access.OPEN);
-    }
+    world.startOrdered(keepers, DurableWorld.SPEC);
     SimPublisher publisher = world.addPublisher();
     SimMember member = world.addMember(it -> it.isPoison = event -> event.number() == 1);
     world.publishFor(1_000).settle();
@@ -265,11 +255,11 @@ class NeededEventsSimTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"UNLISTED,1", "UNLISTED,3", "TOPIC,3", "PUBLISHER,3"})
+  @CsvSource({"UNLISTED,1", "UNLISTED,3", "TOPIC,3"})
   void aStoredWeekStaysAHardLimitIfTheSettingsStateIt(SimKeeper.Order order, int keepers) {
     var world = new DurableWorld(1);
     world.startKeepers(keepers, order, DurableWorld.WEEK, Manifest.Access.OPEN);
-    if (keepers > 1 && order != SimKeeper.Order.PUBLISHER) {
+    if (keepers > 1) {
       world.operator().found(world.keepers);
     }
     if (order == SimKeeper.Order.UNLISTED) {
@@ -279,7 +269,7 @@ class NeededEventsSimTest {
 
     for (SimKeeper keeper : world.keepers) {
       keeper.defaults = DurableWorld.SPEC.with(STATED_WEEK);
-      keeper.restart(keeper.manifest.with(STATED_WEEK));
+      keeper.restart(1, STATED_WEEK);
       world.run(5_000);
     }
 
@@ -295,14 +285,14 @@ class NeededEventsSimTest {
     world.operator().found(world.keepers);
     world.addPublisher().store(1);
     SimKeeper keeper = world.keeper(0);
-    Manifest month = keeper.manifest.with(DurableWorld.WEEK.withAge(30 * DurableWorld.DAY_MS));
+    var month = DurableWorld.WEEK.withAge(30 * DurableWorld.DAY_MS);
 
-    assertThatThrownBy(() -> keeper.restart(month)).hasMessageContaining("a higher version");
+    assertThatThrownBy(() -> keeper.restart(1, month)).hasMessageContaining("a higher version");
   }
 
   @Test
   void aKeeperThatHasMissedTheSubscriptionDeletesNothing() {
-    DurableWorld world = worldOf(true, 3);
+    DurableWorld world = DurableWorld.ordered(1, 3);
     SimPublisher publisher = world.addPublisher();
     world.publishFor(1_000).settle();
     SimKeeper absent = world.followers().getFirst();
@@ -315,7 +305,7 @@ class NeededEventsSimTest {
 
   @Test
   void newKeepersCopyStreamsThatTheTablesHaveForgotten() {
-    DurableWorld world = worldOf(true, 3);
+    DurableWorld world = DurableWorld.ordered(1, 3);
     SimPublisher publisher = world.addPublisher();
     SimMember member = absentMemberOf(world);
     for (int round = 0; round < 3; round++) {

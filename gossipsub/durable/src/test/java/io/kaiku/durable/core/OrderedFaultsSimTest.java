@@ -86,7 +86,6 @@ class OrderedFaultsSimTest {
       world = new DurableWorld(seed);
       random = world.random;
       world.encodesMessages = seed % 16 == 1;
-      world.keepsDeadLetters = true;
       world.limits =
           new CatalogueConfig.Limits(
               8_192 << random.nextInt(5), random.nextLong(1_000, 20_000), 16, 10_000, 10_000);
@@ -95,8 +94,12 @@ class OrderedFaultsSimTest {
         world.startOrdered(
             story == Story.GROUP && seed % 8 == 0 ? 5 : story.keepers, DurableWorld.SPEC);
       } else {
-        world.startKeepers(
-            story.keepers, SimKeeper.Order.PUBLISHER, DurableWorld.WEEK, Manifest.Access.OPEN);
+        EarlierKeeper.start(world).addPublisher().keys = 5;
+        world.addPublisher(it -> it.topic = DeadLetterRecord.topicFor(DurableWorld.TOPIC));
+        world.publishFor(random.nextInt(3_000)).run(500).publishers.forEach(SimProcess::kill);
+        world.publishers.removeLast();
+        EarlierKeeper.stop(world, story.keepers, List.of());
+        world.keepers.forEach(SimKeeper::start);
       }
       if (story == Story.GROWTH) {
         List.of("us", "ap", "eu").forEach(world::addKeeper);
@@ -109,18 +112,17 @@ class OrderedFaultsSimTest {
         world.addPublisher(publisher -> publisher.keys = 5);
         world.addMember(member -> member.isPoison = event -> event.number() % 37 == 0);
       }
-      other =
-          world.addPublisher(
-              publisher ->
-                  publisher.topic =
-                      isOrdered ? SCRATCH : DeadLetterRecord.topicFor(DurableWorld.TOPIC));
+      if (isOrdered) {
+        other = world.addPublisher(publisher -> publisher.topic = SCRATCH);
+      } else {
+        other = (SimPublisher) world.processes.get(2);
+        world.publishers.add(other);
+      }
     }
 
     void check() {
-      publishFor(random.nextInt(3_000));
+      publishFor(random.nextInt(story == Story.LONE_CONVERSION ? 300 : 3_000));
       for (int i = 0; i < 14; i++) {
-        // Events that have publisher order depend on the clock of a lone keeper.
-        faults.movesKeeperClock = isOrdered || story.keepers > 1;
         isRedundant |= story.keepers > 1 && hasReachedPlan();
         if (isRedundant && random.nextInt(5) == 0) {
           faults.destroy();

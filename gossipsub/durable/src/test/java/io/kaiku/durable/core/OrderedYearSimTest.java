@@ -258,19 +258,13 @@ class OrderedYearSimTest {
             (peer, request) -> peer.equals(SELF),
             (topic, manifest) ->
                 new Keeper.Config(
-                    topic,
-                    SELF,
-                    manifest,
-                    Keeper.Succession.CHECKED,
-                    0,
-                    message -> true,
-                    OrderedYearSimTest::clockMs),
+                    topic, SELF, manifest, 0, message -> true, OrderedYearSimTest::clockMs),
             OrderedYearSimTest::clockMs,
             null,
             "",
             CatalogueConfig.Limits.DEFAULT);
     store = LogStore.open(disk, random, new LogStore.Options(64 << 10, 0, 64 << 10));
-    keeper = new KeeperPeer(List.of(), config, store, random, nowMs);
+    keeper = new KeeperPeer(config, store, random, nowMs);
     step(new In.Do<>(KeeperPeer.Command.START));
   }
 

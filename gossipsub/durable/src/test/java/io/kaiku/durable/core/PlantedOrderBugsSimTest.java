@@ -11,6 +11,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SimDisk;
+import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +20,7 @@ class PlantedOrderBugsSimTest {
 
   @Test
   void anOrderByTheClocksOfThePublishers() {
-    var world = new DurableWorld(1, 1);
+    var world = EarlierKeeper.start(new DurableWorld(1));
     world.checker.requireTopicOrder();
     for (int i = 0; i < 2; i++) {
       world.keeper(0).clockErrorMs -= 60_000;
@@ -27,6 +28,8 @@ class PlantedOrderBugsSimTest {
       publisher.publish("key", "");
       publisher.awaitResults();
     }
+    EarlierKeeper.stop(world, 1, List.of());
+    world.keeper(0).start();
     world.addMember();
 
     assertThat(world.settle().reordered()).isEqualTo(1);

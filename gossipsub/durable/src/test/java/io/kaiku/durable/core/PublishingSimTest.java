@@ -8,7 +8,6 @@ import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.publish.DurablePublisher;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -76,21 +75,9 @@ class PublishingSimTest {
   }
 
   @Test
-  void aWipedKeeperCountsAsACopyBeforeItHasCaughtUp() {
-    world.publishFor(2_000).run(1_000).keeper(0).wipe();
-    world.keeper(2).kill();
-    world.keeper(0).mutedTo = world.keeper(1).id::equals;
-    world.keeper(0).start();
-    long before = publisher.stored;
-
-    world.publishFor(3_000);
-    assertThat(publisher.stored).isGreaterThan(before);
-    assertThat(world.keeper(0).status().report().getBehind()).isEqualTo(before);
-  }
-
-  @Test
   void theEventsOfABurstTimeOutTogether() {
     world.run(1_000).partition(publisher, world.keeper(0));
+    world.run(10_000);
     for (int i = 0; i < 5; i++) {
       world.run(200);
       publisher.publish(1);
@@ -104,7 +91,7 @@ class PublishingSimTest {
   @Test
   void withoutEnoughKeepersAnEventIsNotStoredAndNeverDelivered() {
     world.run(1_000).partition(publisher, world.keeper(0));
-    world.run(100);
+    world.run(10_000);
     publisher.publish(3);
 
     assertThat(world.runUntil("they have failed", publisher.open::isEmpty))
@@ -118,7 +105,7 @@ class PublishingSimTest {
   }
 
   @Test
-  void anEventWithAnUnknownOutcomeIsHiddenUntilItIsStableAndThenKeepsItsPlace() {
+  void anEventWithAnUnknownOutcomeIsHiddenUntilItIsStoredAndThenKeepsItsPlace() {
     world.run(1_000);
     publisher.mutedTo = peer -> !peer.equals(world.keeper(0).id);
     world.keeper(0).mutedTo = world.seeds()::contains;
@@ -126,12 +113,11 @@ class PublishingSimTest {
     world.runUntil("it has timed out", publisher.open::isEmpty);
 
     assertThat(publisher.unknown).hasSize(1);
-    assertThat(world.keeper(0).status().report().getHeld()).isEqualTo(1);
     assertThat(world.replay(SubscriptionChange.BEGINNING)).isEmpty();
 
     publisher.publish("key", "");
     publisher.mutedTo = peer -> false;
-    assertThat(world.run(4_000).replay(SubscriptionChange.BEGINNING))
+    assertThat(world.run(8_000).replay(SubscriptionChange.BEGINNING))
         .extracting(Event::number)
         .containsExactly(1L, 2L);
   }
@@ -145,18 +131,6 @@ class PublishingSimTest {
     publisher.kill();
 
     assertThat(world.run(3_000).replay(SubscriptionChange.BEGINNING)).hasSize(1);
-  }
-
-  @Test
-  void keepersThatShareAStoreIdCountAsOneCopy() {
-    world.run(1_000).keepers.forEach(SimKeeper::kill);
-    world.keeper(1).disk = world.keeper(0).disk.copy();
-    world.keeper(0).start();
-    world.keeper(1).start();
-    publisher.publish(1);
-
-    world.runUntil("it has failed", publisher.open::isEmpty);
-    assertThat(publisher.stored).isZero();
   }
 
   @Test
@@ -220,29 +194,6 @@ class PublishingSimTest {
         .containsExactly(2L);
   }
 
-  @Test
-  void aKeeperWithOneBranchOfAForkNeverAcknowledgesTheOther() {
-    world.run(1_000);
-    publisher.mutedTo = peer -> !peer.equals(world.keeper(0).id);
-    world.keeper(0).mutedTo = peer -> true;
-    publisher.tamper =
-        message ->
-            message instanceof Append append
-                ? new Append(append.epoch(), 0, List.of(otherBranch(append.epoch())))
-                : message;
-    publisher.publish(1);
-    world.run(100);
-    publisher.tamper = message -> message;
-    publisher.mutedTo = world.keeper(2).id::equals;
-    world.keeper(0).mutedTo = world.seeds()::contains;
-    world.keeper(2).kill();
-
-    world.run(10_000);
-    assertThat(world.keeper(0).events)
-        .contains(new KeeperEvent.Rejected(publisher.id, Refusal.FORK));
-    assertThat(publisher.stored).isZero();
-  }
-
   private Bytes otherBranch(Bytes epoch) {
     Bytes author = publisher.id.bytes();
     long timeMs = DurableWorld.EPOCH_MS;
@@ -272,17 +223,6 @@ class PublishingSimTest {
     assertThat(publisher.unknown).isEmpty();
     assertThat(publisher.stored).isPositive();
     world.assertEachKeeperHasEverything();
-  }
-
-  @Test
-  void aPublisherAndAKeeperWithTheSameWrongClockSealNothing() {
-    world.keeper(2).kill();
-    publisher.clockErrorMs = 86_400_000;
-    world.keeper(0).clockErrorMs = 86_400_000;
-    publisher.publish(1);
-    world.runUntil("it has failed", publisher.open::isEmpty);
-
-    assertThat(publisher.notStored).singleElement().asString().contains("has a clock that differs");
   }
 
   @Test

@@ -73,9 +73,9 @@ class QuiescenceSimTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1,true", "3,true", "1,false", "3,false"})
-  void anIdleMemberRunsNoStepAndKeepsItsLeases(int keepers, boolean isOrdered) {
-    start(isOrdered ? DurableWorld.ordered(1, keepers) : new DurableWorld(1, keepers), true);
+  @CsvSource({"1", "3"})
+  void anIdleMemberRunsNoStepAndKeepsItsLeases(int keepers) {
+    start(DurableWorld.ordered(1, keepers), true);
     assertQuiescent();
     for (SimKeeper keeper : world.keepers) {
       assertThat(

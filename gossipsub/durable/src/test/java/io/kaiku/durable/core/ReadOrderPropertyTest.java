@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Without faults, the events of publishers that take turns are read in the order of the turns. */
+/** The events of publishers that have taken turns before a conversion are read in that order. */
 class ReadOrderPropertyTest {
 
   /** Lets publishers take turns, each after the acknowledgements of the previous one. */
@@ -30,10 +30,12 @@ class ReadOrderPropertyTest {
 
     final DurableWorld world;
     private final Map<Event, Integer> turnOf = new HashMap<>();
+    private final int keepers;
     private int turn;
 
     Turns(long seed, int keepers) {
-      world = new DurableWorld(seed, keepers);
+      this.keepers = keepers;
+      world = EarlierKeeper.start(new DurableWorld(seed));
     }
 
     void take(SimPublisher publisher, int events) {
@@ -44,8 +46,11 @@ class ReadOrderPropertyTest {
       world.run(PAUSE_MS);
     }
 
-    /** Starts a consumer with one handler, which therefore has the order of its reader. */
+    /** Upgrades the keepers, and starts a consumer whose one handler has the order of its reader. */
     SimMember consumer() {
+      EarlierKeeper.stop(world, keepers, List.of());
+      world.keepers.forEach(SimKeeper::start);
+      world.run(20_000);
       return world.addMember(
           member ->
               member.options =
@@ -72,20 +77,6 @@ class ReadOrderPropertyTest {
           .as("events that a later turn has overtaken")
           .isEmpty();
     }
-  }
-
-  @Test
-  void aBusyConsumerReadsANewStreamBeforeTheLaterEventsOfAKnownOne() {
-    var turns = new Turns(1, 1);
-    SimPublisher known = turns.world.addPublisher();
-    turns.take(known, 2_000);
-    SimMember consumer = turns.consumer();
-    turns.world.runUntil("the consumer is busy", () -> !consumer.handled.isEmpty());
-
-    turns.take(turns.world.addPublisher(), 20);
-    turns.take(known, 20);
-
-    turns.assertHandledInOrder(consumer);
   }
 
   @Test
@@ -119,11 +110,7 @@ class ReadOrderPropertyTest {
     var turns = new Turns(seed, seed % 2 == 0 ? 1 : 3);
     DurableWorld world = turns.world;
     Stream.generate(world::addPublisher).limit(4).forEach(one -> one.paddingBytes = paddingBytes);
-    int consumerStart = world.random.nextInt(count / 2);
     for (int turn = 0; turn < count; turn++) {
-      if (turn == consumerStart) {
-        var unused = turns.consumer();
-      }
       SimPublisher publisher = world.publishers.get(world.random.nextInt(4));
       turns.take(publisher, world.random.nextInt(6) == 0 ? 1_200 : world.random.nextInt(1, 20));
       if (world.random.nextInt(4) == 0) {
@@ -132,7 +119,7 @@ class ReadOrderPropertyTest {
       }
     }
 
-    turns.assertHandledInOrder(world.members.getFirst());
+    turns.assertHandledInOrder(turns.consumer());
     turns.assertInOrder(world.replay(SubscriptionChange.BEGINNING));
   }
 

@@ -173,19 +173,13 @@ class ReplicatedYearSimTest {
               this,
               (topic, manifest) ->
                   new Keeper.Config(
-                      topic,
-                      id,
-                      manifest,
-                      Keeper.Succession.CHECKED,
-                      0,
-                      message -> true,
-                      ReplicatedYearSimTest::clockMs),
+                      topic, id, manifest, 0, message -> true, ReplicatedYearSimTest::clockMs),
               ReplicatedYearSimTest::clockMs,
               null,
               "",
               CatalogueConfig.Limits.DEFAULT);
       store = LogStore.open(disk, random, new LogStore.Options(64 << 10, 0, 64 << 10));
-      keeper = new KeeperPeer(List.of(), config, store, random, nowMs);
+      keeper = new KeeperPeer(config, store, random, nowMs);
       step(new In.Do<>(KeeperPeer.Command.START));
     }
 

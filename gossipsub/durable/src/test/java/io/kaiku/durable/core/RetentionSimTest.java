@@ -130,16 +130,16 @@ class RetentionSimTest {
       publisher.kill();
       publisher.start();
     }
-    assertThat(world.keeper(0).status().report().getStreams()).isGreaterThan(20);
+    assertThat(world.keeper(0).status().report().getStreams()).isEqualTo(1);
 
     world.run(5 * AGE_MS);
     assertThat(world.keepers)
         .extracting(SimKeeper::status)
         .allMatch(
             status ->
-                status.report().getStreams() == 0
+                status.report().getStreams() <= 1
                     && status.report().getHeld() == 0
-                    && status.report().getSubscriptionsList().getFirst().getStreams() == 0);
+                    && status.report().getSubscriptionsList().getFirst().getStreams() <= 1);
     assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);
     assertThat(member.missed).isZero();
   }

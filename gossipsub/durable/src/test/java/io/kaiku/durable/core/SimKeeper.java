@@ -10,7 +10,7 @@ import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -20,7 +20,9 @@ import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
@@ -52,13 +54,15 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   long signatureChecks;
   @Nullable SimLogFiles logFiles;
   @Nullable SimGroupLog log;
-  Order order = Order.PUBLISHER;
+  Order order = Order.TOPIC;
   boolean hasFailed;
 
   /** The manifest of its next start. */
   Manifest manifest;
 
-  Keeper.Succession succession = Keeper.Succession.CHECKED;
+  /** Whether it starts as an {@link EarlierKeeper}. */
+  boolean isEarlier;
+
   long syncMs = 2;
 
   /** A planted bug: batches are acknowledged before the sync. */
@@ -97,7 +101,6 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
 
   /** What its settings say about the topic. */
   enum Order {
-    PUBLISHER,
     TOPIC,
     UNLISTED
   }
@@ -158,15 +161,17 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
       RandomGenerator random) {
     log = null;
     hasFailed = false;
-    List<Keeper.Config> topics = new ArrayList<>();
-    if (order != Order.UNLISTED) {
-      topics.add(configOf(topic, manifest));
-      if (world.keepsDeadLetters) {
-        topics.add(configOf(DeadLetterRecord.topicFor(topic), manifest.forDeadLetters()));
-      }
-    }
     store = LogStore.open(disk, random, SMALL);
-    keeper = new KeeperPeer(topics, catalogueConfig(), store, random, world.net.nowMs());
+    if (isEarlier) {
+      var earlier = new EarlierKeeper(this);
+      return (in, nowMs, out) -> {
+        if (in instanceof In.Received(PeerId from, Envelope request)
+            && earlier.respondTo(request, nowMs) instanceof DurableMessage response) {
+          out.send(from, new Envelope(request.topic(), response));
+        }
+      };
+    }
+    keeper = new KeeperPeer(catalogueConfig(), store, random, world.net.nowMs());
     return (in, nowMs, out) -> {
       keeper.handle(
           in instanceof In.Received(PeerId from, Envelope(String name, Announce(Pulse pulse)))
@@ -176,17 +181,19 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
           out);
       if (acknowledgesAtOnce
           && in instanceof In.Received(PeerId from, Envelope(String name, Append append))) {
-        var ack =
-            new Ack(
-                append.epoch(), 1, id.bytes().slice(0, 16), Ranges.of(1, Batch.MAX_NUMBER), null);
+        Ranges all = Ranges.of(1, Batch.MAX_NUMBER);
+        List<Receipt> receipts =
+            SignedBatches.verify(name, append.batches(), author -> true, signed -> true).stream()
+                .map(batch -> Receipt.withoutOffsets(batch.signed()))
+                .toList();
+        var ack = new Ack(append.epoch(), 1, id.bytes().slice(0, 16), all, null, receipts);
         out.send(from, new Envelope(name, ack));
       }
     };
   }
 
   private Keeper.Config configOf(String name, Manifest rules) {
-    return new Keeper.Config(
-        name, id, rules, succession, world.leaseDelayMs, this::isSigned, this::clockMs);
+    return new Keeper.Config(name, id, rules, world.leaseDelayMs, this::isSigned, this::clockMs);
   }
 
   private boolean isSigned(GossipMessage message) {
@@ -200,7 +207,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
       TopicSpec spec =
           DurableWorld.specOf(manifest.retention(), manifest.access())
               .withSettingsVersion(manifest.version());
-      configured.put(topic, new CatalogueConfig.Configured(spec, order == Order.TOPIC));
+      configured.put(topic, new CatalogueConfig.Configured(spec, manifest.keepers()));
     }
     return new CatalogueConfig(
         id,
@@ -341,6 +348,12 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     disk = new SimDisk(world.random);
     disk.delayBackgroundSyncs(2);
     logFiles = null;
+  }
+
+  /** Restarts it with other settings. */
+  void restart(long version, Manifest.Retention retention) {
+    restart(
+        new Manifest(version, manifest.keepers(), List.of(), 1, 1, retention, manifest.access()));
   }
 
   void restart(Manifest next) {

@@ -333,14 +333,10 @@ class SiteChangesSimTest {
                 .text())
         .contains("not all in one named data centre");
 
-    var lone = new DurableWorld(1);
-    lone.keepsDeadLetters = true;
-    lone.startKeepers(1, SimKeeper.Order.PUBLISHER, DurableWorld.WEEK, Manifest.Access.OPEN);
-    assertThat(
-            lone.operator()
-                .ask(CatalogueRequest.replicate(TOPIC, 0, DurableWorld.SPEC, both, 1, true))
-                .text())
-        .contains("publisher order");
+    var lone = EarlierKeeper.start(new DurableWorld(1));
+    lone.addPublisher().store(1);
+    EarlierKeeper.stop(lone, 1, List.of());
+    lone.keeper(0).start();
     assertThat(
             lone.operator()
                 .ask(CatalogueRequest.replicate("a.postbox", 0, DurableWorld.SPEC, both, 1, true))
@@ -351,7 +347,6 @@ class SiteChangesSimTest {
                 .ask(CatalogueRequest.replicate("a", 0, DurableWorld.SPEC, List.of("us"), 1, true))
                 .text())
         .contains("do not include eu");
-    lone.addPublisher().store(1);
     version = lone.operator().perform(CatalogueRequest.convert(TOPIC, false)).getFirst().version();
     assertThat(
             lone.operator()

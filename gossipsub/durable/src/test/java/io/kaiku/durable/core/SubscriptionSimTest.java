@@ -377,9 +377,9 @@ class SubscriptionSimTest {
   @Test
   void aNearestKeeperThatLagsOnlyDelays() {
     world.addMember();
-    publisher.mutedTo = world.keeper(0).id::equals;
-    world.keeper(0).mutedTo = world.seeds()::contains;
-    world.publishFor(5_000).run(3_000);
+    world.keeper(0).disk.capacity(world.keeper(0).disk.used());
+    publisher.paddingBytes = 10_000;
+    world.publishFor(5_000).run(30_000);
 
     assertThat(world.keeper(0).status().report().getHeld()).isZero();
     assertThat(world.checker.verdict())

@@ -48,7 +48,7 @@ class UnwellMemberSimTest {
     assertThat(operator.find(TOPIC).spec().retention()).isEqualTo(year);
     assertThat(warningsAsFollower).anyMatch(text -> text.contains("defined at run time"));
 
-    careless.restart(careless.manifest.withVersion(2));
+    careless.restart(2, careless.manifest.retention());
     world.run(15_000);
     assertThat(operator.find(TOPIC).spec().retention()).isEqualTo(DurableWorld.WEEK);
   }

@@ -65,6 +65,9 @@ class PostgresCopyTest {
       keeper.declare("orders");
       keeper.publish("orders", "a");
     }
+    try (EventStore store = ScriptedKeeper.open(first)) {
+      ScriptedKeeper.addUnconverted(store, "old");
+    }
 
     var server = new PostgresServer(database);
     try {
@@ -76,8 +79,8 @@ class PostgresCopyTest {
       try (var keeper = new ScriptedKeeper(store, 2)) {
         keeper.publish("orders", "a", "b");
       }
-      assertThat(StoreAdmin.remove(url, ScriptedKeeper.LEGACY)).hasSize(2);
-      assertThat(new StoreAdmin(done -> {}).copy(url, second.toString()).topics()).hasSize(2);
+      assertThat(StoreAdmin.remove(url, "old")).hasSize(2);
+      assertThat(new StoreAdmin(done -> {}).copy(url, second.toString()).topics()).hasSize(4);
     } finally {
       server.stop();
     }

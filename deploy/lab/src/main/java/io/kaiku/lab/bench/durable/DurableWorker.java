@@ -59,7 +59,7 @@ public final class DurableWorker {
             servers.size());
     var credentials = new TlsCredentials(Path.of(arguments.get(3)));
     return switch (setup.system()) {
-      case KAIKU, KAIKU_PUBLISHER -> {
+      case KAIKU -> {
         EventBusBuilder builder = EventBus.builder().config(arguments.get(6));
         yield new KaikuLog(
             arguments.size() > 7

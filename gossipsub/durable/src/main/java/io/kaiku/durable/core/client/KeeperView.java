@@ -139,6 +139,13 @@ public final class KeeperView {
 
   /** Returns the way to the latest leader that a reachable keeper knows, or null. */
   public @Nullable Route route(long nowMs) {
+    if (manifest != null && !manifest.isOrdered()) {
+      // A lone keeper of release 1.2 takes events, and a later one converts the topic.
+      PeerId only = manifest.keepers().firstEntry().getKey();
+      return manifest.hasOneKeeper() && isReachable(only, nowMs)
+          ? new Route(only, new Leadership(only, -1))
+          : null;
+    }
     Route best = null;
     for (PeerId keeper : keepers()) {
       Leadership leader = isReachable(keeper, nowMs) ? descriptionOf(keeper).leader() : null;

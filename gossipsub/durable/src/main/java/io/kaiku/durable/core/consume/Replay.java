@@ -193,22 +193,6 @@ public final class Replay implements Machine<Replay.Demand, DurableMessage, Tick
       progressMs = nowMs;
     }
     started = true;
-    if (located && nowMs >= endKnownMs) {
-      skipUnsubstantiated();
-    }
-  }
-
-  /**
-   * Keepers accept a publisher's word for how far its stream is stable. A claim beyond its last
-   * event would otherwise fail the replays of all readers.
-   */
-  private void skipUnsubstantiated() {
-    end.forEach(
-        (stream, last) -> {
-          if (nextOf(stream) <= last && reader.isUnsubstantiated(stream, last)) {
-            skip(stream, last, last - nextOf(stream) + 1);
-          }
-        });
   }
 
   private long nextOf(StreamId stream) {

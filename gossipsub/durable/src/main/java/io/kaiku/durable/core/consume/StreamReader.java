@@ -303,25 +303,6 @@ final class StreamReader {
     return false;
   }
 
-  /**
-   * Returns whether all keepers take a stream for stable up to a number, although none has a trace
-   * of the destination's next event or of a later one.
-   */
-  boolean isUnsubstantiated(StreamId stream, long stable) {
-    Manifest manifest = view.manifest();
-    return manifest != null
-        && !manifest.isOrdered()
-        && manifest.retired().isEmpty()
-        && view.keepers().stream()
-            .map(sources::get)
-            .map(source -> source == null ? null : source.states.get(stream))
-            .allMatch(
-                state ->
-                    state != null
-                        && state.stable() >= stable
-                        && highestOf(state) < destination.next(stream));
-  }
-
   void onHorizon(PeerId keeper, long keepersHorizonMs) {
     horizonsMs.keySet().retainAll(view.keepers());
     horizonsMs.put(keeper, keepersHorizonMs);

@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
+import java.util.SequencedMap;
 import java.util.SortedMap;
 import java.util.function.BiFunction;
 import java.util.function.LongUnaryOperator;
@@ -19,8 +20,7 @@ import org.jspecify.annotations.Nullable;
  *     there are any, it does not begin a catalogue of its own.
  * @param configured the topics in its settings, without their dead letters
  * @param prefixes see {@link GroupStatus}
- * @param topicConfigs returns the configuration of an ordered topic, or of its dead letters, with a
- *     manifest
+ * @param topicConfigs returns the configuration of a topic, or of its dead letters, with a manifest
  * @param clock converts the monotonic time of a step into the time of day
  * @param logs the replicated logs; {@code whyNoLogs} explains their absence
  */
@@ -39,10 +39,9 @@ public record CatalogueConfig(
   /**
    * A topic in the settings.
    *
-   * @param spec applies if the topic is ordered
-   * @param isOrdered whether the topic is ordered if the store does not have it yet
+   * @param keepers the data centre of each keeper that they list for it
    */
-  public record Configured(TopicSpec spec, boolean isOrdered) {}
+  public record Configured(TopicSpec spec, SequencedMap<PeerId, String> keepers) {}
 
   /**
    * The limits of a catalogue.

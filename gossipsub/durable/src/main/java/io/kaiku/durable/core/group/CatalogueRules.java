@@ -1,10 +1,10 @@
 package io.kaiku.durable.core.group;
 
+import io.kaiku.durable.core.keeper.StoredTopic;
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
@@ -118,7 +118,8 @@ final class CatalogueRules {
             CatalogueReply.Outcome.UNORDERED,
             "the topic "
                 + name
-                + " has publisher order, and so is managed in the settings of its keepers")
+                + " still has publisher order; keep it in the settings of its keepers, and run"
+                + " kaiku topics convert")
         : Decision.of(CatalogueReply.Outcome.NOT_FOUND, "the topic " + name + " does not exist");
   }
 
@@ -311,7 +312,7 @@ final class CatalogueRules {
               CatalogueReply.Outcome.IN_PROGRESS, conversion.progressOf(entry, sequencer.roster()));
     }
     CatalogueConfig.Configured configured = context.config.configured().get(name);
-    if (configured == null || !context.host.publisherTopics().contains(name)) {
+    if (configured == null || !context.host.sealedTopics().contains(name)) {
       return hasPublisherOrder(name)
           ? Decision.refused(
               "all members of the group must keep the topic "
@@ -321,9 +322,9 @@ final class CatalogueRules {
                   + " does not")
           : absent(name);
     }
-    String objection = conversion.objectionTo(name, sequencer.roster(), request.isForced());
-    if (objection != null) {
-      return Decision.refused("the topic " + name + " cannot be converted, because " + objection);
+    Decision obstacle = conversion.obstacleTo(name, sequencer.roster(), request.isForced());
+    if (obstacle != null) {
+      return obstacle;
     }
     // The manifest in effect can be later than the settings.
     Manifest manifest = context.host.manifest(name);
@@ -335,13 +336,13 @@ final class CatalogueRules {
             settings.copies(),
             settings.dataCentres(),
             Math.min(settings.deduplicationMs(), manifest.retention().maxAgeMs()),
-            context.host.status(name).report().getHealth().getIgnoredVersion() == 0
-                ? settings.settingsVersion()
-                : Math.max(manifest.version(), settings.settingsVersion() + 1));
-    long version =
-        Math.max(
-            manifest.version(), context.host.manifest(DeadLetterRecord.topicFor(name)).version());
-    return put(0, new TopicEntry(name, 0, version, spec, TopicEntry.Origin.CONVERTING), sequencer);
+            Math.max(
+                settings.settingsVersion(),
+                StoredTopic.read(context.store, name).settingsVersion()));
+    return put(
+        0,
+        new TopicEntry(name, 0, manifest.version(), spec, TopicEntry.Origin.CONVERTING),
+        sequencer);
   }
 
   private Decision plan(GroupPlan plan, long version, Sequencer sequencer) {

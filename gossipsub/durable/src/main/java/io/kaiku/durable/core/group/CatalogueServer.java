@@ -15,22 +15,21 @@ import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
-import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Predicate;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers requests to the catalogue, and puts the topics of the leader's settings into it. The
- * leader proposes what a request needs, and decides again after a barrier. It thus keeps no
- * results, and a repeated request finds its change made.
+ * Answers requests to the catalogue. The leader proposes what a request needs, and decides again
+ * after a barrier. It thus keeps no results, and a repeated request finds its change made.
  */
 final class CatalogueServer {
   /**
@@ -53,22 +52,18 @@ final class CatalogueServer {
   private final Set<Caller> changing = new HashSet<>();
   private final Set<Caller> listing = new HashSet<>();
 
-  /** The revision of the catalogue in which no age was left to restate. */
-  private long restatedRevision = -1;
-
   private record Caller(PeerId peer, @Nullable PeerId via, long client, long request) {}
 
   CatalogueServer(
       GroupContext context,
       Proposer proposer,
       Barriers barriers,
-      Conversion conversion,
-      Reconfiguration reconfiguration,
-      Predicate<String> hasOpenBatches) {
+      CatalogueRules rules,
+      Reconfiguration reconfiguration) {
     this.context = context;
     this.proposer = proposer;
     this.barriers = barriers;
-    this.rules = new CatalogueRules(context, conversion, hasOpenBatches);
+    this.rules = rules;
     this.reconfiguration = reconfiguration;
   }
 
@@ -86,6 +81,12 @@ final class CatalogueServer {
           caller,
           context.config.policy().mayManage(from, request)
               ? found(Objects.requireNonNull(request.plan()))
+              : denied(from, request));
+    } else if (request.kind() == CatalogueRequest.Kind.CONVERT && needsGroup(request.name())) {
+      reply(
+          caller,
+          context.config.policy().mayManage(from, request)
+              ? foundFor(context.host.manifest(request.name()))
               : denied(from, request));
     } else if (sequencer != null) {
       lead(caller, message, sequencer);
@@ -194,6 +195,33 @@ final class CatalogueServer {
     }
   }
 
+  /** Returns whether a topic is sealed, and its keepers lack the group that would convert it. */
+  private boolean needsGroup(String name) {
+    return !context.membership.isMember()
+        && context.host.sealedTopics().contains(name)
+        && !(context.isLone() && context.host.manifest(name).keepers().size() == 1);
+  }
+
+  private CatalogueReply foundFor(Manifest sealed) {
+    // Only one keeper may found the group, so it is the one that GroupSurvey chooses.
+    PeerId founder = Collections.min(sealed.keepers().keySet());
+    if (!context.isLone() && !founder.equals(context.self)) {
+      return CatalogueReply.of(
+          CatalogueReply.Outcome.UNAVAILABLE,
+          "the keeper " + founder + " must found the group; start it, or upgrade this peer");
+    }
+    for (PeerId keeper : sealed.keepers().keySet()) {
+      if (!keeper.equals(context.self) && context.pulseOf(keeper) == null) {
+        return CatalogueReply.of(
+            CatalogueReply.Outcome.IN_PROGRESS, "the conversion waits for the keeper " + keeper);
+      }
+    }
+    CatalogueReply reply = found(new GroupPlan(new TreeMap<>(sealed.keepers()), ""));
+    return reply.outcome() == CatalogueReply.Outcome.DONE
+        ? CatalogueReply.of(CatalogueReply.Outcome.IN_PROGRESS, "the keepers form a group")
+        : reply;
+  }
+
   private CatalogueReply found(GroupPlan plan) {
     Roster roster = context.roster();
     if (context.membership.isMember() && roster != null && roster.plan().equals(plan)) {
@@ -254,125 +282,6 @@ final class CatalogueServer {
         context.limits.usage());
   }
 
-  /**
-   * Refuses settings that change the limits of a group's topic without a higher version. They would
-   * not apply, and events could expire that they promise to keep.
-   */
-  void checkSettings() {
-    context
-        .config
-        .configured()
-        .forEach(
-            (name, configured) -> {
-              TopicEntry entry = context.catalogue.entries().get(name);
-              if (context.membership.isMember()
-                  && entry != null
-                  && entry.isOrdered()
-                  && differInLimits(entry.spec(), configured.spec())) {
-                throw new IllegalArgumentException(
-                    "the limits of the topic "
-                        + name
-                        + " differ from version "
-                        + entry.spec().settingsVersion()
-                        + " of its settings, which its keeper group has; give them a higher"
-                        + " version");
-              }
-            });
-  }
-
-  private static boolean differInLimits(TopicSpec stored, TopicSpec settings) {
-    Manifest.Retention kept = stored.retention();
-    Manifest.Retention wanted = settings.retention();
-    // Another member may state the week that this one leaves at its default.
-    boolean isSameRetention =
-        kept.equals(wanted) || kept.isStatedBy(wanted) || wanted.isStatedBy(kept);
-    return stored.settingsVersion() == settings.settingsVersion()
-        && !(isSameRetention && stored.deduplicationMs() == settings.deduplicationMs());
-  }
-
-  /**
-   * Creates and changes the topics of the settings. In a group, a change needs a higher version,
-   * because the leaders' settings can differ.
-   */
-  void applySettings() {
-    context
-        .config
-        .configured()
-        .forEach(
-            (name, configured) -> {
-              if (!configured.isOrdered() && context.topics.has(name)) {
-                context.warn(
-                    name,
-                    "it is an ordered topic, but a keeper with these settings and an empty store"
-                        + " would order it by publisher; remove order = publisher from them");
-              }
-            });
-    Sequencer sequencer = context.sequencer();
-    if (sequencer != null
-        && (context.leads() || context.storedRevision() == sequencer.revision())) {
-      context.config.configured().forEach((name, configured) -> apply(name, configured, sequencer));
-      if (context.leads() && restatedRevision != sequencer.revision()) {
-        restateAges(sequencer);
-      }
-    }
-  }
-
-  /**
-   * Turns a stored {@code auto} into the seven days that the settings state. The two were one value
-   * when the topic was stored.
-   */
-  private void restateAges(Sequencer sequencer) {
-    List<TopicEntry> stated =
-        sequencer.entries().values().stream()
-            .filter(entry -> entry.isOrdered() && rules.overridesAuto(entry.name(), entry.spec()))
-            .limit(MAX_OPEN_CHANGES)
-            .toList();
-    restatedRevision = stated.isEmpty() ? sequencer.revision() : -1;
-    for (TopicEntry entry : stated) {
-      barriers.proposeOnce(
-          entry.name(),
-          new LogCommand.Put(entry.version(), entry.with(entry.spec().withStatedAge())));
-    }
-  }
-
-  private void apply(String name, CatalogueConfig.Configured configured, Sequencer sequencer) {
-    TopicEntry entry = sequencer.entries().get(name);
-    TopicSpec spec = configured.spec();
-    if (entry == null) {
-      if (configured.isOrdered() && context.leads()) {
-        carryOut(name, rules.create(name, spec, TopicSite.NONE, sequencer));
-      }
-    } else if (entry.isOrdered()
-        && !entry.spec().equals(spec)
-        && !rules.overridesAuto(name, entry.spec())) {
-      String objection = objectionTo(spec, entry.spec());
-      if (objection != null) {
-        context.warn(name, "its settings are ignored, because they differ from " + objection);
-      } else if (context.leads()) {
-        carryOut(
-            name,
-            rules.put(
-                entry.version(),
-                new TopicEntry(name, 0, 0, spec, entry.origin(), entry.site()),
-                sequencer));
-      }
-    }
-  }
-
-  /** Version 1 is the default, so it shows no intention to replace what a manager has defined. */
-  private @Nullable String objectionTo(TopicSpec settings, TopicSpec current) {
-    if (current.settingsVersion() == 0
-        && settings.settingsVersion() <= 1
-        && !settings.withSettingsVersion(0).equals(current)) {
-      return "what was defined at run time; remove the topic from them, or set version = 2";
-    }
-    return settings.settingsVersion() >= current.settingsVersion() + (context.isLone() ? 0 : 1)
-        ? null
-        : "those of version "
-            + current.settingsVersion()
-            + ", which the topic has; give them a higher version";
-  }
-
   /** Gives a topic back the sites that it has got since the backup from which it was restored. */
   void rejoin(String name, Pull pull) {
     Sequencer sequencer = Objects.requireNonNull(context.sequencer());
@@ -387,14 +296,6 @@ final class CatalogueServer {
       barriers.proposeOnce(name, command);
       context.emit(
           name, new KeeperEvent.Notice("the restored topic rejoins its sites " + pull.sites()));
-    }
-  }
-
-  private void carryOut(String name, CatalogueRules.Decision decision) {
-    if (decision.command() != null) {
-      barriers.proposeOnce(name, decision.command());
-    } else if (decision.reply().outcome() == CatalogueReply.Outcome.REFUSED) {
-      context.warn(name, "its settings cannot be applied: " + decision.reply().text());
     }
   }
 }

@@ -3,13 +3,14 @@ package io.kaiku.durable.core.group;
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.StreamEnd;
+import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
-import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
 import java.util.List;
@@ -18,10 +19,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts topics that have publisher order. An entry in the catalogue makes each keeper stop
- * acknowledging. When all have stored that entry and exchanged their batches, the leader closes
- * each stream where it ends without a gap. Each leader continues from the catalogue alone, so a
- * conversion can be interrupted at any point.
+ * Converts topics that have publisher order. An entry in the catalogue makes each keeper of release
+ * 1.2 stop acknowledging. When all have stored that entry and exchanged their batches, the leader
+ * closes each stream where it ends without a gap. Each leader continues from the catalogue alone,
+ * so a conversion can be interrupted at any point.
  */
 final class Conversion {
   private final GroupContext context;
@@ -35,39 +36,59 @@ final class Conversion {
     this.barriers = barriers;
   }
 
-  /** Returns why a topic that this keeper keeps cannot be converted now, or null. */
-  @Nullable String objectionTo(String name, Roster roster, boolean isForced) {
+  /** Returns why a sealed topic of this keeper cannot be converted now, or null. */
+  CatalogueRules.@Nullable Decision obstacleTo(String name, Roster roster, boolean isForced) {
     Manifest manifest = context.host.manifest(name);
-    if (!roster.isSettled()
-        || !manifest.keepers().keySet().equals(roster.members().keySet())
-        || !manifest.retired().isEmpty()) {
-      return "its keepers must be exactly the members of the group, "
-          + roster.members().keySet()
-          + ", and none may be retired";
+    if (!manifest.keepers().keySet().equals(roster.plan().keepers().keySet())) {
+      return refused(
+          name,
+          "the members of the group must be exactly its keepers, " + manifest.keepers().keySet());
     }
-    for (PeerId keeper : roster.members().keySet()) {
+    for (PeerId keeper : manifest.keepers().keySet()) {
       GroupStatus.Member status = context.statusOf(keeper);
-      if (status == null || !status.problem().isEmpty()) {
-        return "all its keepers must be working, but " + keeper + " is not";
+      if (status == null || !status.problem().isEmpty() || !roster.members().containsKey(keeper)) {
+        return waiting("the conversion waits for the keeper " + keeper);
       }
+    }
+    if (isForced) {
+      return null;
     }
     for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
-      KeeperStatus status = context.host.status(topic);
-      if (!status.report().getUpToDate()) {
-        return "not all its keepers have recently reported what they hold of " + topic;
+      Wire.Report report = context.host.status(topic).report();
+      if (!report.getUpToDate() || report.getBehind() > report.getUnavailable()) {
+        return waiting(
+            "the keepers exchange what they hold of "
+                + topic
+                + (manifest.retired().isEmpty()
+                    ? ""
+                    : "; if the retired ones "
+                        + manifest.retired()
+                        + " are gone, force the conversion"));
       }
-      if (status.report().getUnavailable() > 0 && !isForced) {
-        return status.report().getUnavailable()
-            + " events of "
-            + topic
-            + " are at no keeper, and all consumers would wait for them; restore them, or skip them"
-            + " with kaiku store give-up";
+      if (report.getUnavailable() > 0) {
+        return refused(
+            name,
+            report.getUnavailable()
+                + " events of "
+                + topic
+                + " are at no keeper, and all consumers would wait for them; restore them, or skip"
+                + " them with kaiku store give-up");
       }
     }
-    return isForced ? null : riskOf(manifest, roster);
+    String risk = riskOf(manifest, roster);
+    return risk == null ? null : refused(name, risk);
   }
 
-  private @Nullable String riskOf(Manifest manifest, Roster roster) {
+  private static CatalogueRules.Decision refused(String name, String cause) {
+    return CatalogueRules.Decision.refused(
+        "the topic " + name + " cannot be converted, because " + cause);
+  }
+
+  private static CatalogueRules.Decision waiting(String progress) {
+    return CatalogueRules.Decision.of(CatalogueReply.Outcome.IN_PROGRESS, progress);
+  }
+
+  private static @Nullable String riskOf(Manifest manifest, Roster roster) {
     String shortfall =
         GroupPlan.shortfallOf(roster.members(), manifest.copies(), manifest.dataCentres());
     return shortfall == null ? null : shortfall + "; force the conversion to accept any majority";
@@ -97,8 +118,8 @@ final class Conversion {
       sealedMs.clear();
       return;
     }
-    sealedMs.keySet().retainAll(context.host.publisherTopics());
-    for (String name : context.host.publisherTopics()) {
+    sealedMs.keySet().retainAll(context.host.sealedTopics());
+    for (String name : context.host.sealedTopics()) {
       TopicEntry entry = sequencer.entries().get(name);
       if (entry != null
           && !entry.isOrdered()

@@ -1,15 +1,12 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.keeper.GroupView;
-import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.keeper.OrderedTopics;
 import io.kaiku.durable.core.keeper.StoredCatalogue;
-import io.kaiku.durable.core.keeper.StoredTopic;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.Envelope;
@@ -32,11 +29,9 @@ import io.kaiku.kernel.machine.Outbox;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -73,24 +68,14 @@ final class GroupContext implements GroupView {
   long nowMs;
   long clockMs;
 
-  private final List<Keeper.Config> configured;
   private final Map<String, Long> warnedMs = new HashMap<>();
   private KeeperRole role = new KeeperRole.Waiting();
 
   /** The last pulse of another keeper, and the topics that it has said have publisher order. */
   record Contact(Pulse pulse, long heardMs, List<String> byPublisher) {}
 
-  /**
-   * Opens all topics of a store. A stored topic keeps its kind of order, even if the settings
-   * specify another.
-   */
-  GroupContext(
-      List<Keeper.Config> configured,
-      CatalogueConfig config,
-      EventStore store,
-      RandomGenerator random,
-      long nowMs) {
-    this.configured = configured;
+  /** Opens all topics of a store. */
+  GroupContext(CatalogueConfig config, EventStore store, RandomGenerator random, long nowMs) {
     this.config = config;
     this.self = config.self();
     this.store = store;
@@ -110,20 +95,9 @@ final class GroupContext implements GroupView {
     stored
         .values()
         .forEach(entry -> membership.revision = Math.max(membership.revision, entry.version()));
-    Set<String> present = new HashSet<>(store.topics());
-    this.host =
-        new KeeperHost(
-            configured.stream()
-                .filter(
-                    topic ->
-                        hasPublisherOrder(
-                            DeadLetterRecord.originOf(topic.topic()), stored, present))
-                .toList(),
-            store,
-            random,
-            nowMs,
-            out);
+    this.host = new KeeperHost(store, random, nowMs, out);
     this.topics = new OrderedTopics(host, this, config.topicConfigs());
+    SealedTopics.openStored(this, stored);
     GroupPlan alone = GroupPlan.of(self, config.dataCentre());
     this.catalogue =
         new StoredCatalogue(
@@ -131,46 +105,6 @@ final class GroupContext implements GroupView {
             stored,
             Objects.requireNonNullElse(
                 membership.roster, new Roster(0, alone.keepers(), alone, true)));
-  }
-
-  private boolean hasPublisherOrder(
-      String name, Map<String, TopicEntry> stored, Set<String> present) {
-    TopicEntry entry = stored.get(name);
-    if (entry != null) {
-      return !entry.isOrdered();
-    }
-    CatalogueConfig.Configured settings = config.configured().get(name);
-    if (settings == null || !settings.isOrdered()) {
-      return true;
-    }
-    boolean isStored = present.contains(name) && StoredTopic.read(store, name).isUsed();
-    if (isStored) {
-      warn(
-          name,
-          "it is stored with publisher order, which ignores event IDs; convert it with kaiku"
-              + " topics convert");
-    }
-    return isStored;
-  }
-
-  /**
-   * Keeps a topic of the settings in publisher order, because another of its keepers has it so.
-   * This keeper has then lost its store, or is new, and must fetch the events.
-   */
-  void followPublisherOrder(String name, PeerId holder) {
-    List<Keeper.Config> parts =
-        configured.stream()
-            .filter(topic -> DeadLetterRecord.originOf(topic.topic()).equals(name))
-            .toList();
-    if (!parts.isEmpty()
-        && parts.getFirst().manifest().isKeeper(holder)
-        && !host.keeps(name)
-        && !catalogue.entries().containsKey(name)) {
-      parts.forEach(host::openByPublisher);
-      emit(
-          name,
-          new KeeperEvent.Notice("it keeps the topic in publisher order, as " + holder + " does"));
-    }
   }
 
   void beginStep(long stepMs) {

@@ -45,8 +45,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that a peer does as a keeper: its ordered topics, its topics that have publisher order, its
- * catalogue, and its role in a group.
+ * All that a peer does as a keeper: its topics, its catalogue, and its role in a group.
  *
  * <p>It works in <em>rounds</em>. A lone keeper applies the commands that have arrived as one
  * entry, syncs its store and acknowledges. A member applies what its log has committed,
@@ -80,6 +79,7 @@ public final class KeeperPeer
   private final Conversion conversion;
   private final Reconfiguration reconfiguration;
   private final CatalogueServer server;
+  private final ConfiguredTopics settings;
   private final SiteExchange exchange;
   private long roundDueMs = Long.MAX_VALUE;
   private long upkeepDueMs = Long.MIN_VALUE;
@@ -104,31 +104,24 @@ public final class KeeperPeer
    * Opens the topics of a store, and recovers a lone keeper's tables or opens a member's log.
    * {@link #close} or {@link #abort} must follow.
    *
-   * @param topics the configurations of the topics in the settings and of their dead-letter topics;
-   *     each applies only if its topic has publisher order
-   * @throws IllegalArgumentException if a manifest cannot follow the stored one, or a member has no
+   * @throws IllegalArgumentException if its settings conflict with its store, or a member has no
    *     logs
    * @throws StoreException if the store fails
    */
-  public KeeperPeer(
-      List<Keeper.Config> topics,
-      CatalogueConfig config,
-      EventStore store,
-      RandomGenerator random,
-      long nowMs) {
-    context = new GroupContext(topics, config, store, random, nowMs);
+  public KeeperPeer(CatalogueConfig config, EventStore store, RandomGenerator random, long nowMs) {
+    context = new GroupContext(config, store, random, nowMs);
     proposer = new Proposer(context);
     barriers = new Barriers(context, proposer);
     admission = new BatchAdmission(context, proposer);
     pulses = new Pulses(context, proposer, barriers);
     conversion = new Conversion(context, barriers);
     reconfiguration = new Reconfiguration(context, barriers);
-    server =
-        new CatalogueServer(
-            context, proposer, barriers, conversion, reconfiguration, admission::hasOpen);
+    var rules = new CatalogueRules(context, conversion, admission::hasOpen);
+    server = new CatalogueServer(context, proposer, barriers, rules, reconfiguration);
+    settings = new ConfiguredTopics(context, barriers, rules);
     exchange = new SiteExchange(context.site, context.site.logOf(proposer, barriers, server));
     applier = new Applier(context, admission::onResult, exchange::onRecord);
-    server.checkSettings();
+    settings.check();
     StoredMembership membership = context.membership;
     if (!membership.divergence.isEmpty()) {
       context.stop(membership.divergence);
@@ -147,7 +140,7 @@ public final class KeeperPeer
     context.becomeLone(mayBeMember ? context.nowMs + CLAIM_WAIT_MS : Long.MIN_VALUE);
     applier.install(TableRecovery.recover(context));
     proposer.onLeaderChanged();
-    server.applySettings();
+    settings.apply();
     if (context.system.exists() || !proposer.isIdle()) {
       proposer.add(new LogCommand.Checkpoint());
     }
@@ -339,7 +332,7 @@ public final class KeeperPeer
   private void upkeep() {
     context.store.sync(List.of()); // This keeps the session of a database alive.
     context.host.quiescent.sweep(context.nowMs);
-    server.applySettings();
+    settings.apply();
     Sequencer sequencer = context.leading();
     if (sequencer != null
         && sequencer.ids() > 0
@@ -370,8 +363,8 @@ public final class KeeperPeer
 
   private boolean needsCatalogue() {
     return context.system.exists()
-        || context.host.publisherTopics().isEmpty()
-        || !context.host.publisherTopics().containsAll(context.config.configured().keySet());
+        || context.host.sealedTopics().isEmpty()
+        || !context.host.sealedTopics().containsAll(context.config.configured().keySet());
   }
 
   private void round() {
@@ -507,7 +500,7 @@ public final class KeeperPeer
 
   /** Returns all topics that it keeps now, including those of their dead letters. */
   public List<String> topics() {
-    return Stream.concat(context.host.publisherTopics().stream(), context.topics.names().stream())
+    return Stream.concat(context.host.sealedTopics().stream(), context.topics.names().stream())
         .toList();
   }
 

@@ -254,7 +254,7 @@ final class Pulses {
             pulse,
             context.nowMs,
             byPublisher.stream().filter(name -> !context.topics.has(name)).toList()));
-    byPublisher.forEach(name -> context.followPublisherOrder(name, from));
+    byPublisher.forEach(name -> SealedTopics.follow(context, name, from));
     if (context.hears(from)) {
       context.topics.onNews(from, continues ? pulse.topics().changed() : context.topics.names());
     }

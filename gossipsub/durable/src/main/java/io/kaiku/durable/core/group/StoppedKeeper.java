@@ -190,18 +190,11 @@ public final class StoppedKeeper {
             List.of(),
             (peer, request) -> false,
             (topic, manifest) ->
-                new Keeper.Config(
-                    topic,
-                    self,
-                    manifest,
-                    Keeper.Succession.CHECKED,
-                    0,
-                    message -> false,
-                    nowMs -> clockMs),
+                new Keeper.Config(topic, self, manifest, 0, message -> false, nowMs -> clockMs),
             nowMs -> clockMs,
             null,
             "it is stopped",
             CatalogueConfig.Limits.DEFAULT);
-    return new GroupContext(List.of(), config, store, random, 0);
+    return new GroupContext(config, store, random, 0);
   }
 }

@@ -1,7 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
@@ -9,7 +8,6 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
-import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -118,17 +116,13 @@ final class Appender {
   }
 
   /**
-   * Returns the batches of a request, or null unless all are valid batches of a stream.
-   *
-   * @param checksEach whether each needs a signature, instead of a successor that vouches for it
+   * Returns the batches of a request, or null unless all are valid batches of a stream. Each needs
+   * a signature, because the log may refuse the successor that would vouch for it.
    */
-  @Nullable List<Batch> verify(StreamId id, Append request, boolean checksEach) {
+  @Nullable List<Batch> verify(StreamId id, Append request) {
     List<KeptBatch> batches =
         SignedBatches.verify(
-            context.topic,
-            request.batches(),
-            id.author()::equals,
-            checksEach ? message -> true : context.isSigned);
+            context.topic, request.batches(), id.author()::equals, message -> true);
     return batches != null
             && batches.stream()
                 .allMatch(
@@ -136,7 +130,7 @@ final class Appender {
                         batch.stream().equals(id)
                             && hasTrueName(batch.signed())
                             && batch.signed().largestEventBytes() <= maxEventBytes()
-                            && (!checksEach || context.isSigned.test(batch.signed().message())))
+                            && context.isSigned.test(batch.signed().message()))
         ? batches.stream().map(KeptBatch::signed).toList()
         : null;
   }
@@ -201,12 +195,5 @@ final class Appender {
       context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
     }
     fullUntilMs = context.nowMs + FULL_MS;
-  }
-
-  void refuse(StreamId id, Ranges events, Refusal refusal) {
-    context.out.send(
-        id.author(),
-        new Ack(id.epoch(), context.manifest.version(), context.storeId, events, refusal));
-    context.out.emit(new KeeperEvent.Rejected(id.author(), refusal));
   }
 }

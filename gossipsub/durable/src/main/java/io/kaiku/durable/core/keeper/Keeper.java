@@ -2,6 +2,7 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Defined;
@@ -105,18 +106,6 @@ public final class Keeper {
   private long forgetDueMs;
   private long scrubDueMs = Long.MIN_VALUE;
 
-  /** How a manifest may follow the one that the keeper has run before. */
-  public enum Succession {
-    /** It needs a higher version, and may add or remove one keeper. */
-    CHECKED,
-    /**
-     * It needs a higher version. The operator has declared that the missing keepers are destroyed.
-     */
-    FORCED,
-    /** The keeper is alone and chooses the version itself. It may have had another PeerId. */
-    IMPLICIT
-  }
-
   /** The timers of a keeper. */
   public enum Timer {
     TICK,
@@ -136,7 +125,6 @@ public final class Keeper {
       String topic,
       PeerId self,
       Manifest manifest,
-      Succession succession,
       long leaseDelayMs,
       Predicate<GossipMessage> isSigned,
       LongUnaryOperator clock,
@@ -147,23 +135,20 @@ public final class Keeper {
         String topic,
         PeerId self,
         Manifest manifest,
-        Succession succession,
         long leaseDelayMs,
         Predicate<GossipMessage> isSigned,
         LongUnaryOperator clock) {
-      this(
-          topic, self, manifest, succession, leaseDelayMs, isSigned, clock, 0, DeclaredAccess.NONE);
+      this(topic, self, manifest, leaseDelayMs, isSigned, clock, 0, DeclaredAccess.NONE);
     }
 
     Config withLeaseDelayMs(long delayMs) {
-      return new Config(
-          topic, self, manifest, succession, delayMs, isSigned, clock, maxDeadLetters, declared);
+      return new Config(topic, self, manifest, delayMs, isSigned, clock, maxDeadLetters, declared);
     }
 
     /** Returns a copy that also enforces the lists that are set in code. */
     public Config withDeclared(DeclaredAccess lists) {
       return new Config(
-          topic, self, manifest, succession, leaseDelayMs, isSigned, clock, maxDeadLetters, lists);
+          topic, self, manifest, leaseDelayMs, isSigned, clock, maxDeadLetters, lists);
     }
   }
 
@@ -345,7 +330,8 @@ public final class Keeper {
           state.respond(from, new Quiesced(request.client(), request.request()));
         }
       }
-      default -> context.order.onMessage(from, message);
+      case Refused response -> replicator.onDeclined(from, response.request());
+      default -> {}
     }
   }
 
@@ -362,8 +348,17 @@ public final class Keeper {
   private void refuse(PeerId to, DurableMessage message, Refusal refusal) {
     switch (message) {
       case Describe request -> describe(to, request, refusal);
-      case Append request ->
-          appender.refuse(new StreamId(context.topic, to, request.epoch()), Ranges.EMPTY, refusal);
+      case Append request -> {
+        context.out.send(
+            to,
+            new Ack(
+                request.epoch(),
+                context.manifest.version(),
+                context.storeId,
+                Ranges.EMPTY,
+                refusal));
+        context.out.emit(new KeeperEvent.Rejected(to, refusal));
+      }
       case DurableMessage.Request request ->
           context.out.send(to, new Refused(request.client(), request.request(), refusal));
       default -> {}
@@ -381,7 +376,6 @@ public final class Keeper {
             context.clockMs,
             context.storeId,
             refusal,
-            context.order.refusalOfNewStream(to),
             lists.enforcementFor(to),
             halt == null ? context.order.leader() : null,
             refusal != Refusal.SITE_RECOVERING
@@ -416,11 +410,9 @@ public final class Keeper {
         && (changes.manifest() == null ? 0 : changes.manifest().topicId())
             != context.manifest.topicId()) {
       replicator.onDeclined(from, page.request());
-      context.order.onOtherTopic(from, changes.manifest());
     } else if (changes != null
         && replicator.onPage(from, page, changes)
         && context.manifest.isKeeper(from)) {
-      context.order.onReplica(from, changes);
       expiry.onReplica(page.changes().horizonMs());
       copySubscriptions(changes);
     }
@@ -512,14 +504,13 @@ public final class Keeper {
       replicator.onDamaged(stream);
     }
     streams.onSynced();
-    context.order.onSynced();
 
     if (!reads.onSynced()) {
       scheduleSync();
     }
   }
 
-  /** Returns the manifest in effect, which can be later than the configured one. */
+  /** Returns the manifest in effect. */
   public Manifest manifest() {
     return context.manifest;
   }
@@ -559,7 +550,6 @@ public final class Keeper {
         .addAllUsage(ValueEncoder.usage(List.of(reads.usage())))
         .addAllHolds(holds.oldest().stream().map(Hold::toWire).toList())
         .setClockLeadMs(retentionClock.leadMs())
-        .setIgnoredVersion(context.order.ignoredVersion())
         .build();
   }
 

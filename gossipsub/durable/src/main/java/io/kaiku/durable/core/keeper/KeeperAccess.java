@@ -97,10 +97,7 @@ final class KeeperAccess {
     List<PeerId> former =
         Stream.concat(
                 Stream.ofNullable(state.publishers).flatMap(List::stream), state.former.stream())
-            .filter(
-                peer ->
-                    context.order.mayHoldEventsOf(peer)
-                        && (publishers == null || !publishers.contains(peer)))
+            .filter(peer -> publishers == null || !publishers.contains(peer))
             .distinct()
             .limit(Enforcement.MAX_FORMER_PUBLISHERS)
             .toList();

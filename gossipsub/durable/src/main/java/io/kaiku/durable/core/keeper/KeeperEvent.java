@@ -30,10 +30,4 @@ public sealed interface KeeperEvent {
 
   /** A batch was refused. */
   record Rejected(PeerId from, Refusal refusal) implements KeeperEvent {}
-
-  /** Another keeper has a different manifest with the same version. */
-  record ConflictingManifest(PeerId keeper) implements KeeperEvent {}
-
-  /** A later manifest does not list this keeper. It now only hands over what it has. */
-  record Retired(long version) implements KeeperEvent {}
 }

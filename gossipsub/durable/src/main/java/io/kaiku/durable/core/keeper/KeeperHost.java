@@ -32,9 +32,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the {@link Keeper}s of all topics in a store, which only one thread may use. A topic that
- * has publisher order has a timer of its own. The ordered topics can be thousands, so {@link
- * OrderedTopics} chooses which of them to tick.
+ * Runs the {@link Keeper}s of all topics in a store, which only one thread may use. A sealed topic
+ * has a timer of its own. The ordered topics can be thousands, so {@link OrderedTopics} chooses
+ * which of them to tick.
  */
 public final class KeeperHost {
   /** The time between two ticks. */
@@ -61,7 +61,7 @@ public final class KeeperHost {
   final Set<String> abandoned = new TreeSet<>();
 
   /** No topic is in both maps between two steps. */
-  final Map<String, PublisherOrder> byPublisher = new LinkedHashMap<>();
+  final Map<String, SealedOrder> sealed = new LinkedHashMap<>();
 
   final NavigableMap<String, TopicOrder> byTopic = new TreeMap<>();
 
@@ -75,6 +75,7 @@ public final class KeeperHost {
   final Set<String> unsynced = new LinkedHashSet<>();
 
   long nowMs;
+  private boolean hasStarted;
 
   /** A timer of one topic. */
   public record Timer(String topic, Keeper.Timer timer) {}
@@ -82,38 +83,30 @@ public final class KeeperHost {
   /** An event of one topic. */
   public record Event(String topic, KeeperEvent event) {}
 
-  /**
-   * Opens the topics that have publisher order.
-   *
-   * @throws IllegalArgumentException if a manifest cannot follow the stored one
-   */
+  /** Creates a host whose topics are yet to be opened. */
   public KeeperHost(
-      List<Keeper.Config> topics,
-      EventStore store,
-      RandomGenerator random,
-      long nowMs,
-      Outbox<Envelope, Timer, Event> out) {
+      EventStore store, RandomGenerator random, long nowMs, Outbox<Envelope, Timer, Event> out) {
     this.random = random;
     this.nowMs = nowMs;
     this.out = out;
     this.storeId = store.id();
     this.store = store;
-    topics.forEach(config -> byPublisher.put(config.topic(), new PublisherOrder(config, this)));
     store.topics().stream()
         .filter(
             topic ->
-                !byPublisher.containsKey(topic)
-                    && !topic.equals(Envelope.GROUP)
+                !topic.equals(Envelope.GROUP)
                     && store.topic(topic).stateBytes() + store.topic(topic).bytes() > 0)
         .map(DeadLetterRecord::originOf)
         .forEach(abandoned::add);
   }
 
-  /** Opens and starts a topic with publisher order that it does not keep yet. */
-  public void openByPublisher(Keeper.Config config) {
-    byPublisher.put(config.topic(), new PublisherOrder(config, this));
-    tick(config.topic());
-    out.emit(new Event(config.topic(), new KeeperEvent.Changed()));
+  void open(String topic, SealedOrder order) {
+    sealed.put(topic, order);
+    abandoned.remove(topic);
+    if (hasStarted) {
+      tick(topic);
+      out.emit(new Event(topic, new KeeperEvent.Changed()));
+    }
   }
 
   public void beginStep(long stepMs) {
@@ -140,19 +133,20 @@ public final class KeeperHost {
       }
       case In.Fired(Timer timer) when timer.timer != Keeper.Timer.TICK && keeps(timer.topic) ->
           step(timer.topic, in);
-      case In.Fired(Timer timer) when byPublisher.containsKey(timer.topic) -> tick(timer.topic);
+      case In.Fired(Timer timer) when sealed.containsKey(timer.topic) -> tick(timer.topic);
       case In.Do(var start) -> {
+        hasStarted = true;
         abandoned.forEach(topic -> out.emit(new Event(topic, ABANDONED)));
-        byPublisher.keySet().forEach(this::tick);
+        sealed.keySet().forEach(this::tick);
       }
       case In.PeerUp(PeerId peer, PeerLink link) -> {
-        byPublisher.keySet().forEach(topic -> step(topic, in));
+        sealed.keySet().forEach(topic -> step(topic, in));
         activeUntilMs.keySet().stream()
             .filter(topic -> manifest(topic).isKeeper(peer))
             .forEach(topic -> step(topic, in));
       }
       case In.PeerDown(PeerId peer) ->
-          Stream.concat(byPublisher.keySet().stream(), activeUntilMs.keySet().stream())
+          Stream.concat(sealed.keySet().stream(), activeUntilMs.keySet().stream())
               .forEach(topic -> step(topic, in));
       default -> {}
     }
@@ -160,7 +154,7 @@ public final class KeeperHost {
 
   void tick(String topic) {
     var timer = new Timer(topic, Keeper.Timer.TICK);
-    if (byPublisher.containsKey(topic) && !keeperOf(topic).isHalted()) {
+    if (sealed.containsKey(topic) && !keeperOf(topic).isHalted()) {
       out.after(TICK_MS, timer);
     }
     step(topic, new In.Fired<>(timer));
@@ -192,11 +186,11 @@ public final class KeeperHost {
 
   Keeper keeperOf(String topic) {
     TopicOrder order = byTopic.get(topic);
-    return order != null ? order.keeper : Objects.requireNonNull(byPublisher.get(topic)).keeper;
+    return order != null ? order.keeper : Objects.requireNonNull(sealed.get(topic)).keeper;
   }
 
   void remove(String topic) {
-    byPublisher.remove(topic);
+    sealed.remove(topic);
     byTopic.remove(topic);
     quiescent.removeAllOf(topic);
     activeUntilMs.remove(topic);
@@ -206,7 +200,7 @@ public final class KeeperHost {
   }
 
   public boolean keeps(String topic) {
-    return byTopic.containsKey(topic) || byPublisher.containsKey(topic);
+    return byTopic.containsKey(topic) || sealed.containsKey(topic);
   }
 
   /** Returns the state of a topic that it keeps; see {@link Keeper#status}. */
@@ -218,9 +212,9 @@ public final class KeeperHost {
     return keeperOf(topic).manifest();
   }
 
-  /** Returns the topics that have publisher order, including those of their dead letters. */
-  public Set<String> publisherTopics() {
-    return Collections.unmodifiableSet(byPublisher.keySet());
+  /** Returns the {@linkplain SealedOrder sealed} topics, including those of their dead letters. */
+  public Set<String> sealedTopics() {
+    return Collections.unmodifiableSet(sealed.keySet());
   }
 
   /**
@@ -229,7 +223,7 @@ public final class KeeperHost {
    */
   public List<String> takenNames() {
     return Stream.concat(
-            byPublisher.keySet().stream().map(DeadLetterRecord::originOf), abandoned.stream())
+            sealed.keySet().stream().map(DeadLetterRecord::originOf), abandoned.stream())
         .distinct()
         .toList();
   }
@@ -240,7 +234,7 @@ public final class KeeperHost {
    */
   public @Nullable List<StreamEnd> commonEnds(
       String topic, Collection<PeerId> members, long sinceMs) {
-    PublisherOrder order = byPublisher.get(topic);
+    SealedOrder order = sealed.get(topic);
     return order != null && order.keeper.replicator.isUpToDateSince(sinceMs, members::contains)
         ? order.commonEnds(members)
         : null;

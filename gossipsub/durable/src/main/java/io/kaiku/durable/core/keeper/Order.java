@@ -1,7 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Leadership;
@@ -10,35 +9,34 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a {@link Keeper} takes batches, and agrees on them with the other keepers. Reads,
- * subscriptions, repair and deletion are the same for both orders.
+ * How a {@link Keeper} agrees on its batches with the other keepers. The defaults are those of a
+ * topic that takes no events.
  */
-sealed interface Order permits PublisherOrder, TopicOrder {
+sealed interface Order permits SealedOrder, TopicOrder {
   /** Returns why this order cannot serve a request that its sender may make, or null. */
   @Nullable Refusal refusalOf(PeerId from, DurableMessage request);
-
-  /** Handles a permitted message that the keeper itself does not. */
-  void onMessage(PeerId from, DurableMessage message);
 
   /** Returns why it takes no batch at all, or null. */
   @Nullable Refusal refusal();
 
-  /** Returns why a publisher cannot start another stream, or null. */
-  @Nullable Refusal refusalOfNewStream(PeerId author);
-
-  @Nullable Leadership leader();
+  default @Nullable Leadership leader() {
+    return null;
+  }
 
   /** Returns the latest time of day that a new event can get. */
   long clockMs();
 
   /** Returns the offset of the topic's last event, or 0. */
-  long lastOffset();
+  default long lastOffset() {
+    return 0;
+  }
 
   /** Returns the state of the other sites, if it leads a replicated topic. */
   default List<Wire.SiteReport> sites() {
@@ -51,18 +49,19 @@ sealed interface Order permits PublisherOrder, TopicOrder {
   }
 
   /** Returns the publishers whose events count against a quota. */
-  Set<PeerId> authors();
+  default Set<PeerId> authors() {
+    return Collections.emptySet();
+  }
 
   /** Returns how many events of a publisher count against its quota. */
-  long eventsOf(PeerId author);
+  default long eventsOf(PeerId author) {
+    return 0;
+  }
 
-  boolean mayHoldEventsOf(PeerId author);
-
-  /** Returns the usage of the limits that only this order has. */
-  List<Limit.Usage> usage();
-
-  /** Returns the version in the settings if a stored manifest applies instead, and otherwise 0. */
-  long ignoredVersion();
+  /** Returns the usage of the limits that the topic shares with others. */
+  default List<Limit.Usage> usage() {
+    return List.of();
+  }
 
   /**
    * Returns the highest number that can belong to a stream now. Stored batches beyond it do not
@@ -91,17 +90,15 @@ sealed interface Order permits PublisherOrder, TopicOrder {
   /** Returns the manifest to send to a keeper that has a version. */
   @Nullable Manifest manifestForKeeper(long version);
 
-  /** Handles the response of a keeper of the topic to a poll. */
-  void onReplica(PeerId other, ReplicaChanges changes);
-
-  /** Handles the manifest of a keeper that may have a different topic under this name. */
-  void onOtherTopic(PeerId other, @Nullable Manifest manifest);
-
   /** Stores a record that another keeper has sent, and returns whether it could. */
-  boolean restore(KeptBatch record);
+  default boolean restore(KeptBatch record) {
+    return false;
+  }
 
   /** Retries the writes that wait for space, and returns whether all are done. */
-  boolean writeWaiting();
+  default boolean writeWaiting() {
+    return true;
+  }
 
   /**
    * Moves the horizon as far as the keepers agree, and returns the time before which batches are
@@ -111,6 +108,4 @@ sealed interface Order permits PublisherOrder, TopicOrder {
 
   /** Returns whether the keeper's sync includes the batches, and not only its state. */
   boolean syncsBatches();
-
-  void onSynced();
 }

@@ -106,6 +106,11 @@ public final class OrderedTopics {
     host.out.emit(new KeeperHost.Event(topic, new KeeperEvent.Changed()));
   }
 
+  /** Opens a topic that has publisher order, or its dead letters; see {@link SealedOrder}. */
+  public void openSealed(String topic, Manifest manifest) {
+    host.open(topic, new SealedOrder(configs.apply(topic, manifest), host, group));
+  }
+
   void remove(String topic) {
     group.onProgress();
     written.remove(topic);
@@ -196,9 +201,7 @@ public final class OrderedTopics {
 
   /** Returns the batches of a request, or null unless all are valid batches of a stream. */
   public @Nullable List<Batch> verify(StreamId stream, Append request) {
-    // The log may refuse the successor that vouches for a batch, and all readers would then stop
-    // at that batch.
-    return host.keeperOf(stream.topic()).appender.verify(stream, request, true);
+    return host.keeperOf(stream.topic()).appender.verify(stream, request);
   }
 
   /**

@@ -52,7 +52,6 @@ final class RequestGuard {
           context.order.copiesTopic(from) || manifest.retired().contains(from)
               ? rights.check(from, rights.keep)
               : Refusal.DENIED;
-      case DurableMessage.Description response -> rights.check(from, rights.keep);
       case Page response -> rights.check(from, rights.keep);
       case PagePart response -> rights.check(from, rights.keep);
       case Read request -> rights.check(from, rights.read);

@@ -17,7 +17,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -51,7 +50,8 @@ final class SavedState {
 
   final List<FailurePart> failures = new ArrayList<>();
   final Map<String, Bytes> leases = new HashMap<>();
-  final List<PeerId> confirmed = new ArrayList<>();
+
+  /** Null unless the topic has had publisher order. */
   @Nullable Manifest manifest;
 
   /** Null unless the topic is in a catalogue. An ordered topic's manifest follows from it. */
@@ -89,7 +89,6 @@ final class SavedState {
         Wire.SavedManifest saved = Wire.SavedManifest.parseFrom(encoded);
         manifest = ValueDecoder.manifest(saved.getManifest());
         settingsVersion = saved.getSettingsVersion();
-        confirmed.addAll(ValueDecoder.peers(saved.getConfirmedList()));
       }
       case ACCESS -> access = KeeperAccess.Saved.fromWire(Wire.SavedAccess.parseFrom(encoded));
       case ENTRY -> entry = TopicEntry.fromWire(Wire.TopicEntry.parseFrom(encoded));
@@ -107,18 +106,6 @@ final class SavedState {
               "the store is an incomplete backup; delete it, and make the backup again", null);
       default -> {} // A later release may add kinds.
     }
-  }
-
-  static void putManifest(
-      TopicStore store, Manifest manifest, long settingsVersion, List<PeerId> confirmed) {
-    store.put(
-        key(MANIFEST),
-        ProtoBytes.encode(
-            Wire.SavedManifest.newBuilder()
-                .setManifest(ValueEncoder.manifest(manifest))
-                .setSettingsVersion(settingsVersion)
-                .addAllConfirmed(ValueEncoder.peers(confirmed))
-                .build()));
   }
 
   static void putEntry(TopicStore store, TopicEntry entry) {

@@ -106,7 +106,7 @@ public final class StoredCatalogue {
    * converted.
    */
   private boolean hasUnadoptedEvents(String topic, TopicEntry entry, Sequencer sequencer) {
-    PublisherOrder earlier = host.byPublisher.get(topic);
+    SealedOrder earlier = host.sealed.get(topic);
     long horizonMs = sequencer.timeMs() - entry.spec().retention().maxAgeMs();
     return earlier != null
         && earlier.keeper.streams.all().stream()
@@ -186,15 +186,15 @@ public final class StoredCatalogue {
   private void open(TopicEntry entry, Roster roster) {
     host.abandoned.remove(entry.name());
     for (String topic : entry.names()) {
-      PublisherOrder earlier = host.byPublisher.get(topic);
+      SealedOrder earlier = host.sealed.get(topic);
       if (earlier != null) {
-        earlier.seal();
+        earlier.isConverting = true;
       }
       if (entry.isOrdered()
           && !(topics.has(topic)
               && host.manifest(topic).version() == Math.max(entry.version(), roster.version()))) {
         topics.open(topic, entry.manifestOf(topic, roster));
-        host.byPublisher.remove(topic);
+        host.sealed.remove(topic);
         host.quiescent.removeAllOf(topic);
       }
     }

@@ -3,8 +3,6 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
-import io.kaiku.durable.core.rpc.DurableMessage.Refused;
-import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Leadership;
@@ -74,20 +72,8 @@ final class TopicOrder implements Order {
   }
 
   @Override
-  public void onMessage(PeerId from, DurableMessage message) {
-    if (message instanceof Refused response) {
-      keeper.replicator.onDeclined(from, response.request());
-    }
-  }
-
-  @Override
   public @Nullable Refusal refusal() {
     return group.refusal();
-  }
-
-  @Override
-  public @Nullable Refusal refusalOfNewStream(PeerId author) {
-    return null;
   }
 
   @Override
@@ -124,22 +110,12 @@ final class TopicOrder implements Order {
   }
 
   @Override
-  public boolean mayHoldEventsOf(PeerId author) {
-    return true;
-  }
-
-  @Override
   public List<Limit.Usage> usage() {
     List<Limit.Usage> usage = new ArrayList<>(group.usageOf(context.topic));
     if (context.isPostbox) {
       usage.add(new Limit.Usage(Limit.RECIPIENTS, streams.all().size(), StreamIndex.MAX_STREAMS));
     }
     return usage;
-  }
-
-  @Override
-  public long ignoredVersion() {
-    return 0;
   }
 
   /** A stream can have been closed before its last batches. */
@@ -189,12 +165,6 @@ final class TopicOrder implements Order {
   public Manifest manifestForKeeper(long version) {
     return context.manifest.withoutAccessLists();
   }
-
-  @Override
-  public void onReplica(PeerId other, ReplicaChanges changes) {}
-
-  @Override
-  public void onOtherTopic(PeerId other, @Nullable Manifest manifest) {}
 
   @Override
   public boolean restore(KeptBatch record) {
@@ -258,7 +228,4 @@ final class TopicOrder implements Order {
   public boolean syncsBatches() {
     return false;
   }
-
-  @Override
-  public void onSynced() {}
 }

@@ -166,7 +166,13 @@ public final class CatalogueOperations {
 
   /** Converts the topic, and waits until it is ordered; see {@link CatalogueRequest#convert}. */
   public static Operation<TopicEntry> convert(boolean isForced) {
-    return session -> locate(session, (member, found) -> convert(session, member, isForced));
+    return session ->
+        locate(
+            session,
+            (member, found) ->
+                session.await(
+                    () -> session.survey.isComplete() || session.isGraceOver(),
+                    () -> convert(session, session.survey.converterOf(member), isForced)));
   }
 
   private static void convert(
@@ -286,8 +292,7 @@ public final class CatalogueOperations {
                     Outcome.UNORDERED,
                     "the topic "
                         + session.topic
-                        + " has publisher order, and so is managed in the settings of its"
-                        + " keepers"));
+                        + " still has publisher order; run kaiku topics convert"));
           } else {
             search(session, Stream.ofNullable(holder).toList(), ifFound, searchAll);
           }

@@ -16,6 +16,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -202,6 +203,23 @@ final class GroupSurvey {
     return contact.manifest != null
         && !contact.manifest.isOrdered()
         && (contact.status == null || !hasCatalogue(contact.status));
+  }
+
+  /**
+   * Returns the keeper to ask for the conversion of another keeper's topic. If they have no group,
+   * that one founds it, so all clients must choose the same.
+   */
+  PeerId converterOf(PeerId keeper) {
+    Manifest manifest = contactOf(keeper).manifest;
+    if (manifest == null || manifest.isOrdered()) {
+      return keeper;
+    }
+    return statuses()
+        .filter(GroupSurvey::hasCatalogue)
+        .map(GroupSurvey::authorOf)
+        .filter(manifest::isKeeper)
+        .findFirst()
+        .orElseGet(() -> Collections.min(manifest.keepers().keySet()));
   }
 
   static boolean hasCatalogue(GroupStatus status) {

@@ -5,7 +5,6 @@ import io.kaiku.durable.core.client.KeeperView;
 import io.kaiku.durable.core.client.Tick;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
-import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.PathLatency;
@@ -22,10 +21,7 @@ import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -93,9 +89,6 @@ public final class DurablePublisher
   private final RandomGenerator random;
   private final KeeperView view;
   private final Deque<Queued> queue = new ArrayDeque<>();
-
-  /** Why keepers would refuse a new stream of this peer, although they continue the others. */
-  private final Map<PeerId, Refusal> streamRefusals = new LinkedHashMap<>();
 
   private long queuedBytes;
   private int maxBatchBytes;
@@ -204,9 +197,6 @@ public final class DurablePublisher
         }
       }
       case In.Fired(Timer timer) -> tick(nowMs, out);
-      case In.Received(PeerId from, Description response)
-          when response.client() == view.client && view.keepers().contains(from) ->
-          streamRefusals.compute(from, (keeper, earlier) -> response.streamRefusal());
       case In.Received(PeerId from, Ack ack) when sender != null ->
           sender.onAck(from, ack, nowMs, out);
       case In.PeerDown(PeerId peer) -> {
@@ -274,7 +264,7 @@ public final class DurablePublisher
         && ((sender != null && sender.batches() > 0)
             ? sender.isWaiting(nowMs)
             : !queue.isEmpty())) {
-      SendRule.of(view).onWaiting(nowMs, out);
+      view.refresh(nowMs, out); // Another keeper may lead by now.
     }
     if (sender != null) {
       sender.tick(nowMs, out);
@@ -297,25 +287,7 @@ public final class DurablePublisher
     while (!queue.isEmpty() && queue.getFirst().deadlineMs <= lastMs) {
       tokens.add(dequeue().token);
     }
-    out.emit(new NotStored(tokens, explain(nowMs), isDenied(nowMs)));
-  }
-
-  private String explain(long nowMs) {
-    var text = new StringBuilder(PublishChecks.explain(view, nowMs));
-    for (PeerId keeper : refusingStream(nowMs)) {
-      text.append("; keeper ")
-          .append(keeper)
-          .append(" refuses a new stream, because ")
-          .append(Objects.requireNonNull(streamRefusals.get(keeper)).text());
-    }
-    return text.toString();
-  }
-
-  /** Returns the keepers that would refuse the next batch, because its stream is new to them. */
-  private List<PeerId> refusingStream(long nowMs) {
-    streamRefusals.keySet().removeIf(keeper -> !view.isReachable(keeper, nowMs));
-    boolean isNew = stream == null || (sender != null && !sender.hasStored());
-    return isNew ? List.copyOf(streamRefusals.keySet()) : List.of();
+    out.emit(new NotStored(tokens, PublishChecks.explain(view, nowMs), isDenied(nowMs)));
   }
 
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
@@ -371,8 +343,7 @@ public final class DurablePublisher
     if (manifest == null || queue.isEmpty()) {
       return;
     }
-    SendRule rule = SendRule.of(view);
-    boolean canStore = mayAddBatch(nowMs) && rule.canStoreWithout(List.of(), nowMs);
+    boolean canStore = mayAddBatch(nowMs) && SendRule.canStore(view, nowMs);
     long clockMs = view.clockMs(nowMs);
     if (canStore
         && stream != null
@@ -381,15 +352,13 @@ public final class DurablePublisher
       stream = null;
       sender = null;
     }
-    List<PeerId> excluded = new ArrayList<>(rule.refusing(nowMs));
-    excluded.addAll(refusingStream(nowMs));
     if (PublishChecks.objection(view, nowMs) != null
         || view.rival(nowMs) != null
-        || !manifest.canBeMetWithout(excluded)) {
+        || !manifest.canBeMetWithout(SendRule.refusing(view, nowMs))) {
       failQueued(Long.MAX_VALUE, nowMs, out);
       return;
     }
-    if (!canStore || !(excluded.isEmpty() || rule.canStoreWithout(excluded, nowMs))) {
+    if (!canStore) {
       return;
     }
     StreamWriter writer = stream == null ? newWriter() : stream.writer();

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.publish;
 
 import io.kaiku.durable.core.client.Diagnosis;
 import io.kaiku.durable.core.client.KeeperView;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -64,11 +65,7 @@ final class PublishChecks {
     return keeper.enforcement() != null && keeper.enforcement().restrictsPublishers();
   }
 
-  /**
-   * A timestamp never falls within a stream, so a batch is sealed only with one that enough keepers
-   * accept.
-   */
-  static boolean hasCommonTime(KeeperView view, PeerId keeper, long clockMs, long nowMs) {
+  private static boolean hasCommonTime(KeeperView view, PeerId keeper, long clockMs, long nowMs) {
     return Math.abs(view.clockOf(keeper, nowMs) - clockMs) <= MAX_CLOCK_DIFFERENCE_MS;
   }
 
@@ -76,6 +73,14 @@ final class PublishChecks {
   static String explain(KeeperView view, long nowMs) {
     Predicate<PeerId> hasCommonTime =
         keeper -> hasCommonTime(view, keeper, view.clockMs(nowMs), nowMs);
-    return new Diagnosis(view, refusal -> true, hasCommonTime).text(objection(view, nowMs), nowMs);
+    String text =
+        new Diagnosis(view, refusal -> true, hasCommonTime).text(objection(view, nowMs), nowMs);
+    return view.isOrdered() || view.keepers().size() <= 1
+        ? text
+        : "the topic still has publisher order, and takes no events until you run `kaiku topics"
+            + " convert "
+            + DeadLetterRecord.originOf(view.config.topic())
+            + "`: "
+            + text;
   }
 }

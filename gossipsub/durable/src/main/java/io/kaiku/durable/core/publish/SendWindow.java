@@ -28,9 +28,6 @@ final class SendWindow {
   /** The last event that was sent or needs no sending. */
   long sentUpTo;
 
-  /** The stable position that the keeper was last sent. */
-  long stableSent;
-
   private final Deque<Sent> inFlight = new ArrayDeque<>();
   private long bytes;
   private long pathBytes;
@@ -98,7 +95,6 @@ final class SendWindow {
     inFlight.clear();
     bytes = 0;
     sentUpTo = 0;
-    stableSent = 0;
     maxBytes = MIN_BYTES;
   }
 

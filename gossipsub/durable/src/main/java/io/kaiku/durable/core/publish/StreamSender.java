@@ -19,25 +19,21 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Sends the batches of one stream until they are stored by the topic's {@link SendRule}. */
+/** Sends the batches of one stream to the leader until they are stored. */
 final class StreamSender {
 
   private final KeeperView view;
   private final Bytes epoch;
   private final Deque<Pending> pending = new ArrayDeque<>();
-  private final Map<PeerId, SendWindow> windows = new LinkedHashMap<>();
+  private SendWindow window = new SendWindow();
   private long bytes;
 
   /** The part of the bytes that fills the path, and for which memory is borrowed. */
@@ -57,8 +53,6 @@ final class StreamSender {
   private static final class Pending {
     final Batch batch;
     final long sealedMs;
-    final Map<PeerId, Bytes> stores = new HashMap<>();
-    final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
 
     /** The deadline of each event of the batch. */
     final long[] deadlinesMs;
@@ -67,6 +61,7 @@ final class StreamSender {
     List<Long> tokens;
 
     int borrowedBytes;
+    @Nullable Refusal refusal;
     @Nullable Receipt receipt;
     long receiptVersion;
 
@@ -89,45 +84,20 @@ final class StreamSender {
     return pending.size();
   }
 
-  /** Returns whether a batch may be added. */
+  /** Returns whether a batch may be added. None follows an overdue one, which may be abandoned. */
   boolean hasRoom() {
     return pending.size() < Receipt.MAX_OPEN
-        && (pending.isEmpty()
-            || !pending.getFirst().tokens.isEmpty()
-            || SendRule.of(view).continuesAfterTimeout());
+        && (pending.isEmpty() || !pending.getFirst().tokens.isEmpty());
   }
 
-  /** Returns whether the leader of an ordered topic is unknown or slow. */
+  /** Returns whether the leader is unknown or slow. */
   boolean isWaiting(long nowMs) {
-    return route == null
-        || delay == Refusal.NO_LEADER
-        || windows.values().stream().anyMatch(window -> window.isLate(nowMs));
-  }
-
-  /** Returns the keepers that get the batches. A new leader gets all that have no receipt. */
-  private Collection<PeerId> receivers(long nowMs) {
-    SendRule rule = SendRule.of(view);
-    KeeperView.Route current = rule.route(nowMs);
-    if (!Objects.equals(current, route)) {
-      route = current;
-      latency.onPathChanged();
-      windows.clear();
-      for (Pending next : pending) {
-        next.stores.clear();
-        next.refusals.clear();
-      }
-    }
-    return rule.receivers(route);
+    return route == null || delay == Refusal.NO_LEADER || window.isLate(nowMs);
   }
 
   /** Returns the times that batches have taken to be stored, each up to half a second. */
   PathLatency latency() {
     return latency;
-  }
-
-  /** Returns whether any batch of the stream has met the acknowledgement rule. */
-  boolean hasStored() {
-    return stable > 0;
   }
 
   /** Returns the unacknowledged bytes, without those that fill the path. */
@@ -152,8 +122,7 @@ final class StreamSender {
     Pending latest = pending.getLast();
     int size = latest.batch.message().encodedSize();
     int total = borrowedBytes + size;
-    if (windows.values().stream().anyMatch(window -> window.pathBytes() >= total)
-        && view.config.memory().resize(total)) {
+    if (window.pathBytes() >= total && view.config.memory().resize(total)) {
       latest.borrowedBytes = size;
       borrowedBytes = total;
       out.emit(new InTransit(latest.tokens));
@@ -161,87 +130,88 @@ final class StreamSender {
   }
 
   void onDisconnected(PeerId peer) {
-    windows.remove(peer);
-  }
-
-  void send(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    long last = pending.isEmpty() ? 0 : pending.getLast().batch.last();
-    for (PeerId keeper : receivers(nowMs)) {
-      SendWindow window = windows.computeIfAbsent(keeper, same -> new SendWindow());
-      if ((window.sentUpTo < last || window.stableSent < stable)
-          && view.isReachable(keeper, nowMs)) {
-        send(keeper, window, nowMs, out);
-      }
+    if (route != null && peer.equals(route.keeper())) {
+      window = new SendWindow();
     }
   }
 
-  private void send(
-      PeerId keeper, SendWindow window, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+  /** Sends what the window allows. A new leader gets all batches that have no receipt. */
+  void send(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    KeeperView.Route current = view.route(nowMs);
+    if (!Objects.equals(current, route)) {
+      route = current;
+      latency.onPathChanged();
+      window = new SendWindow();
+      pending.forEach(next -> next.refusal = null);
+    }
+    if (current == null || pending.isEmpty() || window.sentUpTo >= pending.getLast().batch.last()) {
+      return;
+    }
     List<Bytes> batches = new ArrayList<>();
     for (Pending next : pending) {
       if (!window.hasRoom() || batches.size() == DurableMessage.MAX_BATCHES) {
         break;
       }
-      if (next.batch.last() > window.sentUpTo
-          && next.receipt == null
-          && !next.stores.containsKey(keeper)) {
+      if (next.batch.last() > window.sentUpTo && next.receipt == null) {
         batches.add(next.batch.message().encoded());
         window.onSent(next.batch.last(), batches.getLast().size(), nowMs);
       }
       window.sentUpTo = Math.max(window.sentUpTo, next.batch.last());
     }
-    // A lone keeper knows what is stable, unless it has lost its store.
-    if (!batches.isEmpty()
-        || (route == null
-            && window.stableSent < stable
-            && (view.keepers().size() > 1 || window.stableSent == 0))) {
-      window.stableSent = stable;
-      out.send(keeper, new Append(epoch, stable, batches));
+    if (!batches.isEmpty()) {
+      out.send(current.keeper(), new Append(epoch, stable, batches));
     }
   }
 
   void onAck(PeerId from, Ack ack, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    SendRule rule = SendRule.of(view);
-    if (!ack.epoch().equals(epoch) || !rule.counts(from, ack, route)) {
+    if (!ack.epoch().equals(epoch) || !SendRule.counts(view, from, ack, route)) {
       return;
     }
     Refusal refusal = ack.refusal();
-    if (refusal != null && rule.isDelay(refusal)) {
+    if (refusal == null) {
+      onStored(ack);
+      if (route != null && from.equals(route.keeper())) {
+        window.onAcknowledged(ack.events(), view.leastRoundTripMs(from), nowMs);
+      }
+    } else if (SendRule.isDelay(view, refusal)) {
       delay = refusal;
       resends = true;
       return;
-    }
-    Map<Long, Receipt> receipts = new HashMap<>();
-    ack.receipts().forEach(receipt -> receipts.put(receipt.first(), receipt));
-    for (Pending next : pending) {
-      if (refusal == null && ack.events().contains(next.batch.last())) {
-        next.receipt = receipts.getOrDefault(next.batch.first(), next.receipt);
-        next.receiptVersion = ack.version();
-        next.stores.put(from, ack.store());
-        next.refusals.remove(from);
-      } else if (refusal == null && next.receipt != null && next.receiptVersion < ack.version()) {
-        // It has overtaken an earlier batch, which may now be in a new topic of the same name.
-        next.receipt = null;
-        next.stores.clear();
-        resends = true;
-      } else if (refusal != null
-          && (ack.events().isEmpty() || ack.events().contains(next.batch.last()))
-          && !next.stores.containsKey(from)) {
-        next.refusals.put(from, refusal);
-      }
-    }
-    SendWindow window = windows.get(from);
-    if (window != null && refusal == null) {
-      window.onAcknowledged(ack.events(), view.leastRoundTripMs(from), nowMs);
-    } else if (window != null) {
+    } else {
+      pending.stream()
+          .filter(next -> next.receipt == null)
+          .filter(next -> ack.events().isEmpty() || ack.events().contains(next.batch.last()))
+          .forEach(next -> next.refusal = refusal);
       window.onRefused();
     }
-    advance(rule, nowMs, out);
+    advance(nowMs, out);
   }
 
-  private void advance(SendRule rule, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    while (!pending.isEmpty()
-        && (pending.getFirst().receipt != null || rule.isMetBy(pending.getFirst().stores))) {
+  private void onStored(Ack ack) {
+    Map<Long, Receipt> receipts = new HashMap<>();
+    ack.receipts().forEach(receipt -> receipts.put(receipt.first(), receipt));
+    boolean followsGap = false;
+    for (Pending next : pending) {
+      if (ack.events().contains(next.batch.last())) {
+        // Without receipts, it comes before a conversion, which discards the batches after a gap.
+        next.receipt =
+            receipts.isEmpty() && !followsGap
+                ? Receipt.withoutOffsets(next.batch)
+                : receipts.getOrDefault(next.batch.first(), next.receipt);
+        next.receiptVersion = ack.version();
+        next.refusal = null;
+        resends |= next.receipt == null;
+      } else if (next.receipt != null && next.receiptVersion < ack.version()) {
+        // It has overtaken an earlier batch, which may now be in a new topic of the same name.
+        next.receipt = null;
+        resends = true;
+      }
+      followsGap |= next.receipt == null;
+    }
+  }
+
+  private void advance(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    while (!pending.isEmpty() && pending.getFirst().receipt instanceof Receipt receipt) {
       Pending done = pending.remove();
       stable = done.batch.last();
       latency.add(Math.min(nowMs - done.sealedMs, SendWindow.PROMPT_MS), nowMs);
@@ -249,39 +219,22 @@ final class StreamSender {
       borrowedBytes -= done.borrowedBytes;
       view.config.memory().resize(borrowedBytes);
       delay = null;
-      out.emit(
-          new Stored(
-              done.batch,
-              done.tokens,
-              done.receipt == null ? Receipt.withoutOffsets(done.batch) : done.receipt));
+      out.emit(new Stored(done.batch, done.tokens, receipt));
     }
-    Map<PeerId, Refusal> refusals =
-        pending.isEmpty() ? Collections.emptyMap() : pending.getFirst().refusals;
-    if (!refusals.isEmpty() && rule.isBlockedBy(refusals.keySet(), route)) {
-      String cause =
-          refusals.entrySet().stream()
-              .map(
-                  entry ->
-                      "keeper " + entry.getKey() + " refuses, because " + entry.getValue().text())
-              .collect(Collectors.joining("; "));
-      if (refusals.containsValue(Refusal.SITE_REMOVED)) {
-        // The site has said that it lacks the first batch, and it stores none any more.
-        pending.stream()
-            .filter(next -> !next.tokens.isEmpty())
-            .forEach(next -> out.emit(new NotStored(next.tokens, cause, false)));
-        pending.clear();
-        abandoned = true;
-        return;
-      }
-      reportUnknown(Long.MAX_VALUE, () -> cause, out);
-      abandoned =
-          rule.isBlockedBy(
-              refusals.entrySet().stream()
-                  .filter(entry -> entry.getValue().isFinal())
-                  .map(Map.Entry::getKey)
-                  .toList(),
-              route);
+    Refusal refusal = pending.isEmpty() ? null : pending.getFirst().refusal;
+    if (refusal == null || route == null) {
+      return;
     }
+    String cause = "keeper " + route.keeper() + " refuses, because " + refusal.text();
+    if (refusal == Refusal.SITE_REMOVED) {
+      // The site has said that it lacks the first batch, and it stores none any more.
+      pending.stream()
+          .filter(next -> !next.tokens.isEmpty())
+          .forEach(next -> out.emit(new NotStored(next.tokens, cause, false)));
+      pending.clear();
+    }
+    reportUnknown(Long.MAX_VALUE, () -> cause, out);
+    abandoned = refusal.isFinal() || refusal == Refusal.SITE_REMOVED;
   }
 
   void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
@@ -292,13 +245,14 @@ final class StreamSender {
       abandoned = true;
       return;
     }
-    windows.keySet().retainAll(view.keepers());
     if (resends) {
       resends = false;
-      windows.values().forEach(SendWindow::rewind);
+      window.rewind();
     }
-    windows.forEach((keeper, window) -> window.rewindIfOverdue(view.roundTripMs(keeper), nowMs));
-    advance(SendRule.of(view), nowMs, out);
+    if (route != null) {
+      window.rewindIfOverdue(view.roundTripMs(route.keeper()), nowMs);
+    }
+    advance(nowMs, out);
     reportUnknown(
         nowMs,
         () ->

@@ -69,8 +69,6 @@ public sealed interface DurableMessage {
    * @param manifest null if the client has a later one
    * @param clockMs the keeper's time of day
    * @param refusal why the keeper would refuse this client's batches now
-   * @param streamRefusal why it would refuse a new stream of this client, although it continues the
-   *     existing ones
    * @param enforcement null if the keeper does not serve the topic
    * @param leader null unless the topic is ordered and the keeper knows its leader
    */
@@ -81,7 +79,6 @@ public sealed interface DurableMessage {
       long clockMs,
       Bytes store,
       @Nullable Refusal refusal,
-      @Nullable Refusal streamRefusal,
       @Nullable Enforcement enforcement,
       @Nullable Leadership leader,
       List<String> awaitedSites)
@@ -89,8 +86,7 @@ public sealed interface DurableMessage {
     /** Describes a keeper that does not serve the topic. */
     public static Description ofRefusal(
         long client, long sentMs, long clockMs, Bytes store, @Nullable Refusal refusal) {
-      return new Description(
-          client, sentMs, null, clockMs, store, refusal, null, null, null, List.of());
+      return new Description(client, sentMs, null, clockMs, store, refusal, null, null, List.of());
     }
   }
 

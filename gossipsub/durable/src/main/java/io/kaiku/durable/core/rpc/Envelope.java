@@ -194,7 +194,6 @@ public record Envelope(String topic, DurableMessage message) {
             number(body.getClockMs()),
             storeOf(wire),
             refusalOf(wire),
-            Refusal.fromCode(body.getStreamRefusal()),
             body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null,
             body.hasLeader() ? Leadership.fromWire(body.getLeader()) : null,
             body.getAwaitedSitesList());

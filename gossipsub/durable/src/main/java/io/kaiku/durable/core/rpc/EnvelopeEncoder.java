@@ -156,8 +156,7 @@ final class EnvelopeEncoder {
         Wire.Description.newBuilder()
             .setSentMs(response.sentMs())
             .setClockMs(response.clockMs())
-            .addAllAwaitedSites(response.awaitedSites())
-            .setStreamRefusal(Refusal.codeOf(response.streamRefusal()));
+            .addAllAwaitedSites(response.awaitedSites());
     setOptional(response.manifest(), ValueEncoder::manifest, body::setManifest);
     setOptional(response.leader(), Leadership::toWire, body::setLeader);
     setOptional(response.enforcement(), Enforcement::toWire, body::setEnforcement);

@@ -73,16 +73,6 @@ public record KeeperStatus(long version, @Nullable Refusal refusal, Wire.Report 
           "clock behind",
           "its clock is " + hours + " hours behind the time that it has measured; check the clock");
     }
-    if (health.getIgnoredVersion() != 0) {
-      warnings.put(
-          "manifest",
-          "its settings have version "
-              + health.getIgnoredVersion()
-              + " of the manifest, so it applies the keepers, limits and access lists of the"
-              + " stored version "
-              + version
-              + "; restore the newer settings, or give these a higher version");
-    }
     return warnings;
   }
 }

@@ -5,11 +5,6 @@ import java.util.Locale;
 /** A limit of a topic at one keeper that ordinary use can reach. */
 public enum Limit {
   SIZE(Refusal.SIZE_LIMIT, "bytes of events", "raise max-bytes, or lower max-age"),
-  STREAMS(Refusal.STREAM_LIMIT, "streams", "start publishers less often, or lower max-age"),
-  PUBLISHER_STREAMS(
-      Refusal.PUBLISHER_STREAM_LIMIT,
-      "streams of one publisher",
-      "start it less often, or lower max-age"),
   PUBLISHER_EVENTS(Refusal.QUOTA, "events of one publisher", "raise max-events-per-publisher"),
   DEAD_LETTERS(
       Refusal.DEAD_LETTER_QUOTA,

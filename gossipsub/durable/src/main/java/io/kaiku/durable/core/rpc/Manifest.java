@@ -18,12 +18,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Names the keepers of a topic, and the rules that they apply. The operator writes it, because
- * keepers that appointed themselves could acknowledge into a set that no reader asks later.
+ * The keepers of a topic and their rules, as clients learn them. It follows from a {@link
+ * TopicEntry} and the {@link Roster}, unless the topic still has publisher order.
  *
  * @param version from 1; each change needs a higher one
  * @param keepers the data centre of each keeper
- * @param retired former keepers that may still have batches to hand over
+ * @param retired former keepers of a topic with publisher order that may still have batches
  * @param copies the number of different stores that must have synced an event before it is
  *     acknowledged
  * @param dataCentres the number of data centres that those stores must be in
@@ -191,20 +191,14 @@ public record Manifest(
     return topicId != 0;
   }
 
+  /** Returns whether no other keeper can have any of its events. */
+  public boolean hasOneKeeper() {
+    return keepers.size() == 1 && retired.isEmpty();
+  }
+
   /** Returns the site of its keepers, or an empty string if they span several. */
   public String siteName() {
     return site.isReplicated() ? site.name() : TopicSite.of(keepers);
-  }
-
-  /** Returns the same rules with another version. */
-  public Manifest withVersion(long other) {
-    return new Manifest(
-        other, keepers, retired, copies, dataCentres, retention, access, topicId, site);
-  }
-
-  public Manifest with(Retention other) {
-    return new Manifest(
-        version, keepers, retired, copies, dataCentres, other, access, topicId, site);
   }
 
   /** Returns the manifest of the topic's dead letters, which its readers publish. */

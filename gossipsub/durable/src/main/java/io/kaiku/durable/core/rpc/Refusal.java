@@ -67,7 +67,8 @@ public enum Refusal {
   SUBJECTS_CHANGED(
       49, "the subscription has changed its subjects, which this consumer's release cannot follow"),
   OTHER_SITE(44, "it keeps the topic for another site"),
-  OTHER_TOPIC(50, "it has another topic of the same name");
+  OTHER_TOPIC(50, "it has another topic of the same name"),
+  UNCONVERTED(51, "the topic still has publisher order; run kaiku topics convert");
 
   private final int code;
   private final String text;
@@ -124,6 +125,7 @@ public enum Refusal {
           KEEPER_DENIED,
           SITE_REMOVED,
           SITE_RECOVERING,
+          UNCONVERTED,
           OTHER_SITE ->
           UNKNOWN;
       default -> this;

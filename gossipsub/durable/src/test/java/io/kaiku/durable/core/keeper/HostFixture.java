@@ -1,6 +1,9 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -9,6 +12,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -42,8 +46,8 @@ final class HostFixture {
   /** The warnings so far, each after the name of its topic. */
   final List<String> warnings = new ArrayList<>();
 
-  private final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
-  private KeeperHost host;
+  private KeeperPeer host;
+  private final List<KeeperHost.Timer> ticks = new ArrayList<>();
   private Keeper.Config config;
   private long nowMs = 1;
 
@@ -54,21 +58,47 @@ final class HostFixture {
 
   /** Starts the keeper, or restarts it on the same store. */
   void start(String name, Manifest manifest) {
-    start(
-        new Keeper.Config(
-            name, SELF, manifest, Keeper.Succession.CHECKED, 0, message -> true, ms -> ms));
+    start(new Keeper.Config(name, SELF, manifest, 0, message -> true, ms -> ms));
   }
 
   void start(Keeper.Config next) {
     config = next;
-    host = new KeeperHost(List.of(config), store, random, nowMs, out);
-    step(new In.Do<>("start"));
+    Manifest manifest = next.manifest();
+    var spec = new TopicSpec(manifest.retention(), manifest.access(), 0, 0, 0, manifest.version());
+    var settings = new TreeMap<String, CatalogueConfig.Configured>();
+    settings.put(
+        DeadLetterRecord.originOf(next.topic()),
+        new CatalogueConfig.Configured(spec, manifest.keepers()));
+    var catalogue =
+        new CatalogueConfig(
+            SELF,
+            "",
+            List.of(),
+            settings,
+            List.of(),
+            (peer, request) -> false,
+            (name, own) -> new Keeper.Config(name, SELF, own, 0, next.isSigned(), next.clock()),
+            next.clock(),
+            null,
+            "it is a fixture",
+            CatalogueConfig.Limits.DEFAULT);
+    if (host != null) {
+      host.close();
+    }
+    ticks.clear();
+    host = new KeeperPeer(catalogue, store, random, nowMs);
+    step(new In.Do<>(KeeperPeer.Command.START));
   }
 
   /** Lets time pass, and returns what the keeper sends then. */
   List<DurableMessage> advance(long durationMs) {
     nowMs += durationMs;
-    return step(new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.TICK)));
+    List<KeeperHost.Timer> due = List.copyOf(ticks);
+    ticks.clear();
+    // An idle topic gets a tick only now and then, and a request would get a response.
+    List<DurableMessage> sent = send(SELF, new DurableMessage.Defined(0, 0, 0));
+    due.forEach(timer -> sent.addAll(step(new In.Fired<>(timer))));
+    return sent;
   }
 
   DurableMessage request(PeerId from, DurableMessage request) {
@@ -101,20 +131,21 @@ final class HostFixture {
         request(author, new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
   }
 
-  private List<DurableMessage> step(In<?, Envelope, KeeperHost.Timer> in) {
-    host.beginStep(nowMs);
-    host.handle(in);
-    host.handle(new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.SYNC)));
+  private List<DurableMessage> step(In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in) {
+    var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
+    host.handle(in, nowMs, out);
     List<DurableMessage> sent = new ArrayList<>();
     for (var effect : out.effects()) {
-      if (effect instanceof Out.Send(PeerId to, Envelope envelope)) {
-        sent.add(overTheWire(envelope));
-      } else if (effect
-          instanceof Out.Emit(KeeperHost.Event(String name, KeeperEvent.Warning(String text)))) {
-        warnings.add(name + ": " + text);
+      switch (effect) {
+        case Out.Send(PeerId to, Envelope envelope) -> sent.add(overTheWire(envelope));
+        case Out.After(long delayMs, KeeperHost.Timer timer) when delayMs == 0 ->
+            sent.addAll(step(new In.Fired<>(timer)));
+        case Out.After(long delayMs, KeeperHost.Timer timer) -> ticks.add(timer);
+        case Out.Emit(KeeperHost.Event(String name, KeeperEvent.Warning(String text))) ->
+            warnings.add(name + ": " + text);
+        default -> {}
       }
     }
-    out.drain(effect -> {});
     return sent;
   }
 

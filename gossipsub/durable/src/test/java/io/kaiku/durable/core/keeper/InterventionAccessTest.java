@@ -20,7 +20,6 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.proto.Wire;
-import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.SimPeer;
@@ -54,7 +53,8 @@ class InterventionAccessTest {
             1,
             new Manifest.Retention(HostFixture.DAY_MS, Long.MAX_VALUE, false),
             new Manifest.Access(null, List.of(READER), List.of(MANAGER))));
-    event = new EventRef(new StreamId("orders", READER, keeper.publish(READER, 1).epoch()), 1);
+    keeper.publish(READER, 1);
+    event = new EventRef(keeper.store.topic("orders").streams().getFirst(), 1);
     retry = new FailureState.Retry(event, event, 1, 1);
     keeper.request(
         MANAGER,
@@ -135,8 +135,8 @@ class InterventionAccessTest {
     assertThat(keeper.request(SimPeer.numbered(3), query))
         .isEqualTo(new DurableMessage.Refused(1, 0, Refusal.DENIED));
     assertThat(keeper.request(READER, query))
-        .isEqualTo(new Intervened(1, 0, 1, List.of(InterventionState.OPEN)));
+        .isEqualTo(new Intervened(1, 0, 2, List.of(InterventionState.OPEN)));
     assertThat(keeper.request(MANAGER, change))
-        .isEqualTo(new Intervened(1, 0, 1, List.of(InterventionState.PENDING)));
+        .isEqualTo(new Intervened(1, 0, 2, List.of(InterventionState.PENDING)));
   }
 }

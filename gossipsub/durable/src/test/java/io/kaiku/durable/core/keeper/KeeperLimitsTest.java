@@ -21,6 +21,7 @@ import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -52,15 +53,6 @@ class KeeperLimitsTest {
   void eventsOfAPublisher() {
     keeper.start("orders", manifest(Long.MAX_VALUE, 100));
     assertThat(assertAnnounced("quota", i -> keeper.publish(CLIENT, 1))).isEqualTo(100);
-    assertThat(keeper.publish(HostFixture.SELF, 1).refusal()).isNull();
-  }
-
-  @Test
-  @Tag("long")
-  void streamsOfAPublisher() {
-    keeper.start("orders", UNLIMITED);
-    assertThat(assertAnnounced("too many streams", i -> keeper.publish(CLIENT, 1)))
-        .isEqualTo(4_096);
     assertThat(keeper.publish(HostFixture.SELF, 1).refusal()).isNull();
   }
 
@@ -117,8 +109,12 @@ class KeeperLimitsTest {
     keeper.start("orders", UNLIMITED);
     Map<StreamId, BucketOffsets> position = new LinkedHashMap<>();
     for (int start = 0; start < 1_000; start++) {
-      position.putAll(positionAfterNewStream());
+      var stream =
+          new StreamId("orders", SimPeer.numbered(100 + start), Bytes.utf8("epoch of events."));
+      keeper.store.topic("orders").append(new StoredBatch(stream, 1, 1, 1, Bytes.EMPTY));
+      position.put(stream, BucketOffsets.of(1));
     }
+    keeper.start("orders", UNLIMITED);
     create("billing");
 
     int others = assertAnnounced("another subscription", i -> create("sub" + (1_000 + i)));
@@ -191,8 +187,8 @@ class KeeperLimitsTest {
   }
 
   private Map<StreamId, BucketOffsets> positionAfterNewStream() {
-    return Map.of(
-        new StreamId("orders", CLIENT, keeper.publish(CLIENT, 1).epoch()), BucketOffsets.of(1));
+    keeper.publish(CLIENT, 1);
+    return Map.of(keeper.store.topic("orders").streams().getFirst(), BucketOffsets.of(1));
   }
 
   private DurableMessage create(String name) {

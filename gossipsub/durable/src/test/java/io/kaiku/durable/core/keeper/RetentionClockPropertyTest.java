@@ -24,7 +24,6 @@ class RetentionClockPropertyTest {
               "orders",
               HostFixture.SELF,
               MANIFEST,
-              Keeper.Succession.CHECKED,
               0,
               message -> true,
               nowMs -> EPOCH_MS + nowMs + errorMs.get());

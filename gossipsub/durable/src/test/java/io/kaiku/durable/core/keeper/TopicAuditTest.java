@@ -32,7 +32,7 @@ class TopicAuditTest {
     try (var store =
         LogStore.open(FileDisk.open(directory), new SplittableRandom(1), Disks.SMALL)) {
       TopicStore topic = store.topic("orders");
-      SavedState.putManifest(topic, manifest(keepers), 1, List.of());
+      EarlierStore.putManifest(store, "orders", manifest(keepers));
       SavedState.putStream(topic, new StreamState(STREAM, Ranges.EMPTY, Ranges.of(1, 3), 10, 100));
       appendEvents(topic, STREAM, 3, 7);
 

@@ -173,15 +173,14 @@ class CatalogueSessionTest {
             List.of(prefixes),
             (peer, request) -> true,
             (topic, manifest) ->
-                new Keeper.Config(
-                    topic, self, manifest, Keeper.Succession.CHECKED, 0, message -> true, ms -> ms),
+                new Keeper.Config(topic, self, manifest, 0, message -> true, ms -> ms),
             ms -> ms,
             null,
             "it has no log",
             CatalogueConfig.Limits.DEFAULT);
     var store =
         LogStore.open(new SimDisk(random), random, new LogStore.Options(1 << 20, 0, 1 << 20));
-    keepers.put(self, new KeeperPeer(List.of(), config, store, random, nowMs));
+    keepers.put(self, new KeeperPeer(config, store, random, nowMs));
     seeds.add(self);
     stepKeeper(self, new In.Do<>(KeeperPeer.Command.START));
     return keepers.get(self);

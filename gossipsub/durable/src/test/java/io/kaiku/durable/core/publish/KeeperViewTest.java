@@ -72,7 +72,7 @@ class KeeperViewTest {
     view.observe(
         new In.Received<>(
             KEEPER,
-            new Description(1, 0, manifest, 0, Bytes.EMPTY, forecast, null, null, null, List.of())),
+            new Description(1, 0, manifest, 0, Bytes.EMPTY, forecast, null, null, List.of())),
         0,
         new Outbox<>());
     return view;

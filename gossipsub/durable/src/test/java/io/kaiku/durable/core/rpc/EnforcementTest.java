@@ -28,7 +28,6 @@ class EnforcementTest {
                 3,
                 Bytes.wrap(new byte[EventStore.ID_BYTES]),
                 null,
-                null,
                 report,
                 null,
                 List.of()));
