@@ -16,6 +16,8 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.SimDisk;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import org.junit.jupiter.api.Tag;
@@ -102,6 +104,30 @@ class KeeperGroupSimTest {
     grown.publishFor(500).runUntil("the successor works", () -> !successor.handled.isEmpty());
 
     assertThat(grown.net.nowMs() - mutedMs).isGreaterThan(Leases.DURATION_MS * 9 / 10);
+  }
+
+  @Test
+  void aRunningConsumerGoesOnWhileKeepersAreAddedAndReplaced() {
+    DurableWorld grown = new DurableWorld(1).startOrdered(1, DurableWorld.SPEC);
+    grown.addPublisher().publishEvery(100);
+    SimMember member = grown.addMember();
+    grown.run(3_000);
+    List<Integer> handled = new ArrayList<>();
+    for (int second = 0; second < 60; second++) {
+      grown.net.after(1_000L * second, () -> handled.add(member.handled.size()));
+    }
+
+    List.of("us", "ap").forEach(grown::addKeeper);
+    grown.operator().found(grown.keepers);
+    grown.followers().getFirst().kill();
+    grown.addKeeper("us");
+    grown.operator().moveTo(SimOperator.planOf(grown.running(), ""));
+    grown.run(25_000);
+
+    assertThat(handled)
+        .as("each second")
+        .allMatch(count -> Collections.frequency(handled, count) <= 4);
+    assertThat(grown.checker.verdict()).returns(0L, Verdict::fenced).returns(0L, Verdict::repeated);
   }
 
   @Test

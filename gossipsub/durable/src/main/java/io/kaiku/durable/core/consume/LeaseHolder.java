@@ -47,6 +47,9 @@ final class LeaseHolder {
 
     final Map<PeerId, Long> untilMs = new HashMap<>();
 
+    /** The latest end that a majority has granted. It stays valid when the keepers change. */
+    long agreedUntilMs = Long.MIN_VALUE;
+
     Lease(long token, long sinceRequest) {
       this.token = token;
       this.sinceRequest = sinceRequest;
@@ -162,6 +165,8 @@ final class LeaseHolder {
       votes[count++] = leases[bucket].untilMs.getOrDefault(keeper, Long.MIN_VALUE);
     }
     Arrays.sort(votes);
-    return votes[(votes.length - 1) / 2];
+    Lease lease = leases[bucket];
+    lease.agreedUntilMs = Math.max(lease.agreedUntilMs, votes[(votes.length - 1) / 2]);
+    return lease.agreedUntilMs;
   }
 }

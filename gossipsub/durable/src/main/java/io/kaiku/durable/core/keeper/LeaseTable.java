@@ -146,8 +146,8 @@ final class LeaseTable {
   /**
    * Releases what a member no longer claims, and votes on its claims.
    *
-   * @param mayVote false if this keeper may have forgotten a lease, so that it only renews those
-   *     that it knows
+   * @param mayVote false if this keeper may have forgotten a lease, so that it grants only
+   *     renewals. Those are safe, because their member ignores them once its lease has lapsed.
    * @param isAlone whether it is the only keeper, whose votes alone decide
    * @param isCurrent whether the member and this keeper have the same generation, which a new lease
    *     requires
@@ -180,10 +180,12 @@ final class LeaseTable {
     for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
       Claim claim = claimOn(bucket, heartbeat);
       boolean holds = holders[bucket] == member;
-      boolean isFree = mayVote && (holders[bucket] == 0 || nowMs >= untilMs[bucket]);
+      boolean isFree = holders[bucket] == 0 || nowMs >= untilMs[bucket];
       if (claim == null || claim.token() > maxToken) {
         set(bucket, holds ? 0 : holders[bucket], tokens[bucket]);
-      } else if ((holds || isFree) && (claim.renewal() || grantsNew)) {
+      } else if (claim.renewal()
+          ? (holds || isFree)
+          : (grantsNew && (holds || (isFree && mayVote)))) {
         if ((claim.renewal() && (!isAlone || claim.token() == tokens[bucket]))
             || claim.token() > tokens[bucket]
             || (holds && claim.token() == tokens[bucket])) {

@@ -500,8 +500,8 @@ final class SubscriptionTable {
       }
     }
     boolean isAlone = context.manifest.keepers().size() == 1;
-    // With several keepers, a store that was wiped or restored must not vote before the leases that
-    // it has forgotten have ended.
+    // With several keepers, a store that was wiped or restored must grant no new lease before
+    // those that it has forgotten have ended.
     boolean mayVote = isAlone || context.nowMs >= votesFromMs;
     Leases leases =
         save(
