@@ -332,6 +332,18 @@ final class DurableWorld {
     return checker.verdict();
   }
 
+  /** Checks the members, which must all belong to one subscription. */
+  void assertNoBucketHasTwoOwners() {
+    long leased = 0;
+    for (SimMember member : members) {
+      long own = member.leased();
+      if ((leased & own) != 0) {
+        throw new AssertionError(member.name() + " owns a bucket together with another member");
+      }
+      leased |= own;
+    }
+  }
+
   void partition(SimProcess<?, ?, ?>... side) {
     List<PeerId> ids = Stream.of(side).map(process -> process.id).toList();
     net.partition(peer -> ids.contains(peer.id()));

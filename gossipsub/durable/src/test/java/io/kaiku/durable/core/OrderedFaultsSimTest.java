@@ -108,6 +108,7 @@ class OrderedFaultsSimTest {
           List.copyOf(world.keepers.subList(0, story == Story.GROWTH ? 3 : world.keepers.size()));
       operator = world.operator();
       faults = new RandomFaults(world);
+      world.net.always(1, world::assertNoBucketHasTwoOwners);
       for (int i = 0; i < 2; i++) {
         world.addPublisher(publisher -> publisher.keys = 5);
         world.addMember(member -> member.isPoison = event -> event.number() % 37 == 0);

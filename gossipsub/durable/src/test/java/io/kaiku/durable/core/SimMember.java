@@ -1,5 +1,6 @@
 package io.kaiku.durable.core;
 
+import org.jspecify.annotations.Nullable;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.Tick;
@@ -83,6 +84,8 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
   private JoinQueue.Place place;
   private long timerMs;
 
+  private @Nullable SubscriptionMember running;
+
   SimMember(DurableWorld world, String dataCentre) {
     super(world, dataCentre);
   }
@@ -108,6 +111,7 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
             bytes -> bytes <= lendableBytes,
             shared.slotFor(config.id(), () -> command(new SubscriptionMember.WakeUp())),
             place);
+    running = member;
     queue = member.queue();
     later(config.id() % CoalescedHeartbeat.INTERVAL_MS, () -> command(RENEWAL_DUE));
     return onTopic(
@@ -264,5 +268,10 @@ final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, Membe
     if (world.hasSites) {
       world.siteChecker.known(log.getLast(), dataCentre);
     }
+  }
+
+  /** Returns the buckets whose events it may hand to its handler now. */
+  long leased() {
+    return isAlive() && running != null ? running.leasedAt(world.net.nowMs()) : 0;
   }
 }

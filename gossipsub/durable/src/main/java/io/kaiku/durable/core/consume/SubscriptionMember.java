@@ -33,12 +33,10 @@ import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.ProgressTracker;
 import io.kaiku.kernel.queue.QueuePolicy;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -70,10 +68,7 @@ public final class SubscriptionMember
    */
   private static final long HEARTBEAT_PAUSE_MS = 1_000;
 
-  /** For how long a keeper's report of a member with another role counts. */
-  private static final long STAND_BY_MS = 3_000;
-
-  /** The same while earlier heartbeats lack their responses too. The grants still stay recent. */
+  /** That pause while several heartbeats lack their responses. The grants still stay recent. */
   private static final long CONGESTED_PAUSE_MS = 2_000;
 
   /** The time between two ticks while it waits for its turn to join. */
@@ -88,11 +83,12 @@ public final class SubscriptionMember
   private final KeeperVotes votes;
   private final MemberCommits commits;
   private final HeartbeatSender heartbeats;
+  private final MemberShare share;
 
   /** Null on a small device, which has one member and paces its link itself. */
   private final @Nullable Quiescence quiescence;
 
-  /** Null on a small device too. */
+  /** Null on a small device, whose only member needs no turn. */
   private final @Nullable Joining joining;
 
   /** When each recent heartbeat was sent. */
@@ -101,12 +97,10 @@ public final class SubscriptionMember
   /** The tokens of the open {@link Commit}s, by the first heartbeat that follows them. */
   private final NavigableMap<Long, Long> requestedCommits = new TreeMap<>();
 
+  private MemberPhase phase = MemberPhase.RUNNING;
+
+  /** Null until it has opened the subscription. */
   private @Nullable Definition definition;
-
-  /** The members from which {@link #share} was computed; empty while this one is unavailable. */
-  private SortedSet<Long> members = Collections.emptySortedSet();
-
-  private long share;
 
   /** The owned buckets that are given up as soon as their handler has returned. */
   private long leaving;
@@ -132,22 +126,14 @@ public final class SubscriptionMember
   private boolean wasIdle;
 
   private boolean isTicking;
-  private boolean isStuck;
-  private boolean isPaused;
 
-  /** Until when it takes no events, because its handler would skip those of another member. */
-  private long standsByUntilMs = Long.MIN_VALUE;
-
+  /** The heartbeat that has released its last lease while it stops. */
   private long finalRequest = Long.MAX_VALUE;
+
   private long waitingSinceMs = Long.MAX_VALUE;
-  private boolean stopsWhenCaughtUp;
 
-  /** Whether it has stopped for that reason. Its last heartbeats then count as reading. */
-  private boolean hasCaughtUp;
-
-  private boolean stopping;
+  /** Until when it releases its buckets only all at once. */
   private long holdsAllUntilMs = Long.MIN_VALUE;
-  private boolean ended;
 
   /**
    * The options of a member.
@@ -306,6 +292,7 @@ public final class SubscriptionMember
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
+    this.share = new MemberShare(view, votes, leases);
     this.heartbeats = new HeartbeatSender(options, view, dispatcher, leases, pacer != null);
     this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
     this.joining = place == null ? null : new Joining(view, votes, leases, place);
@@ -317,7 +304,7 @@ public final class SubscriptionMember
       long nowMs,
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     isTicking &= !(in instanceof In.Fired);
-    if (ended || staysQuiescent(in, nowMs, out)) {
+    if (phase == MemberPhase.ENDED || staysQuiescent(in, nowMs, out)) {
       return;
     }
     dispatcher.beginStep(nowMs);
@@ -331,12 +318,12 @@ public final class SubscriptionMember
       }
       case In.Do(Commit(long token)) -> requestedCommits.put(lastRequest + 1, token);
       case In.Do(Pause(boolean pauses)) -> pause(pauses, nowMs);
-      case In.Do(Stop stop) -> stopping = true;
+      case In.Do(Stop stop) -> phase = phase.advanceTo(MemberPhase.STOPPING);
       case In.Do(StopBroken stop) -> {
-        stopping = true;
+        phase = phase.advanceTo(MemberPhase.STOPPING);
         holdsAllUntilMs = Long.MAX_VALUE;
       }
-      case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
+      case In.Do(StopWhenCaughtUp stop) -> phase = phase.advanceTo(MemberPhase.CATCHING_UP);
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
       case In.PeerDown(PeerId peer) -> onDisconnected(peer);
       default -> {}
@@ -354,11 +341,28 @@ public final class SubscriptionMember
     } else if (definition == null) {
       open(in, nowMs, out);
     }
-    if (definition != null && !ended && !waitsForTurn()) {
+    if (definition != null && phase != MemberPhase.ENDED && !waitsForTurn()) {
       work(definition, isTick, nowMs, out);
     }
     dispatcher.deactivate(leases.expire(nowMs));
-    dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
+    dispatcher.endStep(
+        phase == MemberPhase.ENDED ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
+    assert holdsInvariants(nowMs);
+  }
+
+  /** Checks after each step what the safety of the leases rests on, if assertions are enabled. */
+  private boolean holdsInvariants(long nowMs) {
+    assert (leases.owned() & ~leases.claimed()) == 0 : "it owns a bucket that it does not claim";
+    assert (dispatcher.window.active() & ~leases.owned()) == 0 : "it works without a lease";
+    assert leases.validUntilMs() > nowMs : "it relies on a lease that has lapsed";
+    assert definition != null || leases.claimed() == 0 : "it claims before it has opened";
+    assert finalRequest == Long.MAX_VALUE || leases.claimed() == 0 : "it claims after its release";
+    return true;
+  }
+
+  /** Returns the buckets whose events it may hand to its application at a time. */
+  public long leasedAt(long nowMs) {
+    return phase == MemberPhase.ENDED || nowMs >= leases.validUntilMs() ? 0 : leases.owned();
   }
 
   private void tick(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
@@ -383,7 +387,7 @@ public final class SubscriptionMember
   /** Returns whether a wait for a turn has just ended. A member that stops does not wait. */
   private boolean takeTurn(long nowMs) {
     boolean hasWaited = waitsForTurn();
-    if (joining != null && stopping) {
+    if (joining != null && phase.isStopping()) {
       joining.leave();
     } else if (joining != null) {
       joining.update(this::isUncommitted, lastRequest + 1, nowMs);
@@ -463,7 +467,7 @@ public final class SubscriptionMember
   }
 
   private void pause(boolean pauses, long nowMs) {
-    isPaused = pauses;
+    share.isPaused = pauses;
     if (pauses) {
       dispatcher.queue.requireDemand(nowMs);
     } else {
@@ -473,9 +477,9 @@ public final class SubscriptionMember
   }
 
   private void updateStuck(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    boolean wasStuck = isStuck;
-    isStuck = !stopping && dispatcher.queue.isStuck(nowMs);
-    if (isStuck && !wasStuck) {
+    boolean wasStuck = share.isStuck;
+    share.isStuck = !phase.isStopping() && dispatcher.queue.isStuck(nowMs);
+    if (share.isStuck && !wasStuck) {
       out.emit(new MemberEvent.Stuck());
     }
   }
@@ -519,15 +523,16 @@ public final class SubscriptionMember
             options.start,
             "",
             options.origins);
-    RequestEvent<Definition> result = stopping ? null : opening.step(request, in, nowMs, out);
-    if (stopping) {
+    RequestEvent<Definition> result =
+        phase.isStopping() ? null : opening.step(request, in, nowMs, out);
+    if (phase.isStopping()) {
       end(new MemberEvent.Stopped(), out);
     } else if (result instanceof RequestEvent.Failed(Outcome outcome, String cause)) {
       end(new MemberEvent.Failed(cause, outcome == Outcome.DENIED), out);
     } else if (result instanceof RequestEvent.Done(Definition opened)) {
       confirmedMs = nowMs;
       adopt(opened, out);
-      if (!ended) {
+      if (phase != MemberPhase.ENDED) {
         long sinceChangeMs = view.clockMs(nowMs) - opened.options().subjectsChangedMs();
         readyMs = nowMs + Math.clamp(Leases.DURATION_MS - sinceChangeMs, 0, Leases.DURATION_MS);
         reportReady(nowMs, out);
@@ -625,7 +630,7 @@ public final class SubscriptionMember
     if (grant.otherRole() != null) {
       out.emit(new MemberEvent.RolesDiffer(options.role, grant.otherRole()));
       if (!options.role.isEmpty()) {
-        standsByUntilMs = nowMs + STAND_BY_MS;
+        share.standBy(nowMs);
       }
     }
     Definition newer = grant.definition();
@@ -697,22 +702,11 @@ public final class SubscriptionMember
    * getting one.
    */
   private boolean isAvailable(long nowMs) {
-    return !stopping && !givesUpShare(nowMs) && votes.hasMajority(nowMs);
-  }
-
-  private boolean givesUpShare(long nowMs) {
-    return isStuck || isPaused || nowMs < standsByUntilMs;
+    return !phase.isStopping() && !share.isGivenUp(nowMs) && votes.hasMajority(nowMs);
   }
 
   private void updateShare(long nowMs) {
-    SortedSet<Long> before = members;
-    members = isAvailable(nowMs) ? votes.members(nowMs) : Collections.emptySortedSet();
-    if (members.isEmpty()) {
-      // It keeps what it owns until that lapses, because the keepers may respond again before.
-      share = leases.owned();
-    } else if (!members.equals(before)) {
-      share = BucketShares.of(view.client, members);
-    }
+    share.update(isAvailable(nowMs), nowMs);
   }
 
   private void work(
@@ -722,19 +716,22 @@ public final class SubscriptionMember
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     dispatcher.deactivate(leases.expire(nowMs));
     reportReady(nowMs, out);
-    if (stopsWhenCaughtUp && dispatcher.isIdleInAllBuckets() && reader.isCaughtUp()) {
-      hasCaughtUp = true;
-      stopping = true;
+    if (phase == MemberPhase.CATCHING_UP
+        && dispatcher.isIdleInAllBuckets()
+        && reader.isCaughtUp()) {
+      phase = MemberPhase.CAUGHT_UP;
     }
     // A stuck member keeps the buckets of its calls, and stores the dead letters that end them.
     long needed =
-        givesUpShare(nowMs)
+        share.isGivenUp(nowMs)
             ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
-            : share;
+            : share.buckets();
     boolean isSerial = options.policy().isSerial();
     // A successor with the other buckets would overtake the unfinished event.
     long wanted =
-        stopping ? 0 : isSerial && needed != 0 && givesUpShare(nowMs) ? leases.owned() : needed;
+        phase.isStopping()
+            ? 0
+            : isSerial && needed != 0 && share.isGivenUp(nowMs) ? leases.owned() : needed;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
     dispatcher.deactivate(leaving);
@@ -747,7 +744,7 @@ public final class SubscriptionMember
     // A bucket is not claimed in the step that releases it, so that the keepers see the release.
     leases.claim(released ? 0 : missing, lastRequest + 1, nowMs);
     boolean isFinal =
-        stopping
+        phase.isStopping()
             && leases.claimed() == 0
             && dispatcher.draining() == 0
             && finalRequest == Long.MAX_VALUE;
@@ -764,7 +761,7 @@ public final class SubscriptionMember
     awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
     finalRequest = isFinal ? lastRequest : finalRequest;
     if (quiescence != null
-        && quiescence.isAgreed(members, nowMs)
+        && quiescence.isAgreed(share.members(), nowMs)
         && isIdle(nowMs)
         && awaitsNothing()) {
       quiescence.enter(nowMs, out);
@@ -775,7 +772,7 @@ public final class SubscriptionMember
   }
 
   private boolean awaitsNothing() {
-    return !stopsWhenCaughtUp
+    return phase == MemberPhase.RUNNING
         && readyMs == Long.MAX_VALUE
         && leaving == 0
         && requestedCommits.isEmpty()
@@ -794,8 +791,8 @@ public final class SubscriptionMember
   /** Returns whether a heartbeat would only renew the leases. */
   private boolean isIdle(long nowMs) {
     return isAvailable(nowMs)
-        && leases.claimed() == share
-        && leases.owned() == share
+        && leases.claimed() == share.buckets()
+        && leases.owned() == share.buckets()
         && dispatcher.queue.size() == 0
         && !dispatcher.retries.hasOffers()
         && commits.isEmpty();
@@ -820,8 +817,11 @@ public final class SubscriptionMember
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
     Progress full = commits.send(current, lastRequest);
-    boolean isReading = hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead());
-    var status = new HeartbeatSender.Status(isAvailable(nowMs), isReading, isStuck && !stopping);
+    boolean isReading =
+        phase == MemberPhase.CAUGHT_UP || (leases.owned() != 0 && reader.takeHasRead());
+    var status =
+        new HeartbeatSender.Status(
+            isAvailable(nowMs), isReading, share.isStuck && !phase.isStopping());
     heartbeats.send(lastRequest, current, full, status, nowMs, out);
     if (quiescence != null && wasIdle && awaitsNothing()) {
       quiescence.onIdleHeartbeat(options.name, lastRequest, nowMs, out);
@@ -831,8 +831,8 @@ public final class SubscriptionMember
   }
 
   private void end(MemberEvent event, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    if (!ended) {
-      ended = true;
+    if (phase != MemberPhase.ENDED) {
+      phase = MemberPhase.ENDED;
       out.emit(event);
     }
   }

@@ -315,6 +315,9 @@ public final class SiteExchange {
       importer.settle();
       importer.pull();
     }
+    assert importing.stream()
+        .flatMap(one -> one.feeds.values().stream())
+        .allMatch(SiteFeed::holdsInvariants);
     importing.removeIf(importer -> !importer.isBusy());
     exporting.removeIf(topic -> !Objects.requireNonNull(exporters.get(topic)).advance());
     if (!exporting.isEmpty()) {

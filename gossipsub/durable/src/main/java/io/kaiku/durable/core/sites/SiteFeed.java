@@ -280,6 +280,15 @@ final class SiteFeed {
         && inventory.held().ends().stream().allMatch(origins.held()::has);
   }
 
+  /** Checks what its states promise. It is meant for assertions. */
+  boolean holdsInvariants() {
+    assert session.consumed <= session.received : "it has taken more than has arrived";
+    assert !(state instanceof State.Refused) || inventory == null : "a refusing site is live";
+    assert state != State.Active.OPENING || queue.head() == null : "a record outlives its session";
+    assert !isParked() || (queue.head() == null && isLive()) : "it is parked although it has work";
+    return true;
+  }
+
   boolean awaits(PeerId from, Supply supply) {
     return from.equals(keeper()) && supply.request() == session.id;
   }
