@@ -323,7 +323,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     if (!catalogue.enabled()
         && !kept.isEmpty()
         && (catalogue.rule() != CatalogueSettings.Rule.AUTO || !catalogue.prefixes().isEmpty())) {
-      LOG.warn("no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off");
+      LOG.warn(
+          "no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off; a"
+              + " manager may only convert its topics");
     }
     if (catalogue.awaitsGroup() && !settings.isKeeper(kept)) {
       throw new IllegalArgumentException(

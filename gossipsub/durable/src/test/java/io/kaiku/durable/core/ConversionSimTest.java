@@ -220,6 +220,20 @@ class ConversionSimTest {
     assertThat(world.settle().lost()).isEqualTo(unavailable).isEqualTo(member.missed);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2})
+  void aKeeperThatIsLostForGoodIsLeftOutByForce(int lost) {
+    storeWithEarlierRelease();
+    upgrade(3);
+    world.run(3_000).keeper(lost).wipe();
+    world.run(5_000);
+
+    convert(true);
+    world.keepers.remove(lost);
+
+    assertWhole();
+  }
+
   @Test
   void aSilentRetiredKeeperIsGivenUpOnlyByForce() {
     storeWithEarlierRelease();

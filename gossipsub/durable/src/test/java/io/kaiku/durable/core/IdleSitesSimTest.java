@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.IdleCheck;
 import io.kaiku.durable.core.rpc.DurableMessage.IdleReport;
 import io.kaiku.durable.core.rpc.DurableMessage.Pull;
 import io.kaiku.durable.core.rpc.DurableMessage.Supply;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Shipment;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,6 +63,17 @@ class IdleSitesSimTest {
     eu.store(1);
     sites.world.run(2_000);
     sites.world.keepers.forEach(keeper -> keeper.ignores = message -> false);
+    sites.world.run(10_000);
+
+    assertThat(sites.log("us")).isEqualTo(eu.acknowledged);
+  }
+
+  @Test
+  void aLatePullOfAnEarlierSessionLosesNoEvent() {
+    var late = new Pull(1, "us", true, new OriginVector(), List.of(), 1, 0, List.of(), false);
+    sites.keeper("eu").receive(sites.keeper("us").id, late);
+    sites.isolate("ap");
+    eu.store(1);
     sites.world.run(10_000);
 
     assertThat(sites.log("us")).isEqualTo(eu.acknowledged);

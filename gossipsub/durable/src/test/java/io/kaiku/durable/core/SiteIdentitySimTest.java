@@ -7,6 +7,7 @@ import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.SiteOperations;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.simkit.SimDisk;
@@ -123,6 +124,33 @@ class SiteIdentitySimTest {
     sites.perform(SiteWorld.setSites(true, "eu", "us"));
     assertThat(sites.verdict(sites.sites.keySet()).reordered()).isPositive();
     assertThat(sites.log("eu")).hasSize(22).hasSameElementsAs(sites.log("us"));
+  }
+
+  @Test
+  void anEmptyTopicThatJoinsTakesTheDefinitionOfTheOthers() {
+    sites.addSite("ap", 1);
+    var month = DurableWorld.WEEK.withAge(30 * DurableWorld.DAY_MS);
+    ask("eu", CatalogueRequest.declare(TOPIC, DurableWorld.SPEC.with(month)));
+    sites.addPublisher("eu").store(3);
+    ask("us", CatalogueRequest.declare(TOPIC, DurableWorld.SPEC));
+    eu.serviceMs = message -> message instanceof Manage ? 300 : 0;
+
+    sites.perform(SiteWorld.setSites(false, "eu", "us", "ap"));
+
+    assertThat(sites.world.keepers)
+        .allMatch(keeper -> keeper.machine().manifest(TOPIC).retention().equals(month));
+    sites.assertFlawless();
+  }
+
+  @Test
+  void settingTheSitesAgainWaitsForARestoredSite() {
+    sites.create(DurableWorld.SPEC);
+    eu.restore(eu.disk.copy());
+    eu.start();
+    sites.keeper("us").mutedTo = eu.id::equals;
+
+    assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu", "us")))
+        .contains("waits for the site us");
   }
 
   @Test

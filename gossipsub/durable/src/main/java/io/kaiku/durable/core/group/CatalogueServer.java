@@ -17,8 +17,8 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.id.PeerId;
-import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -83,11 +83,14 @@ final class CatalogueServer {
               ? found(Objects.requireNonNull(request.plan()))
               : denied(from, request));
     } else if (request.kind() == CatalogueRequest.Kind.CONVERT && needsGroup(request.name())) {
+      // A group concerns all topics.
+      CatalogueRequest ofAll = CatalogueRequest.convert(Permission.ALL, false);
+      CatalogueRequest lacking = context.config.policy().mayManage(from, request) ? ofAll : request;
       reply(
           caller,
-          context.config.policy().mayManage(from, request)
-              ? foundFor(context.host.manifest(request.name()))
-              : denied(from, request));
+          context.config.policy().mayManage(from, lacking)
+              ? foundFor(context.host.manifest(request.name()), request.isForced())
+              : denied(from, lacking));
     } else if (sequencer != null) {
       lead(caller, message, sequencer);
     } else if (via == null && leader != null) {
@@ -202,21 +205,29 @@ final class CatalogueServer {
         && !(context.isLone() && context.host.manifest(name).keepers().size() == 1);
   }
 
-  private CatalogueReply foundFor(Manifest sealed) {
+  private CatalogueReply foundFor(Manifest sealed, boolean isForced) {
+    var keepers = new TreeMap<>(sealed.keepers());
+    List<PeerId> silent =
+        keepers.keySet().stream()
+            .filter(keeper -> !keeper.equals(context.self) && context.pulseOf(keeper) == null)
+            .toList();
+    keepers.keySet().removeAll(silent);
+    if (!silent.isEmpty() && !(isForced && sealed.isMajority(keepers.keySet()))) {
+      return CatalogueReply.of(
+          CatalogueReply.Outcome.IN_PROGRESS,
+          "the conversion waits for the keeper "
+              + silent.getFirst()
+              + "; if a minority of them is lost, force it");
+    }
     // Only one keeper may found the group, so it is the one that GroupSurvey chooses.
-    PeerId founder = Collections.min(sealed.keepers().keySet());
-    if (!context.isLone() && !founder.equals(context.self)) {
+    if (!context.isLone() && !keepers.firstKey().equals(context.self)) {
       return CatalogueReply.of(
           CatalogueReply.Outcome.UNAVAILABLE,
-          "the keeper " + founder + " must found the group; start it, or upgrade this peer");
+          "the keeper "
+              + keepers.firstKey()
+              + " must found the group, but this peer has not asked it");
     }
-    for (PeerId keeper : sealed.keepers().keySet()) {
-      if (!keeper.equals(context.self) && context.pulseOf(keeper) == null) {
-        return CatalogueReply.of(
-            CatalogueReply.Outcome.IN_PROGRESS, "the conversion waits for the keeper " + keeper);
-      }
-    }
-    CatalogueReply reply = found(new GroupPlan(new TreeMap<>(sealed.keepers()), ""));
+    CatalogueReply reply = found(new GroupPlan(keepers, ""));
     return reply.outcome() == CatalogueReply.Outcome.DONE
         ? CatalogueReply.of(CatalogueReply.Outcome.IN_PROGRESS, "the keepers form a group")
         : reply;
@@ -289,7 +300,7 @@ final class CatalogueServer {
     LogCommand command =
         rules
             .decide(
-                CatalogueRequest.join(name, version, pull.sites(), pull.sharedId(), true),
+                CatalogueRequest.join(name, version, null, pull.sites(), pull.sharedId(), true),
                 sequencer)
             .command();
     if (command != null) {

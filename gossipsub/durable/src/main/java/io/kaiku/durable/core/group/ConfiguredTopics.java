@@ -113,12 +113,12 @@ final class ConfiguredTopics {
       if (context.leads() && context.host.sealedTopics().contains(name)) {
         // A lone keeper has no other copy to wait for, and no rule to weaken.
         boolean isAlone = context.host.manifest(name).hasOneKeeper();
-        LogCommand command =
-            rules.decide(CatalogueRequest.convert(name, isAlone), sequencer).command();
-        if (command != null) {
-          barriers.proposeOnce(name, command);
+        CatalogueRules.Decision decision =
+            rules.decide(CatalogueRequest.convert(name, isAlone), sequencer);
+        if (decision.command() != null) {
           context.emit(name, new KeeperEvent.Notice("it converts the topic to an ordered one"));
         }
+        carryOut(name, decision);
       } else if (context.leads()) {
         carryOut(name, rules.create(name, spec, TopicSite.NONE, sequencer));
       }

@@ -39,12 +39,23 @@ final class Conversion {
   /** Returns why a sealed topic of this keeper cannot be converted now, or null. */
   CatalogueRules.@Nullable Decision obstacleTo(String name, Roster roster, boolean isForced) {
     Manifest manifest = context.host.manifest(name);
-    if (!manifest.keepers().keySet().equals(roster.plan().keepers().keySet())) {
+    Set<PeerId> planned = roster.plan().keepers().keySet();
+    if (!manifest.keepers().keySet().containsAll(planned)) {
       return refused(
           name,
-          "the members of the group must be exactly its keepers, " + manifest.keepers().keySet());
+          "only "
+              + manifest.keepers().keySet()
+              + " keep it; remove the other members from the group, convert it, and add them"
+              + " again");
     }
-    for (PeerId keeper : manifest.keepers().keySet()) {
+    if (planned.size() < manifest.keepers().size() && !(isForced && manifest.isMajority(planned))) {
+      return refused(
+          name,
+          "the group lacks some of its keepers "
+              + manifest.keepers().keySet()
+              + "; add them, or if a minority of them is lost, force the conversion");
+    }
+    for (PeerId keeper : planned) {
       GroupStatus.Member status = context.statusOf(keeper);
       if (status == null || !status.problem().isEmpty() || !roster.members().containsKey(keeper)) {
         return waiting("the conversion waits for the keeper " + keeper);

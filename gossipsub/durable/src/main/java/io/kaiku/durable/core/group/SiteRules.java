@@ -64,7 +64,7 @@ final class SiteRules {
       var next =
           new TopicSite(
               own.name(), sites, own.joinedMs(), own.state(), merges ? sharedId : own.sharedId());
-      return rules.put(entry.version(), entry.with(next), sequencer);
+      return rules.put(entry.version(), defined(entry, request).with(next), sequencer);
     }
     String home = TopicSite.of(sequencer.roster().plan().keepers());
     String objection = objectionTo(name, entry, request, home, sequencer);
@@ -80,15 +80,27 @@ final class SiteRules {
       return rules.put(entry.version(), entry.with(site.with(TopicSite.State.ACTIVE)), sequencer);
     }
     CatalogueRules.Decision obstacle =
-        request.isForced() ? null : obstacleToJoin(entry, site, request.sharedId(), sequencer);
+        request.isForced() ? null : obstacleToJoin(entry, site, request, sequencer);
     return obstacle != null
         ? obstacle
-        : rules.put(entry.version(), entry.with(site.with(TopicSite.State.RESTORED)), sequencer);
+        : rules.put(
+            entry.version(),
+            defined(entry, request).with(site.with(TopicSite.State.RESTORED)),
+            sequencer);
+  }
+
+  /** A topic that joins takes the definition of the others, unless the settings have its own. */
+  private TopicEntry defined(TopicEntry entry, CatalogueRequest request) {
+    return request.kind() == CatalogueRequest.Kind.JOIN
+            && request.spec() != null
+            && !context.config.configured().containsKey(entry.name())
+        ? entry.with(CatalogueRules.specOf(request).replacing(entry.spec()))
+        : entry;
   }
 
   /** Returns why an ordinary topic cannot become a site of an existing topic now, or null. */
   private CatalogueRules.@Nullable Decision obstacleToJoin(
-      TopicEntry entry, TopicSite site, long sharedId, Sequencer sequencer) {
+      TopicEntry entry, TopicSite site, CatalogueRequest request, Sequencer sequencer) {
     String name = entry.name();
     TopicTables tables = Objects.requireNonNull(sequencer.tablesOf(name));
     boolean isGrowing = hasOpenBatches.test(name);
@@ -96,9 +108,12 @@ final class SiteRules {
       return null;
     }
     Rivals rivals = context.sites.rivals;
-    boolean isOtherTopic = sharedId != 0 && sharedId != entry.id();
+    // Only a request to join comes after all other sites have the topic.
+    boolean mayBeBackup =
+        request.kind() == CatalogueRequest.Kind.JOIN
+            && (request.sharedId() == 0 || request.sharedId() == entry.id());
     List<String> unheard = rivals.unheard(name, site.others());
-    if (!isOtherTopic && !unheard.isEmpty()) {
+    if (mayBeBackup && !unheard.isEmpty()) {
       return CatalogueRules.Decision.of(
           CatalogueReply.Outcome.IN_PROGRESS,
           "the site " + site.name() + " waits to hear from " + String.join(", ", unheard));

@@ -16,7 +16,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -219,7 +218,13 @@ final class GroupSurvey {
         .map(GroupSurvey::authorOf)
         .filter(manifest::isKeeper)
         .findFirst()
-        .orElseGet(() -> Collections.min(manifest.keepers().keySet()));
+        .or(
+            () ->
+                statuses()
+                    .map(GroupSurvey::authorOf)
+                    .filter(manifest::isKeeper)
+                    .min(Comparator.naturalOrder()))
+        .orElse(keeper);
   }
 
   static boolean hasCatalogue(GroupStatus status) {

@@ -312,28 +312,28 @@ public final class SiteOperations {
       Set<String> union = new TreeSet<>(wanted);
       union.addAll(handing);
       List<String> both = List.copyOf(union);
+      TopicSpec spec = change.apply(model).spec().replacing(model.spec());
       // Another topic can refuse at once. A backup of this one must first hear from the other
       // sites.
       List<String> strangers =
           joining.stream()
               .filter(site -> steps.sharedId != 0 && copies.entryOf(site).id() != steps.sharedId)
               .toList();
-      strangers.forEach(site -> steps.join(site, both));
+      strangers.forEach(site -> steps.join(site, spec, both));
       // A site that an earlier attempt has removed must not take events again.
       both.stream()
           .filter(present::contains)
           .filter(site -> wanted.contains(site) || !copies.entryOf(site).site().isRemoved())
           .forEach(site -> steps.setSites(site, both));
       // The sites that have the topic come first, so that none takes a new one for a rival.
-      TopicSpec spec = change.apply(model).spec().replacing(model.spec());
       added.forEach(site -> steps.create(site, spec, both));
       joining.stream()
           .filter(site -> !strangers.contains(site))
-          .forEach(site -> steps.join(site, both));
+          .forEach(site -> steps.join(site, spec, both));
       handing.forEach(site -> steps.setSites(site, wanted));
       for (String site : wanted) {
         steps.setSites(site, wanted);
-        if (!added.contains(site)) {
+        if (present.contains(site)) {
           steps.add(
               site,
               entry ->
@@ -341,11 +341,10 @@ public final class SiteOperations {
                       session.topic, entry.version(), change.apply(entry).spec()));
         }
       }
+      // A change of the limits alone may be what a restored site needs to go on.
+      boolean setsSites = change.apply(model.with(TopicSite.NONE)).site().isReplicated();
       wanted.stream()
-          .filter(
-              site ->
-                  !present.contains(site)
-                      || copies.entryOf(site).site().state() == TopicSite.State.NEW)
+          .filter(site -> setsSites || !present.contains(site))
           .forEach(steps::awaitActive);
       return steps;
     }

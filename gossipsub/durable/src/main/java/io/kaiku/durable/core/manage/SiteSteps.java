@@ -76,10 +76,11 @@ final class SiteSteps {
                 session.topic, entry.version(), entry.spec(), sites, sharedId, isForced));
   }
 
-  void join(String site, List<String> sites) {
+  void join(String site, TopicSpec spec, List<String> sites) {
     add(
         site,
-        entry -> CatalogueRequest.join(session.topic, entry.version(), sites, sharedId, isForced));
+        entry ->
+            CatalogueRequest.join(session.topic, entry.version(), spec, sites, sharedId, isForced));
   }
 
   void add(String site, Function<TopicEntry, CatalogueRequest> request) {

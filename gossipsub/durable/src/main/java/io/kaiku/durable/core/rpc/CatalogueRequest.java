@@ -103,12 +103,18 @@ public record CatalogueRequest(
   /**
    * Makes an existing topic a site of a replicated topic that other sites already have.
    *
+   * @param spec replaces its own, so that it shows their events to no other readers; or null
    * @param isForced whether to do so although it has other events, or would reorder its own
    */
   public static CatalogueRequest join(
-      String name, long version, List<String> sites, long sharedId, boolean isForced) {
+      String name,
+      long version,
+      @Nullable TopicSpec spec,
+      List<String> sites,
+      long sharedId,
+      boolean isForced) {
     return new CatalogueRequest(
-        Kind.JOIN, name, version, null, null, isForced, TopicSite.sorted(sites), sharedId);
+        Kind.JOIN, name, version, spec, null, isForced, TopicSite.sorted(sites), sharedId);
   }
 
   /** Lets a new or restored site take events without waiting for the other sites. */
@@ -163,7 +169,10 @@ public record CatalogueRequest(
         kind,
         wire.getName(),
         ValueDecoder.number(wire.getVersion()),
-        kind == Kind.DECLARE || kind == Kind.CHANGE || kind == Kind.REPLICATE
+        kind == Kind.DECLARE
+                || kind == Kind.CHANGE
+                || kind == Kind.REPLICATE
+                || (kind == Kind.JOIN && wire.hasSpec())
             ? TopicSpec.fromWire(wire.getSpec())
             : null,
         kind == Kind.FOUND || kind == Kind.PLAN ? GroupPlan.fromWire(wire.getPlan()) : null,

@@ -63,10 +63,12 @@ final class ParkedSessions {
     tableOf(importer).sessions.put(topic, new Parked(exporter, stamp, context.nowMs()));
   }
 
-  void unpark(PeerId importer, String topic) {
+  /** A late pull of an earlier session must not hide that it has displaced the parked one. */
+  void unpark(PeerId importer, String topic, long session) {
     Table table = tables.get(importer);
     if (table != null) {
-      table.sessions.remove(topic);
+      table.sessions.computeIfPresent(
+          topic, (same, parked) -> parked.stamp.session() == session ? null : parked);
     }
   }
 

@@ -141,7 +141,7 @@ public final class SiteExchange {
 
   public void onPull(String topic, PeerId from, Pull pull) {
     follow();
-    parked.unpark(from, topic);
+    parked.unpark(from, topic, pull.request());
     if (isPullOfRival(topic, from, pull) || context.isInDoubt()) {
       return;
     }

@@ -132,7 +132,8 @@ class GroupFormatVectors {
     Manifest manifest = topic.manifestOf("orders", ROSTER);
     return Map.of(
         "request.JOIN",
-        new Envelope("", new Manage(1, 2, CatalogueRequest.join("orders", 3, sites, 4, true))),
+        new Envelope(
+            "", new Manage(1, 2, CatalogueRequest.join("orders", 3, null, sites, 4, true))),
         "description.waiting",
         new Envelope("orders", new Description(1, 2, manifest, 3, STORE, null, null, null, sites)),
         "pull.parking",
