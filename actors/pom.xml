@@ -32,6 +32,7 @@
     <module>consumer</module>
     <module>discovery</module>
     <module>nat</module>
+    <module>border</module>
     <module>services</module>
   </modules>
 </project>

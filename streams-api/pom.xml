@@ -60,6 +60,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-border</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-identify</artifactId>
     </dependency>
     <dependency>

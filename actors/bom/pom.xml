@@ -93,6 +93,11 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-border</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-netty</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -28,10 +28,6 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-resume</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-shaping</artifactId>
     </dependency>
     <dependency>

@@ -41,6 +41,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-border</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-netty</artifactId>
     </dependency>
     <dependency>

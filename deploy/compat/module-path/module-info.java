@@ -1,5 +1,6 @@
 /** Requires every library by its module name. These names never change. */
 module sample {
+  requires io.kaiku.border;
   requires io.kaiku.discovery;
   requires io.kaiku.gossipsub;
   requires io.kaiku.identify;

@@ -10,9 +10,6 @@ import io.kaiku.nat.address.actor.StunClient;
 import io.kaiku.nat.autonat.actor.AutonatClientModule;
 import io.kaiku.nat.autonat.actor.AutonatServerModule;
 import io.kaiku.nat.autonat.actor.AutonatSettings;
-import io.kaiku.nat.border.actor.BorderModule;
-import io.kaiku.nat.border.actor.BorderSettings;
-import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.nat.dcutr.actor.DcutrModule;
 import io.kaiku.nat.portmap.actor.PortMappingModule;
 import io.kaiku.nat.relay.actor.RelayClientModule;
@@ -45,7 +42,6 @@ public final class NatTraversal {
   private final DcutrModule dcutr;
   private final PortMappingModule portMapping;
   private final RelayServiceModule relayService;
-  private final BorderModule border;
 
   /**
    * Creates the modules from the settings below {@code kaiku}.
@@ -58,7 +54,6 @@ public final class NatTraversal {
   public NatTraversal(
       Config kaiku,
       List<Multiaddr> listen,
-      BorderSettings borderSettings,
       TrafficControl traffic,
       Optional<Duration> standbyDrainTime,
       BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
@@ -89,8 +84,6 @@ public final class NatTraversal {
             ? addIf(true, RelayServiceModule.standby(relay, traffic, standbyDrainTime.get()))
             : addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
 
-    border = addIf(borderSettings.isUsed(), new BorderModule(borderSettings, traffic));
-    relayService.serveWithoutReservation(border::leadsTo);
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));
     addIf(autonat.serverEnabled(), new AutonatServerModule(autonat));
@@ -136,11 +129,6 @@ public final class NatTraversal {
   /** Returns the number of reservations and circuits of the relay service. */
   public RelayService.Load relayLoad() {
     return relayService.load();
-  }
-
-  /** Returns what this peer knows about border nodes. */
-  public BorderStatus borderStatus() {
-    return border.status();
   }
 
   /** Returns the latest result of port mapping, or empty if there is none yet. */

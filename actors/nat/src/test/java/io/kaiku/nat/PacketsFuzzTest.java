@@ -8,11 +8,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.autonat.core.AutonatV1;
-import io.kaiku.nat.border.core.CircuitPath;
-import io.kaiku.nat.border.core.CircuitStatus;
-import io.kaiku.nat.border.core.Hop;
-import io.kaiku.nat.border.core.Route;
-import io.kaiku.nat.border.core.RouteAdvert;
 import io.kaiku.nat.dcutr.core.HolePunchMessage;
 import io.kaiku.nat.portmap.core.Pcp;
 import io.kaiku.nat.portmap.core.Upnp;
@@ -79,13 +74,6 @@ class PacketsFuzzTest {
     fuzz(
         new HolePunchMessage.Connect(List.of(candidate), Bytes.EMPTY, true).encode(),
         HolePunchMessage::decode);
-    List<Hop> hops = List.of(new Hop(peer, "eu"), new Hop(StateMachineDriver.newPeer(), "us"));
-    var route = new Route(hops, List.of(GATEWAY), List.of(GATEWAY));
-    fuzz(
-        new RouteAdvert(RouteAdvert.Kind.FIRST, List.of(route, route)).encode(),
-        RouteAdvert::decode);
-    fuzz(new CircuitPath(hops).encode(), CircuitPath::decode);
-    fuzz(CircuitStatus.NO_LINK.encode(), CircuitStatus::decode);
   }
 
   @ParameterizedTest

@@ -95,9 +95,7 @@ final class ArchitectureRules {
           List.of("nat.proto", "nat.udp", "reach", "shaping", "node", "swarm", "kernel"));
     }
     // A border node is also a relay, and splices its circuits in the same way.
-    allowed.put(
-        "nat.border",
-        List.of("nat.relay", "nat.proto", "resume", "shaping", "node", "swarm", "kernel"));
+    allowed.put("border", List.of("nat.relay", "resume", "shaping", "node", "swarm", "kernel"));
     allowed.put("services", List.of("resume", "consumer", "node", "swarm", "kernel"));
     allowed.put("durable", List.of("gossipsub", "consumer", "node", "swarm", "kernel"));
     allowed.put("keepergroup", List.of("durable", "node", "kernel"));
@@ -113,6 +111,7 @@ final class ArchitectureRules {
             "gossipsub",
             "discovery",
             "nat",
+            "border",
             "overlay",
             "services",
             "durable",

@@ -1,5 +1,6 @@
 package io.kaiku.natlab;
 
+import io.kaiku.border.core.BorderStatus;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Leadership;
@@ -10,7 +11,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.Workload;
-import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
@@ -144,7 +144,7 @@ public final class SiteProcess implements Workload {
     long links = Long.MAX_VALUE;
     int paths = Integer.MAX_VALUE;
     for (EventBus bus : buses) {
-      BorderStatus status = PeerAccess.natOf(bus.peer()).borderStatus();
+      BorderStatus status = PeerAccess.borderStatusOf(bus.peer());
       links = Math.min(links, status.links().stream().filter(BorderStatus.Link::isUp).count());
       paths = Math.min(paths, status.paths().size());
     }

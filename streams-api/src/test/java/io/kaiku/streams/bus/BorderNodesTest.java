@@ -3,6 +3,10 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.border.core.BorderStatus;
+import io.kaiku.border.core.CircuitPath;
+import io.kaiku.border.core.CircuitStatus;
+import io.kaiku.border.core.Hop;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.SiteAddress;
@@ -11,10 +15,6 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
-import io.kaiku.nat.border.core.BorderStatus;
-import io.kaiku.nat.border.core.CircuitPath;
-import io.kaiku.nat.border.core.CircuitStatus;
-import io.kaiku.nat.border.core.Hop;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
@@ -371,7 +371,7 @@ class BorderNodesTest {
   }
 
   private static BorderStatus statusOf(EventBus bus) {
-    return PeerAccess.natOf(bus.peer()).borderStatus();
+    return PeerAccess.borderStatusOf(bus.peer());
   }
 
   private static void awaitLinks(EventBus bus, int count) {

@@ -2,15 +2,15 @@ package io.kaiku.streams.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.border.core.BorderStatus;
+import io.kaiku.border.core.CircuitPath;
+import io.kaiku.border.core.Hop;
 import io.kaiku.harness.Jvm;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
-import io.kaiku.nat.border.core.BorderStatus;
-import io.kaiku.nat.border.core.CircuitPath;
-import io.kaiku.nat.border.core.Hop;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
@@ -198,6 +198,6 @@ class BorderCapacityTest {
   }
 
   private static BorderStatus statusOf(Peer peer) {
-    return PeerAccess.natOf(peer).borderStatus();
+    return PeerAccess.borderStatusOf(peer);
   }
 }

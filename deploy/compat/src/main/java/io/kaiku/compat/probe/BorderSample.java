@@ -40,21 +40,20 @@ record BorderSample(Path directory) implements Samples.Sample {
         EventBus us = start("us-service", usBorder)) {
       found("response", call(us, eu));
       for (EventBus bus : List.of(euBorder, usBorder, eu, us)) {
-        var nat = PeerAccess.natOf(bus.peer());
-        awaitUntil(() -> !nat.borderStatus().paths().isEmpty());
+        awaitUntil(() -> !PeerAccess.borderStatusOf(bus.peer()).paths().isEmpty());
         found(
             "peer",
             bus.id(),
             "in",
             siteOf(bus),
             "reaches",
-            nat.borderStatus().paths().getFirst().site());
+            PeerAccess.borderStatusOf(bus.peer()).paths().getFirst().site());
       }
     }
   }
 
   private static String siteOf(EventBus bus) {
-    return PeerAccess.natOf(bus.peer()).borderStatus().site();
+    return PeerAccess.borderStatusOf(bus.peer()).site();
   }
 
   private static String call(EventBus from, EventBus to) {

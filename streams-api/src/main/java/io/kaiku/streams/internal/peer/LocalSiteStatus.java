@@ -1,7 +1,7 @@
 package io.kaiku.streams.internal.peer;
 
+import io.kaiku.border.core.BorderStatus;
 import io.kaiku.kernel.net.Connection;
-import io.kaiku.nat.border.core.BorderStatus;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -40,7 +40,7 @@ final class LocalSiteStatus implements AutoCloseable {
 
   /** Returns the status for a report of the overlay monitor. */
   SiteStatus report() {
-    BorderStatus border = protocols.nat().borderStatus();
+    BorderStatus border = protocols.border().status();
     return new SiteStatus(
         border.isBorder(),
         border.circuits(),
@@ -72,7 +72,7 @@ final class LocalSiteStatus implements AutoCloseable {
 
   /** Updates the gauges of the links, and returns the number of circuits. Called once a second. */
   private long sampleBorder() {
-    BorderStatus border = protocols.nat().borderStatus();
+    BorderStatus border = protocols.border().status();
     linksUp.update(linksOf(border));
     linksDown.update(linksOf(border));
     return border.circuits();

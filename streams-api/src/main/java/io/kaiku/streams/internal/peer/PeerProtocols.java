@@ -1,6 +1,9 @@
 package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
+import io.kaiku.border.actor.BorderModule;
+import io.kaiku.border.actor.BorderSettings;
+import io.kaiku.border.core.BorderRouter;
 import io.kaiku.discovery.mdns.actor.MdnsModule;
 import io.kaiku.discovery.mdns.actor.MdnsSettings;
 import io.kaiku.discovery.pex.actor.PeerExchangeModule;
@@ -27,8 +30,6 @@ import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.NatTraversal;
-import io.kaiku.nat.border.actor.BorderSettings;
-import io.kaiku.nat.border.core.BorderRouter;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.overlay.actor.ReportRouterModule;
@@ -76,6 +77,7 @@ public record PeerProtocols(
     Optional<MdnsModule> mdns,
     Optional<RendezvousModule> rendezvous,
     NatTraversal nat,
+    BorderModule border,
     SelfHealingModule selfHealing,
     DirectoryModule directory,
     Optional<SubscriberFinderModule> subscriberFinder,
@@ -145,14 +147,18 @@ public record PeerProtocols(
         new NatTraversal(
             kaiku,
             node.listen(),
-            BorderSettings.parse(
-                kaiku,
-                Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()),
-                node.swarm().access().isOpen()),
             traffic,
             Optional.of(Duration.ofMillis(standby.drainMs()))
                 .filter(time -> standby.roles().contains(StandbyRole.RELAY)),
             identify::requestObservedAddress);
+    var border =
+        new BorderModule(
+            BorderSettings.parse(
+                kaiku,
+                Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()),
+                node.swarm().access().isOpen()),
+            traffic);
+    nat.relayService().serveWithoutReservation(border::leadsTo);
     var selfHealing =
         new SelfHealingModule(standby, StandbyServices.of(kaiku, nat.relayService(), dhts.get("")));
     identify.onObservedAddress(
@@ -186,6 +192,7 @@ public record PeerProtocols(
                 ? Optional.of(new RendezvousModule(rendezvous))
                 : Optional.empty(),
             nat,
+            border,
             selfHealing,
             directory,
             peerExchange.enabled()
@@ -261,6 +268,9 @@ public record PeerProtocols(
     mdns.ifPresent(all::add);
     rendezvous.ifPresent(all::add);
     all.addAll(nat.modules());
+    if (border.isUsed()) {
+      all.add(border);
+    }
     all.addAll(custom);
     return all;
   }

@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.spi;
 
+import io.kaiku.border.core.BorderStatus;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.nat.NatTraversal;
@@ -103,6 +104,11 @@ public final class PeerAccess {
   /** Returns the protocols with which a peer crosses NATs and firewalls. */
   public static NatTraversal natOf(Peer peer) {
     return runtimeOf(peer).protocols().nat();
+  }
+
+  /** Returns what a peer knows about border nodes. */
+  public static BorderStatus borderStatusOf(Peer peer) {
+    return runtimeOf(peer).protocols().border().status();
   }
 
   /** Returns the modules that the application has added to a peer. */

@@ -2,9 +2,9 @@ package io.kaiku.lab.sim.gossip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.border.core.BorderRouter.View;
 import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
-import io.kaiku.nat.border.core.BorderRouter.View;
 import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import io.kaiku.simkit.SeedRunner;
 import java.util.LinkedHashMap;

@@ -2,9 +2,9 @@ package io.kaiku.lab.sim.gossip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.nat.border.core.BorderRouter.View;
-import io.kaiku.nat.border.core.CircuitPath;
-import io.kaiku.nat.border.core.Hop;
+import io.kaiku.border.core.BorderRouter.View;
+import io.kaiku.border.core.CircuitPath;
+import io.kaiku.border.core.Hop;
 import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import java.util.ArrayDeque;
 import java.util.Deque;
