@@ -22,6 +22,7 @@
     <module>gossipsub/durable</module>
     <module>gossipsub/keeper-group</module>
     <module>gossipsub/overlay</module>
+    <module>gossipsub/queue</module>
     <module>gossipsub/uplink</module>
     <module>streams-api/json</module>
     <module>streams-api</module>

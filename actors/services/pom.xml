@@ -11,7 +11,7 @@
   <artifactId>kaiku-services</artifactId>
 
   <name>Kaiku services</name>
-  <description>Calls between services, the directory that finds them, and queue groups.</description>
+  <description>Calls between services, and the directory that finds them.</description>
 
   <properties>
     <module.name>io.kaiku.services</module.name>
@@ -29,10 +29,6 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-resume</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.kaiku</groupId>
-      <artifactId>kaiku-consumer</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.protobuf</groupId>

@@ -10,6 +10,7 @@ module sample {
   requires io.kaiku.netty;
   requires io.kaiku.node;
   requires io.kaiku.overlay;
+  requires io.kaiku.queue;
   requires io.kaiku.services;
   requires io.kaiku.simkit;
   requires io.kaiku.streams;

@@ -13,7 +13,6 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.resume.PeerResumption;
 import io.kaiku.services.actor.DirectoryModule;
-import io.kaiku.services.actor.QueueGroupModule;
 import io.kaiku.services.call.CallEnvironment;
 import io.kaiku.services.call.CallLimits;
 import io.kaiku.services.call.ReplicaDialer;
@@ -53,7 +52,6 @@ public final class Services {
   private final PeerHandle peer;
   private final CallEnvironment environment;
   private final PeerNames names;
-  private final QueueGroupModule groupModule;
   private final Set<Runnable> stopActions = ConcurrentHashMap.newKeySet();
   private final Map<Claim, ServiceClient> clients = new ConcurrentHashMap<>();
 
@@ -120,14 +118,12 @@ public final class Services {
       PeerHandle peer,
       PeerResumption resumption,
       DirectoryModule directory,
-      QueueGroupModule groupModule,
       Counters counters,
       Function<PeerId, CompletionStage<?>> dial,
       Supplier<CompletionStage<?>> bootstrap) {
     this.bootstrap = bootstrap;
     this.settings = settings;
     this.peer = peer;
-    this.groupModule = groupModule;
     this.names = new PeerNames(settings.addressBook());
     this.environment =
         new CallEnvironment(
@@ -161,12 +157,8 @@ public final class Services {
     return environment;
   }
 
-  QueueGroupModule groupModule() {
-    return groupModule;
-  }
-
   /** Runs an idempotent action when the peer stops, or at once if it has. */
-  Registration onStop(Runnable action) {
+  public Registration onStop(Runnable action) {
     stopActions.add(action);
     if (stopped) {
       action.run();
@@ -220,7 +212,7 @@ public final class Services {
    *
    * @param onDrain called by {@link #drain} in place of withdrawing the service, or null
    */
-  synchronized Served serve(
+  public synchronized Served serve(
       Claim claim,
       int version,
       Function<PeerId, @Nullable Denial> callers,
@@ -265,7 +257,8 @@ public final class Services {
     return client(claim, settings.limits());
   }
 
-  ServiceClient client(Claim claim, CallLimits limits) {
+  /** Returns the client of a protocol, with limits that apply if it has to be created. */
+  public ServiceClient client(Claim claim, CallLimits limits) {
     ServiceClient client = clients.get(claim);
     if (client == null) {
       client =

@@ -1,5 +1,5 @@
 /**
- * Calls between services and queue groups. {@link io.kaiku.services.Services} is the entry point.
+ * Calls between services. {@link io.kaiku.services.Services} is the entry point.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

@@ -96,7 +96,8 @@ final class ArchitectureRules {
     }
     // A border node is also a relay, and splices its circuits in the same way.
     allowed.put("border", List.of("nat.relay", "resume", "shaping", "node", "swarm", "kernel"));
-    allowed.put("services", List.of("resume", "consumer", "node", "swarm", "kernel"));
+    allowed.put("services", List.of("resume", "node", "swarm", "kernel"));
+    allowed.put("queue", List.of("services", "consumer", "node", "kernel"));
     allowed.put("durable", List.of("gossipsub", "consumer", "node", "swarm", "kernel"));
     allowed.put("keepergroup", List.of("durable", "node", "kernel"));
     allowed.put("uplink", List.of("gossipsub", "shaping", "node", "swarm", "kernel"));
@@ -114,6 +115,7 @@ final class ArchitectureRules {
             "border",
             "overlay",
             "services",
+            "queue",
             "durable",
             "uplink",
             "reach",

@@ -14,15 +14,15 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.services.QueueGroup;
+import io.kaiku.queue.QueueGroup;
+import io.kaiku.queue.core.QueueGroupEvent;
+import io.kaiku.queue.core.QueueGroupFilter;
+import io.kaiku.queue.core.QueueGroupJob;
+import io.kaiku.queue.core.QueueGroupMember;
+import io.kaiku.queue.core.QueueGroupOptions;
+import io.kaiku.queue.core.ShareLimit;
+import io.kaiku.queue.core.ShareLimit.WhenFull;
 import io.kaiku.services.Services;
-import io.kaiku.services.core.QueueGroupEvent;
-import io.kaiku.services.core.QueueGroupFilter;
-import io.kaiku.services.core.QueueGroupJob;
-import io.kaiku.services.core.QueueGroupMember;
-import io.kaiku.services.core.QueueGroupOptions;
-import io.kaiku.services.core.ShareLimit;
-import io.kaiku.services.core.ShareLimit.WhenFull;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.NumberedEvent;
@@ -109,6 +109,7 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
     this.group =
         new QueueGroup<>(
             services,
+            PeerAccess.runtimeOf(topic.peer()).protocols().groups(),
             topic.name(),
             name,
             new QueueGroupOptions(

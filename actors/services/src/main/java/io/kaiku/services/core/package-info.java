@@ -1,5 +1,5 @@
 /**
- * The state machines and wire formats of the service directory, calls and queue groups.
+ * The state machines and wire formats of the service directory and of calls.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

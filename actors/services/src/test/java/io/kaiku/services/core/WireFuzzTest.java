@@ -7,14 +7,10 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.machine.In;
-import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.proto.ProtoLimits;
-import io.kaiku.simkit.SimPeer;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -121,46 +117,5 @@ class WireFuzzTest {
     fuzz(offer.envelope(), ServiceOffer::claimedVersion);
     assertThat(DirectoryMessage.decode(message.encode())).isEqualTo(message);
     fuzz(message.encode(), DirectoryMessage::decode);
-  }
-
-  @Test
-  void noGroupStatusBreaksAMember() throws MalformedException {
-    QueueGroupSimulation group = new QueueGroupSimulation(1);
-    QueueGroupMember<QueueGroupSimulation.Event> sender = group.join().member;
-    group.join();
-    QueueGroupStatus sent = group.run(2_000).nodes.getFirst().member.status(SimPeer.numbered(1), 0);
-    var full =
-        new QueueGroupStatus(
-            sent.member(),
-            sent.startedMs(),
-            sent.counter(),
-            sent.leaving(),
-            sent.streams(),
-            sent.claims(),
-            QueueGroupFilter.of(List.of("a", "b"), "Paid"),
-            -1,
-            List.of(new QueueGroupStatus.EventId(Bytes.utf8("p0"), 1)),
-            List.of(new QueueGroupStatus.Ahead(3, 0, 900, List.of(700L, 800L))),
-            true);
-    Bytes valid = full.encode();
-    assertThat(QueueGroupStatus.decode(valid)).isEqualTo(full);
-    assertThat(sender.buckets()).isEqualTo(32);
-
-    fuzz(
-        valid,
-        encoded -> {
-          var member = new QueueGroupMember<String>(1, group.options(), Set::of, 0);
-          var unused = member.add(Bytes.utf8("p0"), 1, "k", "", "event", 1, 0);
-          member.handle(
-              new In.Asked<>(SimPeer.numbered(1), 1, QueueGroupStatus.decode(encoded)),
-              0,
-              new Outbox<>());
-          member.handle(new In.Fired<>(new QueueGroupMember.Tick()), 100, new Outbox<>());
-          assertThat(
-                  member.status(SimPeer.numbered(1), 100).claims().stream()
-                      .mapToInt(claim -> Long.bitCount(claim.buckets()))
-                      .sum())
-              .isLessThanOrEqualTo(Buckets.COUNT);
-        });
   }
 }

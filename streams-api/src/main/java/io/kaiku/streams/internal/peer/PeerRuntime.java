@@ -392,7 +392,6 @@ public final class PeerRuntime {
             handle,
             resumption(),
             protocols.directory(),
-            protocols.groups(),
             counters("calls_and_groups"),
             dial,
             bootstrap);
