@@ -110,7 +110,7 @@ public abstract sealed class KaikuException extends RuntimeException {
 
     /** Creates the exception for unreachable seeds, from the failure of the last one. */
     public Unreachable(Throwable cause) {
-      super("seeds", "no seed is reachable: " + problem(cause), remedy(cause), cause);
+      super("seeds", "no seed is reachable: " + problemOf(cause), remedyOf(cause, REMEDY), cause);
     }
 
     /**
@@ -126,8 +126,8 @@ public abstract sealed class KaikuException extends RuntimeException {
               + " "
               + outcome
               + ", because no seed is reachable: "
-              + problem(cause),
-          remedy(cause),
+              + problemOf(cause),
+          remedyOf(cause, REMEDY),
           cause);
     }
 
@@ -136,30 +136,10 @@ public abstract sealed class KaikuException extends RuntimeException {
       super(
           "connect",
           cause instanceof SwarmException.DialFailed
-              ? problem(cause)
-              : target + " cannot be reached: " + problem(cause),
-          remedy(cause),
+              ? problemOf(cause)
+              : target + " cannot be reached: " + problemOf(cause),
+          remedyOf(cause, REMEDY),
           cause);
-    }
-
-    /**
-     * Returns the cause's message without the remedy that a {@link SwarmException} appends after
-     * its last semicolon.
-     */
-    private static String problem(Throwable cause) {
-      String message = messageOf(cause);
-      return hasRemedy(cause) ? message.substring(0, message.lastIndexOf("; ")) : message;
-    }
-
-    private static String remedy(Throwable cause) {
-      String message = messageOf(cause);
-      return hasRemedy(cause)
-          ? message.substring(message.lastIndexOf("; ") + 2)
-          : remedyOf(cause, REMEDY);
-    }
-
-    private static boolean hasRemedy(Throwable cause) {
-      return cause instanceof SwarmException && messageOf(cause).contains("; ");
     }
   }
 
@@ -177,13 +157,8 @@ public abstract sealed class KaikuException extends RuntimeException {
     SubstreamFailed(PeerId peer, List<String> protocols, Throwable cause, String remedy) {
       super(
           "protocols",
-          "cannot open a substream for "
-              + protocols
-              + " to "
-              + peer
-              + ": "
-              + Unreachable.problem(cause),
-          Unreachable.hasRemedy(cause) ? Unreachable.remedy(cause) : remedyOf(cause, remedy),
+          "cannot open a substream for " + protocols + " to " + peer + ": " + problemOf(cause),
+          remedyOf(cause, remedy),
           cause);
     }
   }
@@ -365,6 +340,9 @@ public abstract sealed class KaikuException extends RuntimeException {
 
   /** Returns the remedy for the error code that the remote peer sent, or the fallback. */
   private static String remedyOf(Throwable cause, String fallback) {
+    if (cause instanceof SwarmException swarm && swarm.remedy().isPresent()) {
+      return swarm.remedy().get();
+    }
     ErrorCode code =
         cause instanceof TransportException transport
             ? transport.code()
@@ -377,6 +355,10 @@ public abstract sealed class KaikuException extends RuntimeException {
       case "SHUTDOWN" -> "retry when the peer has restarted, or use another peer";
       default -> fallback;
     };
+  }
+
+  private static String problemOf(Throwable cause) {
+    return cause instanceof SwarmException swarm ? swarm.problem() : messageOf(cause);
   }
 
   /**

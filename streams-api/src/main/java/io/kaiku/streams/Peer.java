@@ -14,6 +14,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.Slot;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.shaping.MeteredSubstream;
@@ -394,7 +395,7 @@ public final class Peer implements AutoCloseable {
     List<String> served = Arrays.asList(protocols.clone());
     try {
       return handle.swarm().handle(served, admitting(handler))::close;
-    } catch (IllegalStateException e) {
+    } catch (ProtocolInUseException e) {
       throw new KaikuException.AlreadyServed(served, e);
     }
   }
@@ -409,7 +410,7 @@ public final class Peer implements AutoCloseable {
     List<String> served = List.of(protocols);
     try {
       return runtime.resumption().streams().handle(served, admitting(handler))::close;
-    } catch (IllegalStateException e) {
+    } catch (ProtocolInUseException e) {
       throw new KaikuException.AlreadyServed(served, e);
     }
   }
@@ -458,7 +459,7 @@ public final class Peer implements AutoCloseable {
   public Registration acceptDatagrams(Consumer<PeerDatagrams> handler, String protocol) {
     try {
       return runtime.datagrams().serve(protocol, handler)::close;
-    } catch (IllegalStateException e) {
+    } catch (ProtocolInUseException e) {
       throw new KaikuException.AlreadyServed(List.of(protocol), e);
     }
   }

@@ -11,6 +11,7 @@ import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.netty.connection.FairMemoryBudget;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.protocol.Tools;
@@ -166,12 +167,12 @@ public final class ResumableStreams {
    * registration.
    *
    * @param handler runs on an event loop, and must neither block nor throw
-   * @throws IllegalStateException if one of the protocols has a handler
+   * @throws ProtocolInUseException if one of the protocols has a handler
    */
   public synchronized Registration handle(List<String> protocols, Consumer<Substream> handler) {
     for (String protocol : protocols) {
       if (handlers.containsKey(protocol)) {
-        throw new IllegalStateException(
+        throw new ProtocolInUseException(
             protocol + " already has a handler for resumable substreams");
       }
     }

@@ -9,6 +9,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.resume.PeerResumption;
@@ -196,7 +197,7 @@ public final class Services {
   /**
    * Serves and offers a protocol.
    *
-   * @throws IllegalStateException if it is served already
+   * @throws ProtocolInUseException if it is served already
    * @throws IllegalArgumentException if too many are
    */
   public Served serve(

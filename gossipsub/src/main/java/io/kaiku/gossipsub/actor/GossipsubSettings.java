@@ -283,10 +283,12 @@ public record GossipsubSettings(
   }
 
   static void requireSafePolicy(TopicConfig topicConfig, boolean privateNetwork) {
-    require(
-        privateNetwork || topicConfig.policy() != SignaturePolicy.HOP_BY_HOP,
-        "topic.signature-policy hop-by-hop trusts every connected peer, but the network is public:"
-            + " close it, or sign messages");
+    if (!privateNetwork && topicConfig.policy() == SignaturePolicy.HOP_BY_HOP) {
+      throw new TopicRejectedException(
+          "kaiku.gossipsub.topic.signature-policy hop-by-hop trusts every connected peer, but the"
+              + " network is public",
+          "close it, or sign messages");
+    }
   }
 
   private static ScoreParams score(Config score, Config topic, boolean privateNetwork) {

@@ -251,22 +251,23 @@ public final class PubSub {
    * that arrive from now on, so set it before joining. {@link TopicConfig#validated} is derived
    * from {@link #registerValidator}.
    *
-   * @throws IllegalArgumentException if the messages could exceed the RPC size limit, or if the
+   * @throws TopicRejectedException if the messages could exceed the RPC size limit, or if the
    *     signature policy is unsafe in this network
    */
   public void configure(String topic, TopicConfig config) {
     if (config.maxDataBytes() > settings.rpcCeilingBytes() - GossipsubSettings.ENVELOPE_BYTES) {
-      throw new IllegalArgumentException(
+      throw new TopicRejectedException(
           "a payload of "
               + config.maxDataBytes()
               + " bytes does not fit into an RPC of "
               + settings.rpcCeilingBytes()
-              + " bytes: lower maxDataBytes, or raise max-rpc-bytes and max-pending-bytes in"
+              + " bytes",
+          "lower maxDataBytes, or raise max-rpc-bytes and max-pending-bytes in"
               + " kaiku.gossipsub.limits");
     }
     GossipsubSettings.requireSafePolicy(config, settings.privateNetwork());
     if (!config.hasKnownAuthors(authorizer(), topic)) {
-      throw new IllegalArgumentException(TopicConfig.NEEDS_SIGNATURES);
+      throw new TopicRejectedException(TopicConfig.NEEDS_SIGNATURES, TopicConfig.USE_SIGNATURES);
     }
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {
       LOG.info(
@@ -291,7 +292,7 @@ public final class PubSub {
   /**
    * Sets the validator of a topic until the registration is closed.
    *
-   * @throws IllegalStateException if the topic already has one
+   * @throws TopicRejectedException if the topic already has one
    */
   public Registration registerValidator(String topic, TopicValidator validator) {
     return topics.registerValidator(
@@ -302,13 +303,13 @@ public final class PubSub {
    * Joins a topic until the registration is closed.
    *
    * @param sink receives the messages; if null, they are only forwarded
-   * @throws IllegalStateException if too many topics are joined, or the peer runs no router
+   * @throws TopicRejectedException if too many topics are joined, or the peer runs no router
    */
   public Registration join(String topic, @Nullable Sink sink) {
     if (outlet != null) {
-      throw new IllegalStateException(
-          "this peer publishes through an uplink and joins no mesh, so it cannot subscribe:"
-              + " subscribe on a peer without an uplink");
+      throw new TopicRejectedException(
+          "this peer publishes through an uplink and joins no mesh, so it cannot subscribe",
+          "subscribe on a peer without an uplink");
     }
     // The authorizer reports a missing right.
     Denial denial = publishConfig(topic).access().checkSubscriber(authorizer(), topic, self);
@@ -427,8 +428,8 @@ public final class PubSub {
   public Registration exchangeParts(String topic, BiConsumer<PeerId, Extension.Partial> handler) {
     configure(topic, topicConfig(topic).withPartial(true));
     if (partialHandlers.putIfAbsent(topic, handler) != null) {
-      throw new IllegalStateException(
-          "the topic already has a handler for partial messages: close that exchange first");
+      throw new TopicRejectedException(
+          "the topic already has a handler for partial messages", "close that exchange first");
     }
     Registration joined = join(topic, null);
     return () -> {
@@ -589,11 +590,9 @@ public final class PubSub {
   public String checkName(String topic) {
     var limits = settings.router().limits().peer();
     if (!limits.isTopicName(topic)) {
-      throw new IllegalArgumentException(
-          "a topic name must have 1 to "
-              + limits.maxTopicBytes()
-              + " bytes of UTF-8: choose another name, or change"
-              + " kaiku.gossipsub.limits.peer.max-topic-bytes");
+      throw new TopicRejectedException(
+          "a topic name must have 1 to " + limits.maxTopicBytes() + " bytes of UTF-8",
+          "choose another name, or change" + " kaiku.gossipsub.limits.peer.max-topic-bytes");
     }
     return topic;
   }

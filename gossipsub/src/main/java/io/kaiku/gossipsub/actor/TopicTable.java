@@ -127,8 +127,8 @@ final class TopicTable {
       String topic, TopicValidator validator, EventValidation eventValidation) {
     Entry entry = getOrCreate(topic);
     if (entry.validator != null) {
-      throw new IllegalStateException(
-          topic + " already has a validator: close its registration before setting another");
+      throw new TopicRejectedException(
+          topic + " already has a validator", "close its registration before setting another");
     }
     entry.validator = validator;
     entry.eventValidation = eventValidation;
@@ -198,17 +198,17 @@ final class TopicTable {
   private void checkLimits(String topic) {
     int maxTopics = settings.router().limits().peer().maxTopics();
     if (joinedTopics + slots(topic) > maxTopics) {
-      throw new IllegalStateException(
-          maxTopics
-              + " topics are in use, which is the most that remote peers record: leave some, or"
-              + " raise kaiku.gossipsub.limits.peer.max-topics at every peer");
+      throw new TopicRejectedException(
+          maxTopics + " topics are in use, which is the most that remote peers record",
+          "leave some, or" + " raise kaiku.gossipsub.limits.peer.max-topics at every peer");
     }
     long maxBytes = settings.maxAnnouncedBytes();
     if (announcedBytes + announcedBytes(topic) > maxBytes) {
-      throw new IllegalStateException(
+      throw new TopicRejectedException(
           "the names of the joined topics exceed the "
               + maxBytes
-              + " bytes that can be sent to a new peer: choose shorter names, leave some topics,"
+              + " bytes that can be sent to a new peer",
+          "choose shorter names, leave some topics,"
               + " or raise kaiku.gossipsub.limits.max-rpc-bytes at every peer");
     }
   }

@@ -41,7 +41,10 @@ public record TopicConfig(
   /** Why an unsigned topic is refused. */
   public static final String NEEDS_SIGNATURES =
       "the policy does not let every service publish on the topic, and only a signature shows which"
-          + " one has: use the signature-policy strict-sign";
+          + " one has";
+
+  /** The remedy for {@link #NEEDS_SIGNATURES}. */
+  public static final String USE_SIGNATURES = "use the signature-policy strict-sign";
 
   /**
    * The default payload limit. It leaves room for the other fields in an RPC of 1 MiB, the limit of
@@ -276,7 +279,7 @@ public record TopicConfig(
     }
     Denial denial = access.checkPublisher(authorizer, topic, publisher);
     if (denial == null) {
-      return hasKnownAuthors(authorizer, topic) ? null : NEEDS_SIGNATURES;
+      return hasKnownAuthors(authorizer, topic) ? null : NEEDS_SIGNATURES + ": " + USE_SIGNATURES;
     }
     return denial.kind() == Denial.Kind.UNLISTED
         ? "this peer is not among the publishers of the topic: add " + publisher + " at all peers"

@@ -265,7 +265,7 @@ class GossipsubModuleTest {
     few.join("c", collector);
     few.join("a", null);
     assertThatThrownBy(() -> few.join("d", null))
-        .isInstanceOf(IllegalStateException.class)
+        .isInstanceOf(TopicRejectedException.class)
         .hasMessage(
             "3 topics are in use, which is the most that remote peers record: leave some, or raise"
                 + " kaiku.gossipsub.limits.peer.max-topics at every peer");
@@ -275,7 +275,7 @@ class GossipsubModuleTest {
     PubSub longNames = peers.start(2).pubSub();
     assertThatThrownBy(
             () -> IntStream.range(0, 9_999).forEach(i -> longNames.join("x".repeat(500) + i, null)))
-        .isInstanceOf(IllegalStateException.class)
+        .isInstanceOf(TopicRejectedException.class)
         .hasMessageContaining("choose shorter names");
   }
 
@@ -335,7 +335,7 @@ class GossipsubModuleTest {
     Wait.untilAsserted(() -> assertThat(atBob.texts()).containsExactly("late", "ACCEPT"));
 
     assertThatThrownBy(() -> pair[1].pubSub().registerValidator("t", message -> late))
-        .isInstanceOf(IllegalStateException.class);
+        .isInstanceOf(TopicRejectedException.class);
     registration.close();
     Wait.untilAsserted(
         () -> {

@@ -9,6 +9,7 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.resume.CarrierNetwork;
 import io.kaiku.resume.ResumableStreams;
@@ -138,7 +139,7 @@ final class CallTable implements CarrierNetwork {
   Registration accept(BiConsumer<Call, PeerSubstream> handler, List<String> protocols) {
     try {
       return streams.handle(protocols, substream -> dispatch(handler, substream))::close;
-    } catch (IllegalStateException e) {
+    } catch (ProtocolInUseException e) {
       throw new KaikuException.AlreadyServed(protocols, e);
     }
   }

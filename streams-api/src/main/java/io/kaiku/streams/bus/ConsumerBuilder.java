@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.spi.HandlerRole;
@@ -286,25 +287,16 @@ public final class ConsumerBuilder<T> {
           "a queue group needs numbered events, but " + topic.whyNoBatches(),
           "remove that rule from the topic");
     }
-    Subscription subscription = null;
     try {
-      var member = new QueueGroupReceiver(topic, name, members, buffer, application);
-      subscription = member.subscribe(topic.raw());
-      member.join();
-      return subscription;
-    } catch (KaikuException | IllegalArgumentException | IllegalStateException e) {
-      if (subscription != null) {
-        subscription.close();
-      }
-      if (e instanceof KaikuException) {
-        throw e;
-      }
-      throw e instanceof IllegalStateException
-          ? new KaikuException.Misconfigured(
-              "group",
-              "this peer is already a member of the group " + name + " of topic " + topic.name(),
-              "start one consumer with a concurrency, or wait until the previous one has ended")
-          : new KaikuException.Misconfigured("group", e);
+      return new QueueGroupReceiver(topic, name, members, buffer, application).start(topic.raw());
+    } catch (ProtocolInUseException e) {
+      throw new KaikuException.Misconfigured(
+          "group",
+          "this peer is already a member of the group " + name + " of topic " + topic.name(),
+          "start one consumer with a concurrency, or wait until the previous one has ended",
+          e);
+    } catch (IllegalArgumentException e) {
+      throw new KaikuException.Misconfigured("group", e);
     }
   }
 }

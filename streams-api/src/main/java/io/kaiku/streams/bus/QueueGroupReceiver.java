@@ -136,17 +136,26 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
     return listed == null || listed.contains(peer);
   }
 
-  /** Subscribes with a buffer that spills, because the events of all members pass through it. */
-  Subscription subscribe(Topic raw) {
-    return subscribeTo(
-        raw,
-        new Buffer(Buffer.spilling().overflow(), buffer.events(), buffer.bytes(), buffer.own()));
+  /**
+   * Subscribes, and then joins the group, whose other members rely on the subscription. Its buffer
+   * spills, because the events of all members pass through it.
+   */
+  Subscription start(Topic raw) {
+    Subscription subscription =
+        subscribeTo(
+            raw,
+            new Buffer(
+                Buffer.spilling().overflow(), buffer.events(), buffer.bytes(), buffer.own()));
+    try {
+      join();
+    } catch (RuntimeException e) {
+      subscription.close();
+      throw e;
+    }
+    return subscription;
   }
 
-  /**
-   * Joins the group. The subscription must have started, because the other members then rely on it.
-   */
-  void join() {
+  private void join() {
     subscribers = pubSub.topicConfig(topic).access().subscribers();
     PeerId self = services.environment().peer().id();
     if (!maySubscribe(self)) {

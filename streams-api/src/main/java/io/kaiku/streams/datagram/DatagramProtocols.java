@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.internal.flow.ApiFutures;
@@ -40,14 +41,14 @@ public final class DatagramProtocols {
    * Registers a handler until the returned registration is closed. Closing it does not affect open
    * flows.
    *
-   * @throws IllegalStateException if the protocol already has a handler
+   * @throws ProtocolInUseException if the protocol already has a handler
    */
   public synchronized Registration serve(String protocol, Consumer<PeerDatagrams> handler) {
     if (handlers.isEmpty()) {
       controlHandler = swarm.handle(List.of(CONTROL), this::accept);
     }
     if (handlers.putIfAbsent(protocol, handler) != null) {
-      throw new IllegalStateException("a datagram handler is registered for " + protocol);
+      throw new ProtocolInUseException("a datagram handler is registered for " + protocol);
     }
     return () -> unregister(protocol, handler);
   }

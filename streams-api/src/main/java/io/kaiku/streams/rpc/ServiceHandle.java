@@ -11,6 +11,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.services.Services;
 import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.CallRequest;
@@ -132,7 +133,7 @@ final class ServiceHandle {
       return () -> {
         var unused = served.close();
       };
-    } catch (IllegalStateException e) {
+    } catch (ProtocolInUseException e) {
       throw new KaikuException.AlreadyServed(List.of(claim.protocol()), e);
     }
   }

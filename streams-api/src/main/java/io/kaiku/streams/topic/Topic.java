@@ -3,6 +3,7 @@ package io.kaiku.streams.topic;
 import com.typesafe.config.ConfigException;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
+import io.kaiku.gossipsub.actor.TopicRejectedException;
 import io.kaiku.gossipsub.actor.TopicState;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.PublishResult;
@@ -398,20 +399,15 @@ public final class Topic {
 
   /**
    * Runs an action, and translates the router's rejections to {@link KaikuException.TopicRefused}.
-   * Their messages have the remedy after the last colon.
    */
   <T> T checked(Supplier<T> action) {
     try {
       return action.get();
-    } catch (IllegalArgumentException | IllegalStateException | ConfigException e) {
-      String message = Causes.describe(e);
-      int colon = message.lastIndexOf(": ");
+    } catch (TopicRejectedException e) {
+      throw Causes.attach(new KaikuException.TopicRefused(name, e.problem(), e.remedy()), e);
+    } catch (IllegalArgumentException | ConfigException e) {
       throw Causes.attach(
-          new KaikuException.TopicRefused(
-              name,
-              colon < 0 ? message : message.substring(0, colon),
-              colon < 0 ? "change its rules or the buffer" : message.substring(colon + 2)),
-          e);
+          new KaikuException.TopicRefused(name, Causes.describe(e), "change its rules"), e);
     }
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.simkit.QueueGroupHistoryChecker;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
@@ -221,7 +222,8 @@ class QueueGroupTest {
     bill(shop, orders(shop).consumer());
 
     assertThatThrownBy(() -> bill(shop, orders(shop).consumer()))
-        .hasMessageContaining("already a member");
+        .hasMessageContaining("already a member")
+        .hasCauseInstanceOf(ProtocolInUseException.class);
     assertThatThrownBy(() -> orders(shop).consumer().group("g").publisher())
         .hasMessageContaining("use start");
     assertThatThrownBy(() -> orders(shop).consumer().concurrency(4_097))

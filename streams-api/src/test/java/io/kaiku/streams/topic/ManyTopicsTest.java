@@ -55,9 +55,42 @@ class ManyTopicsTest {
       peer.topic("a").join();
       peer.topic("b").join();
       assertThatThrownBy(() -> peer.topic("c").join())
-          .isInstanceOf(KaikuException.TopicRefused.class)
           .hasMessageContaining("2 topics are in use")
-          .hasMessageContaining("raise kaiku.gossipsub.limits.peer.max-topics at every peer");
+          .isInstanceOfSatisfying(
+              KaikuException.TopicRefused.class,
+              e ->
+                  assertThat(e.remedy())
+                      .isEqualTo(
+                          "leave some, or raise kaiku.gossipsub.limits.peer.max-topics at every"
+                              + " peer"));
+    }
+  }
+
+  @Test
+  void theTextAfterAColonIsNotTakenForARemedy() {
+    try (Peer peer = start("")) {
+      Topic topic = peer.topic("a");
+      var invalid = new IllegalArgumentException("invalid value: 7");
+      var defect = new IllegalStateException("a defect: of another kind");
+
+      assertThatThrownBy(
+              () ->
+                  topic.checked(
+                      () -> {
+                        throw invalid;
+                      }))
+          .hasMessageContaining("invalid value: 7")
+          .hasCause(invalid)
+          .isInstanceOfSatisfying(
+              KaikuException.TopicRefused.class,
+              e -> assertThat(e.remedy()).isEqualTo("change its rules"));
+      assertThatThrownBy(
+              () ->
+                  topic.checked(
+                      () -> {
+                        throw defect;
+                      }))
+          .isSameAs(defect);
     }
   }
 }

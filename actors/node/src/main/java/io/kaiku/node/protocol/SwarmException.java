@@ -3,13 +3,30 @@ package io.kaiku.node.protocol;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.swarm.dial.DialFailure;
+import java.util.Optional;
 import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
 
 /** The failure of a swarm operation. It completes a {@code CompletionStage} and is never thrown. */
 public abstract sealed class SwarmException extends Exception {
 
-  private SwarmException(String message) {
-    super(message, null, false, false);
+  private final String problem;
+  private final @Nullable String remedy;
+
+  private SwarmException(String problem, @Nullable String remedy) {
+    super(remedy == null ? problem : problem + "; " + remedy, null, false, false);
+    this.problem = problem;
+    this.remedy = remedy;
+  }
+
+  /** Returns the message without its remedy. */
+  public String problem() {
+    return problem;
+  }
+
+  /** Returns what the user can do about the failure, if that is known. */
+  public Optional<String> remedy() {
+    return Optional.ofNullable(remedy);
   }
 
   /** Returns the cause of a {@link CompletionException}, or any other failure unchanged. */
@@ -22,7 +39,7 @@ public abstract sealed class SwarmException extends Exception {
   /** The peer is not connected, and the operation does not dial. */
   public static final class NotConnected extends SwarmException {
     public NotConnected(PeerId peer) {
-      super("there is no connection to " + peer);
+      super("there is no connection to " + peer, null);
     }
   }
 
@@ -33,9 +50,8 @@ public abstract sealed class SwarmException extends Exception {
   public static final class OnlyLimited extends SwarmException {
     public OnlyLimited(PeerId peer) {
       super(
-          peer
-              + " is reachable only through a relay that limits time and bytes; use"
-              + " openLimited(...) if those limits are acceptable, or a relay that trusts one of"
+          peer + " is reachable only through a relay that limits time and bytes",
+          "use openLimited(...) if those limits are acceptable, or a relay that trusts one of"
               + " the two peers (kaiku.relay.serve.trusted)");
     }
   }
@@ -48,7 +64,7 @@ public abstract sealed class SwarmException extends Exception {
     private final DialFailure failure;
 
     public DialFailed(DialFailure failure) {
-      super(failure.message());
+      super(failure.problem(), failure.remedy());
       this.failure = failure;
     }
 
@@ -62,7 +78,7 @@ public abstract sealed class SwarmException extends Exception {
     private final Reason reason;
 
     public NotAllowed(PeerId peer, Reason reason) {
-      super("a connection to " + peer + " is not allowed: " + reason.detail());
+      super("a connection to " + peer + " is not allowed: " + reason.detail(), null);
       this.reason = reason;
     }
 
@@ -85,8 +101,8 @@ public abstract sealed class SwarmException extends Exception {
      */
     public Interrupted(String operation) {
       super(
-          operation
-              + " was interrupted: the peer is stopping, or its swarm was restarted; try again");
+          operation + " was interrupted: the peer is stopping, or its swarm was restarted",
+          "try again");
     }
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayDeque;
@@ -175,7 +176,7 @@ public final class InboundProtocols {
     for (String protocol : protocols) {
       Binding binding = bindings.get(protocol);
       if (binding != null && !(binding.reserved && binding.owner.equals(owner))) {
-        throw new IllegalStateException(protocol + " is already handled by " + binding.owner);
+        throw new ProtocolInUseException(protocol + " is already handled by " + binding.owner);
       }
     }
     List<Substream> waiting = new ArrayList<>();

@@ -62,50 +62,42 @@ public record DialFailure(
 
   /** Returns a one-sentence message with the reason for each address, and a remedy. */
   public String message() {
+    return problem() + "; " + remedy();
+  }
+
+  /** Returns what has failed, with the reason for each address. */
+  public String problem() {
     String prefix = "cannot reach " + target;
     return switch (kind) {
-      case SELF -> target + " is this peer itself; dial a different peer";
-      case NO_ADDRESS ->
-          prefix
-              + ": no address is known that could be dialed"
-              + reasons()
-              + "; supply one that ends in /p2p/…, or a seed that knows the peer";
-      case BACKING_OFF ->
-          prefix
-              + ": every address failed recently"
-              + reasons()
-              + "; try again in "
-              + retryAfterMs
-              + " ms";
-      case ALL_FAILED ->
-          prefix
-              + reasons()
-              + "; "
-              + addresses.stream()
-                  .flatMap(address -> address.remedy().stream())
-                  .findFirst()
-                  .orElse(
-                      addresses.stream()
-                              .allMatch(
-                                  failure -> failure.reason().equals(AddressFailure.UNSUPPORTED))
-                          ? TransportException.Unsupported.REMEDY
-                          : "is the peer running, and is one of these addresses reachable from"
-                              + " here?");
-      case DEADLINE ->
-          prefix
-              + " in time"
-              + reasons()
-              + "; is the peer running? If it is slow, raise kaiku.swarm.dial.timeout";
-      case TOO_MANY_DIALS ->
-          "cannot dial "
-              + target
-              + ": too many dials are in progress; retry later, or raise"
-              + " kaiku.swarm.dial.max-dials";
+      case SELF -> target + " is this peer itself";
+      case NO_ADDRESS -> prefix + ": no address is known that could be dialed" + reasons();
+      case BACKING_OFF -> prefix + ": every address failed recently" + reasons();
+      case ALL_FAILED -> prefix + reasons();
+      case DEADLINE -> prefix + " in time" + reasons();
+      case TOO_MANY_DIALS -> "cannot dial " + target + ": too many dials are in progress";
       case TOO_MANY_WAITERS ->
-          "cannot dial "
-              + target
-              + ": too many callers are already waiting for this dial; share the connection, or"
-              + " raise kaiku.swarm.dial.max-waiters";
+          "cannot dial " + target + ": too many callers are already waiting for this dial";
+    };
+  }
+
+  /** Returns what the user can do about the failure. */
+  public String remedy() {
+    return switch (kind) {
+      case SELF -> "dial a different peer";
+      case NO_ADDRESS -> "supply one that ends in /p2p/…, or a seed that knows the peer";
+      case BACKING_OFF -> "try again in " + retryAfterMs + " ms";
+      case ALL_FAILED ->
+          addresses.stream()
+              .flatMap(address -> address.remedy().stream())
+              .findFirst()
+              .orElse(
+                  addresses.stream()
+                          .allMatch(failure -> failure.reason().equals(AddressFailure.UNSUPPORTED))
+                      ? TransportException.Unsupported.REMEDY
+                      : "is the peer running, and is one of these addresses reachable from here?");
+      case DEADLINE -> "is the peer running? If it is slow, raise kaiku.swarm.dial.timeout";
+      case TOO_MANY_DIALS -> "retry later, or raise kaiku.swarm.dial.max-dials";
+      case TOO_MANY_WAITERS -> "share the connection, or raise kaiku.swarm.dial.max-waiters";
     };
   }
 
