@@ -12,9 +12,7 @@ import io.kaiku.lab.faults.Workload;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.bus.Event;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.EventHandler;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
@@ -100,23 +98,18 @@ public final class DeliveryProcess implements Workload {
   private CompletionStage<?> subscribe() {
     history.append(HistoryEntry.of(worker.name, Kind.JOINING).toString());
     var unused =
-        topic.subscribe(
-            new EventHandler<>() {
-              @Override
-              public void on(Event<Bytes> event) {
-                var payload = NumberedPayload.decode(event.value(), EVENT_BYTES);
-                record(
-                    Kind.HANDLED,
-                    new LabEvent(senderOf(payload.publisher()), 1, payload.number()),
-                    0);
-                positions.merge(payload.publisher(), payload.number(), Math::max);
-              }
-
-              @Override
-              public void missed(long count) {
-                record(Kind.MISSED, LabEvent.NONE, count);
-              }
-            });
+        topic
+            .consumer()
+            .onMissed(count -> record(Kind.MISSED, LabEvent.NONE, count))
+            .start(
+                message -> {
+                  var payload = NumberedPayload.decode(message.value(), EVENT_BYTES);
+                  record(
+                      Kind.HANDLED,
+                      new LabEvent(senderOf(payload.publisher()), 1, payload.number()),
+                      0);
+                  positions.merge(payload.publisher(), payload.number(), Math::max);
+                });
     return topic
         .ready()
         .thenRun(() -> history.append(HistoryEntry.of(worker.name, Kind.JOINED).toString()));

@@ -37,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * @param <T> the event type
  */
 public final class ConsumerBuilder<T> {
+  /** The number of events that a source prefetches from its buffer. */
+  static final int PREFETCH = 4;
 
   private final EventTopic<T> topic;
   private final ConsumerOptions options = new ConsumerOptions();
@@ -241,8 +243,7 @@ public final class ConsumerBuilder<T> {
   /** Returns a source that creates a new consumer with the current options each time it is run. */
   public Source<Message<T>, NotUsed> source() {
     return Source.fromGraph(
-        new PublisherSource<Message<T>, Message<T>>(
-            publisher(), EventTopic.PREFETCH, message -> message));
+        new PublisherSource<Message<T>, Message<T>>(publisher(), PREFETCH, message -> message));
   }
 
   private boolean needsQueue() {

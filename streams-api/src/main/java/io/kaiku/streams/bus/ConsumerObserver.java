@@ -50,14 +50,8 @@ final class ConsumerObserver {
     this.isSkipped = handler instanceof HandlerRole role ? role::skips : message -> false;
   }
 
-  boolean isActive() {
+  private boolean isActive() {
     return processing.isObserved();
-  }
-
-  /** Passes on an event that cannot hold its context. */
-  <A, X extends Exception> void handle(Map<String, String> headers, A event, Call<A, X> call)
-      throws X {
-    run(processing.start(headers), event, call);
   }
 
   <T, X extends Exception> void handle(Message<T> message, Call<Message<T>, X> call) throws X {

@@ -4,8 +4,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 
 /**
- * An element of a subscription: an {@link Event}, a report of {@link Missed} events, or an {@link
- * Unreadable} event.
+ * The result of decoding an element of a subscription: an {@link Event}, a report of {@link Missed}
+ * events, or an {@link Unreadable} event, which {@link ConsumerBuilder#onUnreadable} receives.
  *
  * @param <T> the event type
  */

@@ -1,7 +1,8 @@
 package io.kaiku.streams.bus;
 
 /**
- * A callback for the events of a topic.
+ * A callback for the events of a topic. {@link Event#missed} counts the events that it has lost.
+ * For other callbacks and options, use {@link EventTopic#consumer}.
  *
  * <p>It is called for one event at a time, in order, on virtual threads, so it may block. Its
  * exceptions are logged and counted, and the subscription continues with the next event.
@@ -16,17 +17,4 @@ package io.kaiku.streams.bus;
 public interface EventHandler<T> {
   /** Handles an event. */
   void on(Event<T> event) throws Exception;
-
-  /**
-   * Reports that events are missing at this position and will never arrive: an outage was too long
-   * for them to be recovered, or this handler or the validator was too slow. Does nothing by
-   * default.
-   */
-  default void missed(long count) throws Exception {}
-
-  /**
-   * Reports an event that the codec could not decode. Does nothing by default. The first such event
-   * is logged in any case.
-   */
-  default void unreadable(Delivery.Unreadable<T> event) throws Exception {}
 }

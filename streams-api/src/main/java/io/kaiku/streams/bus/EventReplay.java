@@ -110,7 +110,8 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
   /** Returns a source that starts a new replay each time it is run. */
   public Source<Message<T>, NotUsed> source() {
     return Source.fromGraph(
-        new PublisherSource<Message<T>, Message<T>>(this, EventTopic.PREFETCH, message -> message));
+        new PublisherSource<Message<T>, Message<T>>(
+            this, ConsumerBuilder.PREFETCH, message -> message));
   }
 
   /**

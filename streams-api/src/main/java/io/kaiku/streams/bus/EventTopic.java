@@ -12,14 +12,12 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.flow.ObservedFuture;
-import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
 import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
-import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.NumberedPublisher;
 import io.kaiku.streams.topic.PublishGate;
@@ -32,14 +30,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.javadsl.Sink;
-import org.apache.pekko.stream.javadsl.Source;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,9 +62,6 @@ import org.jspecify.annotations.Nullable;
  * @param <T> the event type
  */
 public final class EventTopic<T> {
-  /** The number of events that a source prefetches from its buffer. */
-  static final int PREFETCH = 4;
-
   /** The content type and the layout. */
   private static final int MAX_TYPE_HEADERS = 3;
 
@@ -318,36 +311,14 @@ public final class EventTopic<T> {
   }
 
   /**
-   * Subscribes a handler with the default buffer, {@link Buffer#spilling()}. The handler also
-   * receives the events that this service publishes.
+   * Subscribes a handler, as {@link #consumer()} does without options. The handler also receives
+   * the events that this service publishes.
    *
    * @throws KaikuException.TopicRefused if the service is at its limit of topics
    */
   public Subscription subscribe(EventHandler<T> handler) {
-    return subscribe(Buffer.spilling(), handler);
-  }
-
-  /**
-   * Subscribes a handler with the given buffer.
-   *
-   * @throws KaikuException.TopicRefused if the service is at its limit of topics
-   */
-  public Subscription subscribe(Buffer buffer, EventHandler<T> handler) {
-    return new LiveConsumer<>(this, new ConsumerOptions(), event -> {})
-        .forEvents(handler)
-        .subscribeTo(topic, buffer);
-  }
-
-  /**
-   * Subscribes a Reactive Streams subscriber, which receives events according to its demand.
-   * Signals are delivered one at a time on virtual threads. If it throws, its subscription ends.
-   *
-   * @throws KaikuException.TopicRefused if the service is at its limit of topics
-   */
-  public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Delivery<T>> subscriber) {
-    return new LiveConsumer<>(this, new ConsumerOptions(), event -> {})
-        .forDeliveries(subscriber)
-        .subscribeTo(topic, buffer);
+    Objects.requireNonNull(handler, "handler");
+    return consumer().start(message -> handler.on(((ReceivedMessage<T>) message).event()));
   }
 
   /**
@@ -356,20 +327,6 @@ public final class EventTopic<T> {
    */
   public ConsumerBuilder<T> consumer() {
     return new ConsumerBuilder<>(this);
-  }
-
-  /** Returns a publisher that creates a new subscription for each subscriber. */
-  public Flow.Publisher<Delivery<T>> publisher(Buffer buffer) {
-    return subscriber -> {
-      var unused = subscribe(buffer, subscriber);
-    };
-  }
-
-  /** Returns a source that creates a new subscription each time it is run. */
-  public Source<Delivery<T>, NotUsed> source(Buffer buffer) {
-    return Source.fromGraph(
-        new PublisherSource<Delivery<T>, Delivery<T>>(
-            publisher(buffer), PREFETCH, delivery -> delivery));
   }
 
   /** Waits like {@link #ready(int, Duration)} for one peer, with a timeout of one minute. */

@@ -69,26 +69,6 @@ final class LiveConsumer<T> {
     return failures;
   }
 
-  ElementReceiver forEvents(EventHandler<T> handler) {
-    EventDecoder<T> decoder = topic.newDecoder();
-    ConsumerObserver observer = observerOf(handler);
-    return new Direct<Delivery<T>>(
-        decoder::decode,
-        (element, delivery) -> {
-          switch (delivery) {
-            case Event<T> event when observer.isActive() ->
-                observer.handle(decoder.attributesOf(element).headers(), event, handler::on);
-            case Event<T> event -> handler.on(event);
-            case Delivery.Missed<T>(long count) -> handler.missed(count);
-            case Delivery.Unreadable<T> unreadable -> {
-              logUnreadable(unreadable);
-              handler.unreadable(unreadable);
-            }
-          }
-        },
-        null);
-  }
-
   ElementReceiver forMessages(MessageHandler<T> handler) {
     EventDecoder<T> decoder = topic.newDecoder();
     ConsumerObserver observer = observerOf(handler);
@@ -96,22 +76,6 @@ final class LiveConsumer<T> {
         element -> toMessage(decoder, element),
         (element, message) -> observer.handle(message, handler::on),
         handler instanceof OwnEventFilter filter ? filter : null);
-  }
-
-  ElementReceiver forDeliveries(Flow.Subscriber<? super Delivery<T>> subscriber) {
-    EventDecoder<T> decoder = topic.newDecoder();
-    ConsumerObserver observer = observerOf(subscriber);
-    return new FlowReceiver<Delivery<T>>(
-        subscriber,
-        decoder::decode,
-        (element, delivery) -> {
-          if (observer.isActive() && delivery instanceof Event<T>) {
-            observer.handle(decoder.attributesOf(element).headers(), delivery, subscriber::onNext);
-          } else {
-            subscriber.onNext(delivery);
-          }
-        },
-        false);
   }
 
   ElementReceiver forSubscriber(Flow.Subscriber<? super Message<T>> subscriber) {

@@ -20,7 +20,6 @@ import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
-import io.kaiku.streams.topic.Buffer;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -232,8 +231,7 @@ class EventBusCloseTest {
   void streamInTheOwnSystemMayCloseTheBus() {
     EventBus bus = builder().startBlocking();
     EventTopic<String> topic = bus.topic("t", Codec.utf8());
-    var ended =
-        topic.source(Buffer.spilling()).runForeach(event -> bus.close(), bus.peer().system());
+    var ended = topic.consumer().source().runForeach(event -> bus.close(), bus.peer().system());
     Wait.until("the topic is joined", () -> topic.raw().peers().joined());
     Wait.value(topic.publish("x"));
     Wait.value(bus.peer().system().getWhenTerminated());

@@ -14,7 +14,6 @@ import io.kaiku.streams.hostile.harness.HostileStream;
 import io.kaiku.streams.hostile.harness.RawProtobuf;
 import io.kaiku.streams.hostile.harness.RawRpc;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
@@ -36,6 +35,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.AfterAll;
@@ -172,9 +172,9 @@ class EventBusTest {
 
   @Test
   void undecodableEventIsReportedAndTheSubscriptionContinues() throws InterruptedException {
-    BlockingQueue<Delivery<Order>> received = new LinkedBlockingQueue<>();
+    BlockingQueue<Object> received = new LinkedBlockingQueue<>();
     EventTopic<Order> orders = us.topic("codec", Codec.json(Order.class));
-    orders.subscribe(Buffer.of(Overflow.FAIL), CallbackSubscriber.into(received));
+    orders.consumer().onUnreadable(received::add).start(message -> received.add(message.value()));
     EventTopic<Bytes> raw = eu.topic("codec", Codec.bytes());
     Wait.value(raw.publish(Bytes.utf8("{no json")));
     Wait.value(raw.publish(Bytes.utf8("{\"id\":\"1\",\"cents\":2}")));
@@ -187,16 +187,17 @@ class EventBusTest {
               assertThat(unreadable.bytes()).isEqualTo(Bytes.utf8("{no json"));
               assertThat(unreadable.why()).hasMessageContaining("codec");
             });
-    assertThat(((Event<Order>) received.poll(30, TimeUnit.SECONDS)).value())
-        .isEqualTo(new Order("1", 2));
+    assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo(new Order("1", 2));
   }
 
   /** An application's codec may throw other exceptions than CodecException. */
   @Test
   void unexpectedCodecExceptionDoesNotEndTheSubscription() throws InterruptedException {
-    BlockingQueue<Delivery<Integer>> received = new LinkedBlockingQueue<>();
+    BlockingQueue<Object> received = new LinkedBlockingQueue<>();
     us.topic("careless", new CarelessCodec())
-        .subscribe(Buffer.of(Overflow.FAIL), CallbackSubscriber.into(received));
+        .consumer()
+        .onUnreadable(received::add)
+        .start(message -> received.add(message.value()));
     EventTopic<String> text = eu.topic("careless", Codec.utf8());
     Wait.value(text.publish("no number"));
     Wait.value(text.publish("7"));
@@ -206,7 +207,7 @@ class EventBusTest {
             Delivery.Unreadable.class,
             unreadable ->
                 assertThat(unreadable.why()).hasCauseInstanceOf(NumberFormatException.class));
-    assertThat(((Event<Integer>) received.poll(30, TimeUnit.SECONDS)).value()).isEqualTo(7);
+    assertThat(received.poll(30, TimeUnit.SECONDS)).isEqualTo(7);
     assertThatThrownBy(() -> Wait.value(eu.topic("careless", new CarelessCodec()).publish(-1)))
         .cause()
         .isInstanceOf(KaikuException.CodecFailed.class);
@@ -328,15 +329,19 @@ class EventBusTest {
   @Test
   void sourcesAndSinksAreStreams() {
     EventTopic<String> remote = us.topic("streams", Codec.utf8());
-    CompletionStage<List<Delivery<String>>> received =
-        remote.source(Buffer.spilling()).take(100).runWith(Sink.seq(), network.system());
+    CompletionStage<List<String>> received =
+        remote
+            .consumer()
+            .source()
+            .map(Message::value)
+            .take(100)
+            .runWith(Sink.seq(), network.system());
     EventTopic<String> local = eu.topic("streams", Codec.utf8());
 
     Wait.value(Source.range(1, 100).map(String::valueOf).runWith(local.sink(), network.system()));
 
     assertThat(Wait.value(received))
-        .hasSize(100)
-        .allSatisfy(delivery -> assertThat(delivery).isInstanceOf(Event.class));
+        .isEqualTo(IntStream.rangeClosed(1, 100).mapToObj(String::valueOf).toList());
   }
 
   @Test
@@ -362,8 +367,10 @@ class EventBusTest {
     BlockingQueue<String> others = new LinkedBlockingQueue<>();
     EventTopic<String> local = eu.topic("own", Codec.utf8());
     us.topic("own", Codec.utf8()).subscribe(event -> others.add(event.value()));
-    local.subscribe(
-        Buffer.of(Overflow.DROP_OLDEST).withoutOwn(), event -> own.add("not " + event.value()));
+    local
+        .consumer()
+        .buffer(Buffer.of(Overflow.DROP_OLDEST).withoutOwn())
+        .start(event -> own.add("not " + event.value()));
     local.subscribe(event -> own.add(event.value()));
     Wait.value(local.publish("x"));
 

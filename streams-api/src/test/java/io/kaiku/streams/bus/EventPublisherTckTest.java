@@ -30,12 +30,6 @@ class EventPublisherTckTest {
 
   @TestFactory
   @Tag("long")
-  Stream<DynamicTest> theDeliveriesOfAnEventTopic() {
-    return TckAdapter.rules(() -> new Verification<>(EventTopic::publisher));
-  }
-
-  @TestFactory
-  @Tag("long")
   Stream<DynamicTest> theMessagesOfARawTopic() {
     return TckAdapter.rules(
         () -> new Verification<>((topic, buffer) -> topic.raw().publisher(buffer)));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
-import io.kaiku.streams.topic.Buffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -41,9 +40,7 @@ class PublishBurstTest {
   @Test
   void allEventsArriveInOrder() {
     Collection<String> received = new ConcurrentLinkedQueue<>();
-    subscriber
-        .topic("burst", Codec.utf8())
-        .subscribe(Buffer.spilling(), event -> received.add(event.value()));
+    subscriber.topic("burst", Codec.utf8()).subscribe(event -> received.add(event.value()));
     EventTopic<String> topic = publisher.topic("burst", Codec.utf8());
     List<CompletionStage<Published>> published = new ArrayList<>();
     for (int i = 0; i < EVENTS; i++) {

@@ -8,7 +8,9 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
+import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Subscription;
+import io.kaiku.streams.topic.TopicMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -62,7 +64,7 @@ class SlowSubscriberTest {
     AtomicInteger sameTopic = new AtomicInteger();
     AtomicInteger otherTopic = new AtomicInteger();
     OnDemandSubscriber slow = new OnDemandSubscriber();
-    Subscription stalled = read.subscribe(Buffer.of(overflow).withEvents(BUFFER), slow);
+    Subscription stalled = read.raw().subscribe(Buffer.of(overflow).withEvents(BUFFER), slow);
     read.subscribe(event -> sameTopic.incrementAndGet());
     other.subscribe(event -> otherTopic.incrementAndGet());
     for (int i = 0; i < EVENTS; i++) {
@@ -117,10 +119,10 @@ class SlowSubscriberTest {
   }
 
   /** A subscriber whose demand the test controls. */
-  private static final class OnDemandSubscriber implements Flow.Subscriber<Delivery<String>> {
+  private static final class OnDemandSubscriber implements Flow.Subscriber<Received> {
     private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
     private final CompletableFuture<KaikuException.Overflowed> failure = new CompletableFuture<>();
-    private final List<Delivery<String>> deliveries = new ArrayList<>();
+    private final List<Received> deliveries = new ArrayList<>();
 
     void request(long n) {
       Wait.value(subscription).request(n);
@@ -148,12 +150,14 @@ class SlowSubscriberTest {
           .toList();
     }
 
-    private static Stream<String> value(Delivery<String> delivery) {
-      return delivery instanceof Event<String> event ? Stream.of(event.value()) : Stream.of();
+    private static Stream<String> value(Received delivery) {
+      return delivery instanceof TopicMessage message
+          ? Stream.of(message.data().utf8())
+          : Stream.of();
     }
 
-    private static long missed(Delivery<String> delivery) {
-      return delivery instanceof Delivery.Missed<String> missed ? missed.count() : 0;
+    private static long missed(Received delivery) {
+      return delivery instanceof Received.Missed missed ? missed.count() : 0;
     }
 
     @Override
@@ -162,7 +166,7 @@ class SlowSubscriberTest {
     }
 
     @Override
-    public synchronized void onNext(Delivery<String> delivery) {
+    public synchronized void onNext(Received delivery) {
       deliveries.add(delivery);
     }
 

@@ -54,18 +54,9 @@ class ValidatedTopicTest {
                         message.data().utf8(), event -> new CompletableFuture<>()));
     subscriber
         .topic("t", Codec.utf8(), rules)
-        .subscribe(
-            new EventHandler<>() {
-              @Override
-              public void on(Event<String> event) {
-                handled.add(event.value());
-              }
-
-              @Override
-              public void missed(long count) {
-                handled.add("missed " + count);
-              }
-            });
+        .consumer()
+        .onMissed(count -> handled.add("missed " + count))
+        .start(message -> handled.add(message.value()));
     Wait.value(topic.ready());
     FITTING.forEach(event -> Wait.value(topic.publish(event)));
     Wait.until("all validations have begun", () -> validations.size() == FITTING.size());

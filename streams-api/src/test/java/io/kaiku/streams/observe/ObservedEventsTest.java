@@ -17,7 +17,6 @@ import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.Traces;
-import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.TopicRules;
 import io.opentelemetry.api.trace.StatusCode;
 import io.opentelemetry.sdk.trace.data.SpanData;
@@ -68,7 +67,6 @@ class ObservedEventsTest {
     DurableTopic<String> stored = durable(us, "orders");
     EventTopic<String> live = stored.live();
     live.subscribe(event -> see.accept("events"));
-    live.subscribe(Buffer.spilling(), each(delivery -> see.accept("deliveries")));
     live.consumer().start(message -> see.accept("messages"));
     live.consumer().concurrency(2).start(message -> see.accept("queue"));
     live.consumer().group("shipping").start(message -> see.accept("group"));
@@ -89,7 +87,7 @@ class ObservedEventsTest {
     Wait.value(stored.replay(Start.beginning()).forEach(message -> see.accept("replay")));
     stored.replay(Start.beginning()).subscribe(each(message -> see.accept("replayed stream")));
 
-    Wait.until("all consumers have the event", () -> spans.size() == 13);
+    Wait.until("all consumers have the event", () -> spans.size() == 12);
     assertThat(new TreeMap<>(spans))
         .allSatisfy(
             (kind, span) ->
