@@ -20,7 +20,6 @@ import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.shaping.MeteredSubstream;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
-import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
@@ -94,10 +93,7 @@ public final class Peer implements AutoCloseable {
   private static final Attributes RUN_EVEN_IF_CANCELLED =
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
-  // PeerAccess reads these two fields by name.
   private final PeerRuntime runtime;
-  private final AssumedNames assumedNames;
-
   private final PeerHandle handle;
   private final ReloadableSettings settings;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
@@ -110,8 +106,7 @@ public final class Peer implements AutoCloseable {
     this.runtime = runtime;
     this.handle = runtime.handle();
     this.settings = settings;
-    this.assumedNames = new AssumedNames(settings.initial().getConfig("kaiku"));
-    runtime.durable().module().keptTopics().forEach(assumedNames::checkTopic);
+    runtime.durableModule().keptTopics().forEach(runtime.assumedNames()::checkTopic);
     runtime.protocols().dhts().forEach((name, module) -> dhts.put(name, new Dht(module, handle)));
     this.finder = new PeerFinder(runtime, dhts.values(), routing);
     this.connector = new PeerConnector(runtime, finder.routing());
@@ -125,6 +120,16 @@ public final class Peer implements AutoCloseable {
   /** Returns a new builder. */
   public static PeerBuilder builder() {
     return new PeerBuilder();
+  }
+
+  /**
+   * Returns the running parts of this peer. It is for Kaiku's own modules, and is not API.
+   *
+   * @hidden
+   */
+  @SuppressWarnings("InvalidBlockTag") // Javadoc allows the tag hidden on a method.
+  public PeerRuntime runtime() {
+    return runtime;
   }
 
   /** Returns the ID of this peer, which is derived from its public key. */
@@ -481,7 +486,7 @@ public final class Peer implements AutoCloseable {
    * @throws KaikuException.TopicRefused if the name is empty or too long
    */
   public Topic topic(String name) {
-    assumedNames.checkTopic(name);
+    runtime.assumedNames().checkTopic(name);
     return runtime.topics().get(name);
   }
 
@@ -497,7 +502,7 @@ public final class Peer implements AutoCloseable {
    *     has different rules
    */
   public Topic topic(String name, TopicRules rules) {
-    assumedNames.checkTopic(name);
+    runtime.assumedNames().checkTopic(name);
     return runtime.topics().get(name, rules);
   }
 

@@ -45,7 +45,8 @@ public final class PeerSubstream {
 
   private final Substream substream;
 
-  PeerSubstream(Substream substream) {
+  /** Wraps a substream that a protocol module has opened or accepted. */
+  public PeerSubstream(Substream substream) {
     this.substream = substream;
   }
 

@@ -12,7 +12,6 @@ import io.kaiku.resume.ResumableStreams;
 import io.kaiku.resume.core.ResumeFrame;
 import io.kaiku.resume.core.ResumeSession;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallOptions;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -97,7 +96,7 @@ class ResumableSubstreamTest {
     Peer server = echoServer(behind(relay));
     Peer client = relayedClientOf(server);
     Substream substream =
-        Wait.value(PeerAccess.runtimeOf(client).resumption().streams().open(server.id(), ECHO));
+        Wait.value(client.runtime().resumption().streams().open(server.id(), ECHO));
     var echo = new Echo(new PeerSubstream(substream));
     echo.assertEchoes("relayed");
     assertThat(substream.connection().relayed()).isTrue();
@@ -198,8 +197,7 @@ class ResumableSubstreamTest {
     open.add(new Echo(Wait.value(clientOf(server, builder()).openResumable(server.id(), ECHO))));
     open.forEach(Echo::finish);
     Wait.until(
-        "the memory is free",
-        () -> PeerAccess.runtimeOf(server).resumption().streams().reservedBytes() == 0);
+        "the memory is free", () -> server.runtime().resumption().streams().reservedBytes() == 0);
   }
 
   @Test
@@ -207,7 +205,7 @@ class ResumableSubstreamTest {
     Peer server = echoServer(builder());
     Peer owner = clientOf(server, builder());
     Substream substream =
-        Wait.value(PeerAccess.runtimeOf(owner).resumption().streams().open(server.id(), ECHO));
+        Wait.value(owner.runtime().resumption().streams().open(server.id(), ECHO));
     Peer thief = clientOf(server, builder());
 
     for (long id : List.of(substream.id(), substream.id() + 1)) {
@@ -240,7 +238,7 @@ class ResumableSubstreamTest {
                 Source.fromPublisher(FlowAdapters.toPublisher(numbers.count(2)))
                     .runWith(Sink.seq(), system)))
         .containsExactly(0, 1);
-    assertThat(PeerAccess.runtimeOf(server).resumption().streams().owners()).isEmpty();
+    assertThat(server.runtime().resumption().streams().owners()).isEmpty();
   }
 
   /** The stream is larger than the buffers, so it is still being sent at the first disconnect. */

@@ -18,7 +18,6 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.CallbackSubscriber;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
@@ -99,7 +98,7 @@ class UplinkTest {
   }
 
   private static long subscribersKnownTo(Peer peer) {
-    return PeerAccess.runtimeOf(peer).protocols().directory().index().subscribers().stream()
+    return peer.runtime().protocols().directory().index().subscribers().stream()
         .filter(offer -> offer.services().isEmpty())
         .count();
   }

@@ -274,7 +274,8 @@ final class ArchitectureRules {
                 .and(resideOutsideOfPackage("io.kaiku.streams.internal.spi"))
                 .and(
                     DescribedPredicate.describe(
-                        "are not API", type -> !api.contains("io.kaiku." + topLevelName(type)))));
+                        "are not API", type -> !api.contains("io.kaiku." + topLevelName(type))))
+                .and(DescribedPredicate.not(declaredIn("streams.internal.peer.PeerRuntime"))));
   }
 
   private static ArchRule pureCodeUsesOnlyPureCode() {

@@ -26,6 +26,9 @@ final class ApiTypes {
    */
   private static final Pattern WIRING = Pattern.compile(".*(/PubSub;|/internal/).*");
 
+  /** The descriptor of {@code Peer.runtime()}, which only Kaiku's own modules may call. */
+  private static final String RUNTIME_GETTER = "()Lio/kaiku/streams/internal/peer/PeerRuntime;";
+
   private static final Pattern TYPE_IN_SIGNATURE = Pattern.compile("L(io/kaiku/[\\w/$]+)");
 
   private ApiTypes() {}
@@ -64,8 +67,9 @@ final class ApiTypes {
   }
 
   private static boolean isWiring(MethodNode method) {
-    return (method.name.equals("<init>") || (method.access & Opcodes.ACC_STATIC) != 0)
-        && WIRING.matcher(method.desc).matches();
+    return method.desc.equals(RUNTIME_GETTER)
+        || ((method.name.equals("<init>") || (method.access & Opcodes.ACC_STATIC) != 0)
+            && WIRING.matcher(method.desc).matches());
   }
 
   private static boolean isAccessible(int access) {

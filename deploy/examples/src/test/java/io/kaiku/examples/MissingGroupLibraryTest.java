@@ -7,7 +7,6 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -29,7 +28,9 @@ class MissingGroupLibraryTest {
       PeerId self = bus.peer().id();
 
       var founding =
-          PeerAccess.durableOf(bus.peer())
+          bus.peer()
+              .runtime()
+              .durableModule()
               .catalogue()
               .found(self, GroupPlan.of(self, ""), progress -> {});
 

@@ -21,7 +21,6 @@ import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
@@ -293,7 +292,7 @@ public final class DurableProcess implements Workload {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(bus.peer()).catalogue();
+    return bus.peer().runtime().durableModule().catalogue();
   }
 
   private void onProgress(String text) {

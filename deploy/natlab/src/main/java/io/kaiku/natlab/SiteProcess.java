@@ -16,7 +16,6 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.GroupReport;
 import io.kaiku.streams.internal.spi.KeeperGroups;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -136,7 +135,7 @@ public final class SiteProcess implements Workload {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(buses.getLast().peer()).catalogue();
+    return buses.getLast().peer().runtime().durableModule().catalogue();
   }
 
   /** Reports the fewest border nodes and other sites that any bus reaches. */
@@ -144,7 +143,7 @@ public final class SiteProcess implements Workload {
     long links = Long.MAX_VALUE;
     int paths = Integer.MAX_VALUE;
     for (EventBus bus : buses) {
-      BorderStatus status = PeerAccess.borderStatusOf(bus.peer());
+      BorderStatus status = bus.peer().runtime().borderStatus();
       links = Math.min(links, status.links().stream().filter(BorderStatus.Link::isUp).count());
       paths = Math.min(paths, status.paths().size());
     }

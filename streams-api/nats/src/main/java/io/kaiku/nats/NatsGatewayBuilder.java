@@ -11,7 +11,6 @@ import io.kaiku.nats.transport.Sockets;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.ReloadingTls;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -171,7 +170,7 @@ public final class NatsGatewayBuilder {
    *     #allowAnonymous}
    */
   public NatsGateway start() {
-    boolean checksCertificates = tls != null && PeerAccess.trustOf(bus.peer()).isPresent();
+    boolean checksCertificates = tls != null && bus.peer().runtime().trust().isPresent();
     boolean authenticates = tokens != null || checksCertificates;
     checkAddresses(authenticates);
     awaitNetwork();
@@ -229,7 +228,7 @@ public final class NatsGatewayBuilder {
                 + address.getHostString()
                 + " could use the bus through the NATS gateway",
             "give it tokens, or allow anonymous clients");
-      } else if (!authenticates && !allowsAnonymous && !PeerAccess.isOpen(bus.peer())) {
+      } else if (!authenticates && !allowsAnonymous && !bus.peer().runtime().isOpen()) {
         throw new KaikuException.Misconfigured(
             "tokens",
             "any user of this machine could use the closed network through the NATS gateway",

@@ -11,7 +11,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.testkit.Inbox;
 import io.kaiku.trust.CertificateAuthority;
 import io.kaiku.trust.ServiceCertificate;
@@ -93,7 +92,7 @@ class GatewayAccessTest extends GatewayFixture {
   }
 
   private void apply(String policy) throws MalformedException {
-    PeerAccess.trustOf(admin.peer()).orElseThrow().trust().apply(Policy.parse(Bytes.utf8(policy)));
+    admin.peer().runtime().trust().orElseThrow().trust().apply(Policy.parse(Bytes.utf8(policy)));
   }
 
   private SSLContext tls(List<ServiceCertificate> identities) throws Exception {

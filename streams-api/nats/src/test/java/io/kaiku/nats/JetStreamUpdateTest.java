@@ -10,7 +10,6 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicCatalogue;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.nats.client.impl.Headers;
 import java.io.IOException;
 import java.time.Duration;
@@ -196,7 +195,11 @@ class JetStreamUpdateTest extends StreamFixture {
   void theSevenDaysThatAnEarlierGatewayHasImposedAreLifted() throws Exception {
     var options = new TopicSpec.Options("{\"name\":\"old\",\"subjects\":[\"old\"]}", List.of(), 0);
     Wait.value(
-        PeerAccess.durableOf(network.bus("a").peer())
+        network
+            .bus("a")
+            .peer()
+            .runtime()
+            .durableModule()
             .catalogue()
             .declare("old", defaults -> defaults.with(options), List.of()));
 

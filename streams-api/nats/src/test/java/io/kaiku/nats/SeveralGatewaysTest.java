@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.testkit.Inbox;
 import io.nats.client.Connection;
 import io.nats.client.Message;
@@ -110,7 +109,7 @@ class SeveralGatewaysTest extends GatewayFixture {
   void eventsWithoutASubscriberWaitUnsealedForTheFirstRemoteOne() throws Exception {
     Connection client = connect(gateway("a"));
     Subscription own = subscribe(client, "news");
-    var pubSub = PeerAccess.runtimeOf(network.bus("a").peer()).durable().pubSub();
+    var pubSub = network.bus("a").peer().runtime().durable().pubSub();
     Wait.until("no peers are expected", () -> !pubSub.isExpectingPeers());
 
     numbers(100).forEach(number -> client.publish("news", bytes(number)));
@@ -131,7 +130,7 @@ class SeveralGatewaysTest extends GatewayFixture {
   @Test
   void waitingEventsKeepTheirOrderIfTheGatewayForgetsTheirTopic() throws Exception {
     Connection client = connect(gateway("a"));
-    var pubSub = PeerAccess.runtimeOf(network.bus("a").peer()).durable().pubSub();
+    var pubSub = network.bus("a").peer().runtime().durable().pubSub();
     EventTopic<String> news = topic("java", "news");
     Wait.until("no peers are expected", () -> !pubSub.isExpectingPeers());
     client.publish("news", bytes("1"));

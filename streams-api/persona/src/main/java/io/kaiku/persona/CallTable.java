@@ -20,7 +20,6 @@ import io.kaiku.streams.Registration;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.internal.spi.DatagramAccess;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -124,7 +123,7 @@ final class CallTable implements CarrierNetwork {
    * @param onTick runs four times a second while there are substreams or datagram flows
    */
   CallTable(Endpoint anchor, Runnable onTick) {
-    ResumeSettings settings = PeerAccess.resumeSettingsOf(anchor.peer());
+    ResumeSettings settings = anchor.peer().runtime().resumeSettings();
     streams =
         new ResumableStreams(
             settings, this, anchor.tools(), anchor.peer().counters("resume"), used -> onTick.run());
@@ -153,7 +152,7 @@ final class CallTable implements CarrierNetwork {
     ApiStages.runCallback(
         () -> {
           try {
-            handler.accept(call, PeerAccess.wrap(substream));
+            handler.accept(call, new PeerSubstream(substream));
           } catch (RuntimeException | Error thrown) {
             LOG.warn("a handler of {} threw; the substream is reset", substream.protocol(), thrown);
             substream.reset(ErrorCode.NO_ERROR);
@@ -488,7 +487,7 @@ final class CallTable implements CarrierNetwork {
               ? CompletableFuture.failedStage(new IOException(ENDED))
               : streams.open(persona, protocol);
       return ApiStages.translated(
-          opened.thenApply(PeerAccess::wrap),
+          opened.thenApply(PeerSubstream::new),
           cause -> new KaikuException.SubstreamFailed(persona, List.of(protocol), cause));
     }
 

@@ -20,7 +20,6 @@ import io.kaiku.persona.core.Disclosure;
 import io.kaiku.persona.core.SignalEvent;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.spi.ApiStages;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
 import java.util.Optional;
@@ -47,8 +46,8 @@ final class Endpoint {
   /** Wraps a running peer, with the caller as its only user. */
   Endpoint(Peer peer) {
     this.peer = peer;
-    this.handle = PeerAccess.handleOf(peer);
-    this.holePunching = PeerAccess.natOf(peer).holePunching();
+    this.handle = peer.runtime().handle();
+    this.holePunching = peer.runtime().nat().holePunching();
   }
 
   Peer peer() {

@@ -6,7 +6,6 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.TopicRules;
 import java.util.ArrayList;
 import java.util.List;
@@ -98,7 +97,7 @@ final class PersonaFixture implements AutoCloseable {
 
   /** Waits until a peer has a connection to another, or has none. */
   static void awaitConnection(Peer peer, PeerId other, boolean wanted) {
-    var swarm = PeerAccess.handleOf(peer).swarm();
+    var swarm = peer.runtime().handle().swarm();
     var changed = new AtomicReference<>(new CompletableFuture<Void>());
     var feed = swarm.feed(() -> changed.get().complete(null));
     while (true) {

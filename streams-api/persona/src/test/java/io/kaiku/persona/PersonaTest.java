@@ -20,7 +20,6 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -240,7 +239,7 @@ class PersonaTest {
               id -> id.contains("dcutr") || id.contains("autonat") || id.contains("/peers/"));
 
       Peer lure = fixture.start(Peer.builder().open());
-      var key = PeerAccess.handleOf(lure).self().identity().publicKey();
+      var key = lure.runtime().handle().self().identity().publicKey();
       assertThatThrownBy(
               () -> done(endpoint.dial(new Disclosure(key, Bytes.EMPTY, lure.addresses()))))
           .hasMessageContaining("no reservation");
@@ -267,7 +266,7 @@ class PersonaTest {
         .extracting(RemotePeer::id)
         .containsExactlyInAnyOrder(alice.transport().id(), bob.transport().id());
     assertThat(fixture.server.dataCentre(alice.transport().id())).isEmpty();
-    assertThat(PeerAccess.handleOf(fixture.server).swarm().signedRecord(alice.transport().id()))
+    assertThat(fixture.server.runtime().handle().swarm().signedRecord(alice.transport().id()))
         .isEqualTo(Bytes.EMPTY);
   }
 

@@ -9,7 +9,6 @@ import io.kaiku.records.core.RecordEvent;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RecordException;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.CompletionStage;
@@ -54,9 +53,9 @@ public final class Records {
    * @throws KaikuException.Misconfigured if the peer was started without {@link #protocol}
    */
   public static Records of(Peer peer) {
-    for (ProtocolModule<?> custom : PeerAccess.customModulesOf(peer)) {
+    for (ProtocolModule<?> custom : peer.runtime().customModules()) {
       if (custom instanceof RecordModule module) {
-        return new Records(PeerAccess.handleOf(peer), module);
+        return new Records(peer.runtime().handle(), module);
       }
     }
     throw new KaikuException.Misconfigured(

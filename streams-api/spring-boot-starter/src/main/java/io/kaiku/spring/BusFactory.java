@@ -4,7 +4,6 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -84,7 +83,7 @@ final class BusFactory {
     customizers.forEach(customizer -> customizer.customize(builder));
     EventBus bus = builder.startBlocking();
     try {
-      PeerAccess.assumeNames(bus.peer(), settings.assumedNames(), bus.durableTopics());
+      bus.peer().runtime().assumeNames(settings.assumedNames(), bus.durableTopics());
       return bus;
     } catch (RuntimeException e) {
       bus.close();

@@ -4,7 +4,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.spring.DurableConsumers.State;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
@@ -79,7 +78,7 @@ final class BusHealth {
       details.put("statusFailures", failures);
     }
     bus.storeFailure().ifPresent(cause -> details.put("storeFailure", cause));
-    PeerAccess.keeperProblemOf(bus.peer()).ifPresent(cause -> details.put("keeperProblem", cause));
+    bus.peer().runtime().keeperProblem().ifPresent(cause -> details.put("keeperProblem", cause));
     var undeclared = declarations.problems();
     if (!undeclared.isEmpty()) {
       details.put("undeclaredTopics", undeclared);

@@ -4,7 +4,6 @@ import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
 import java.lang.annotation.Annotation;
 import java.util.ArrayList;
@@ -74,9 +73,9 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   public synchronized void stop() {
     if (closing) {
       if (!bus.peer().stopped().toCompletableFuture().isDone()) {
-        PeerAccess.drainHandlers(bus.peer()).join();
+        bus.peer().runtime().drainHandlers(true).join();
         // A handler that outlived its beans would fail, and make its event a dead letter.
-        PeerAccess.durableOf(bus.peer()).abortMembers();
+        bus.peer().runtime().durableModule().abortMembers();
       }
     } else {
       registrations.forEach(Registration::close);

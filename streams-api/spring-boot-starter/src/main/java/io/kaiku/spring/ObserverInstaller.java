@@ -2,7 +2,6 @@ package io.kaiku.spring;
 
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.ObjectProvider;
@@ -25,7 +24,7 @@ final class ObserverInstaller implements SmartInitializingSingleton, DisposableB
   @Override
   public void afterSingletonsInstantiated() {
     registry.ifAvailable(
-        found -> installed = PeerAccess.observe(bus.peer(), new MicrometerObserver(found)));
+        found -> installed = bus.peer().runtime().observe(new MicrometerObserver(found)));
   }
 
   @Override

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,7 +41,9 @@ class BoundSettingsTest {
             context -> {
               EventBus bus = context.getBean(EventBus.class);
               assertThat(
-                      PeerAccess.servicesOf(bus.peer())
+                      bus.peer()
+                          .runtime()
+                          .services()
                           .settings()
                           .access()
                           .get("prices")

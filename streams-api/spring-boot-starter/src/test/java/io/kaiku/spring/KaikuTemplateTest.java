@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ObservedFuture;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.testkit.KaikuExtension;
 import io.micrometer.core.instrument.observation.DefaultMeterObservationHandler;
@@ -26,7 +25,7 @@ class KaikuTemplateTest {
     registry
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(new SimpleMeterRegistry()));
-    var unused = PeerAccess.observe(bus.peer(), new MicrometerObserver(registry));
+    var unused = bus.peer().runtime().observe(new MicrometerObserver(registry));
     return new KaikuTemplate(bus, new PayloadCodecs(new DefaultListableBeanFactory()));
   }
 

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.CallContext;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.testkit.KaikuExtension;
@@ -76,7 +75,7 @@ class ObservedRpcTest {
   void connect(EventBus warehouse, EventBus shop) {
     registry.observationConfig().observationHandler(recorder());
     for (EventBus bus : List.of(warehouse, shop)) {
-      var unused = PeerAccess.observe(bus.peer(), new MicrometerObserver(registry));
+      var unused = bus.peer().runtime().observe(new MicrometerObserver(registry));
     }
     var unused = warehouse.rpc().serve(Stock.class, new Warehouse());
     stock =

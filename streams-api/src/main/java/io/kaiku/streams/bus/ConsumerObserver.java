@@ -9,7 +9,6 @@ import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.internal.spi.HandlerRole;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -43,7 +42,7 @@ final class ConsumerObserver {
    * @param handler its handler or subscriber, which may have a {@link HandlerRole}
    */
   ConsumerObserver(Peer peer, String topic, String name, Object handler) {
-    Observations observations = PeerAccess.runtimeOf(peer).observations();
+    Observations observations = peer.runtime().observations();
     this.processing = observations.point(Kind.PROCESS, topic, name);
     this.batching = observations.point(Kind.BATCH, topic, name);
     this.settling = observations.point(Kind.SETTLE, topic, name);

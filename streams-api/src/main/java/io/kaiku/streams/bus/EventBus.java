@@ -3,7 +3,6 @@ package io.kaiku.streams.bus;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.streams.rpc.RpcSystem;
 import io.kaiku.streams.rpc.ServiceRules;
@@ -127,7 +126,7 @@ public final class EventBus implements AutoCloseable {
    * once this service has used, found or listed it.
    */
   public boolean isDurable(String topic) {
-    return PeerAccess.runtimeOf(peer).durable().isDurable(topic);
+    return peer.runtime().durable().isDurable(topic);
   }
 
   /**
@@ -137,7 +136,7 @@ public final class EventBus implements AutoCloseable {
    */
   public List<String> durableTopics() {
     return Stream.concat(
-            PeerAccess.durableOf(peer).configuredTopics(),
+            peer.runtime().durableModule().configuredTopics(),
             peer.topics().stream().map(Topic::name).filter(this::isDurable))
         .distinct()
         .sorted()
@@ -151,7 +150,7 @@ public final class EventBus implements AutoCloseable {
    * eight seconds is a failure too, but a full disk is not.
    */
   public Optional<String> storeFailure() {
-    return PeerAccess.durableOf(peer).storeFailure();
+    return peer.runtime().durableModule().storeFailure();
   }
 
   /** Returns the peer ID of this service, which subscribers see as {@link Event#from}. */

@@ -25,7 +25,6 @@ import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -82,8 +81,8 @@ final class EventDecoder<T> {
     this.topic = topic;
     this.codec = codec;
     this.peer = peer;
-    this.swarm = PeerAccess.runtimeOf(peer).handle().swarm();
-    this.pubSub = PeerAccess.runtimeOf(peer).durable().pubSub();
+    this.swarm = peer.runtime().handle().swarm();
+    this.pubSub = peer.runtime().durable().pubSub();
     this.counters = counters;
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     this.kryo = KryoLayout.of(codec);

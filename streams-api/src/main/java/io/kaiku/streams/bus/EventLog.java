@@ -16,7 +16,6 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.peer.DurableRuntime;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.Verdict;
 import java.util.List;
 import java.util.Objects;
@@ -54,7 +53,7 @@ public class EventLog<T> {
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
-    this.runtime = PeerAccess.runtimeOf(peer).durable();
+    this.runtime = peer.runtime().durable();
     this.backend = runtime.module().backendOf(name);
   }
 

@@ -16,7 +16,6 @@ import io.kaiku.streams.internal.observe.OperationPoint;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.NumberedPublisher;
@@ -87,8 +86,7 @@ public final class EventTopic<T> {
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
-    this.publishing =
-        PeerAccess.runtimeOf(peer).observations().point(Kind.PUBLISH, topic.name(), "");
+    this.publishing = peer.runtime().observations().point(Kind.PUBLISH, topic.name(), "");
     this.publisher = new NumberedPublisher<>(topic, this::toPublished);
     String type = Objects.requireNonNullElse(codec.contentType(), "");
     this.contentType =
@@ -288,7 +286,7 @@ public final class EventTopic<T> {
    */
   public DurableTopic<T> durable() {
     publisher.retainRules();
-    PeerAccess.durableOf(peer).lists().warnIfUndeclared(name());
+    peer.runtime().durableModule().lists().warnIfUndeclared(name());
     return new DurableTopic<>(live(), codec, peer, counters);
   }
 
@@ -354,7 +352,7 @@ public final class EventTopic<T> {
   }
 
   Services services() {
-    return PeerAccess.servicesOf(peer);
+    return peer.runtime().services();
   }
 
   /**
@@ -374,7 +372,7 @@ public final class EventTopic<T> {
   }
 
   boolean hasUplink() {
-    return PeerAccess.isDevice(peer);
+    return peer.runtime().isDevice();
   }
 
   Counters counters() {

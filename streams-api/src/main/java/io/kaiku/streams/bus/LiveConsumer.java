@@ -7,7 +7,6 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.spi.OwnEventFilter;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
 import io.kaiku.streams.topic.FlowReceiver;
@@ -40,7 +39,7 @@ final class LiveConsumer<T> {
 
   LiveConsumer(
       EventTopic<T> topic, ConsumerOptions options, Consumer<Delivery.Unreadable<T>> onUnreadable) {
-    DurableModule durable = PeerAccess.runtimeOf(topic.peer()).durable().module();
+    DurableModule durable = topic.peer().runtime().durableModule();
     if (!topic.raw().isLiveView()
         && durable.isExternal(topic.name())
         && durable.external().withholdsLiveEvents(topic.name())) {

@@ -23,7 +23,6 @@ import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.observe.RunningOperation;
 import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import io.kaiku.streams.internal.spi.HandlerRole;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -117,7 +116,7 @@ public final class Postbox<T> {
    */
   public DurableConsumer receive(int maxAttempts, MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    if (PeerAccess.runtimeOf(log.peer).hasTemporaryIdentity()) {
+    if (log.peer.runtime().hasTemporaryIdentity()) {
       throw new KaikuException.Misconfigured(
           "keyFile",
           "this peer has a new PeerId at each start, so it could never read the messages for "

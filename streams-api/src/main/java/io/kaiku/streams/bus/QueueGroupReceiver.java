@@ -27,7 +27,6 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
@@ -83,7 +82,7 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
     this.topic = topic.name();
     this.name = name;
     this.services = topic.services();
-    PeerAccess.assumedNamesOf(topic.peer()).check("services", "groups", topic.name(), name);
+    topic.peer().runtime().assumedNames().check("services", "groups", topic.name(), name);
     List<String> configured =
         services.settings().groups().getOrDefault(topic.name(), Map.of()).get(name);
     LocalPolicy lists =
@@ -103,13 +102,13 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
       throw new KaikuException.Misconfigured(
           "policy", denial.text(), "apply a policy with that line");
     }
-    this.pubSub = PeerAccess.runtimeOf(topic.peer()).durable().pubSub();
+    this.pubSub = topic.peer().runtime().durable().pubSub();
     var filter =
         QueueGroupFilter.of(application.consumer().options().subjects(), application.role());
     this.group =
         new QueueGroup<>(
             services,
-            PeerAccess.runtimeOf(topic.peer()).protocols().groups(),
+            topic.peer().runtime().protocols().groups(),
             topic.name(),
             name,
             new QueueGroupOptions(

@@ -12,7 +12,6 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -58,7 +57,7 @@ public final class TopicCatalogue {
 
   TopicCatalogue(Peer peer) {
     this.peer = peer;
-    this.module = PeerAccess.durableOf(peer);
+    this.module = peer.runtime().durableModule();
     this.client = module.catalogue();
   }
 
@@ -78,7 +77,7 @@ public final class TopicCatalogue {
    */
   public CompletionStage<Done> declare(TopicDefinition definition) {
     String name = definition.name();
-    PeerAccess.assumedNamesOf(peer).checkTopic(name);
+    peer.runtime().assumedNames().checkTopic(name);
     return call("declaring the topic " + name, name, () -> sendDeclaration(definition))
         .thenCompose(
             actual ->

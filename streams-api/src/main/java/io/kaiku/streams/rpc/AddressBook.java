@@ -6,7 +6,6 @@ import io.kaiku.services.Services;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -28,7 +27,7 @@ public final class AddressBook {
 
   AddressBook(Peer peer) {
     this.peer = peer;
-    this.services = PeerAccess.servicesOf(peer);
+    this.services = peer.runtime().services();
   }
 
   /**

@@ -29,7 +29,6 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationPoint;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import java.time.Duration;
 import java.util.List;
@@ -81,9 +80,9 @@ final class ServiceHandle {
     this.declaration = declaration;
     this.serving = claim.permission();
     this.calling = new Permission(Right.CALL, name);
-    this.services = PeerAccess.servicesOf(peer);
-    this.observations = PeerAccess.runtimeOf(peer).observations();
-    PeerAccess.assumedNamesOf(peer).check("services", "access", name);
+    this.services = peer.runtime().services();
+    this.observations = peer.runtime().observations();
+    peer.runtime().assumedNames().check("services", "access", name);
     this.lists = checked("rules", () -> services.listsOf(name, rules.servers, rules.callers));
   }
 

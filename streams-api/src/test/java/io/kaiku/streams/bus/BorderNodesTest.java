@@ -19,7 +19,6 @@ import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.LoadBalancer;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.TestServices;
@@ -359,7 +358,9 @@ class BorderNodesTest {
   }
 
   private static Multiaddr addressOf(EventBus bus) {
-    return PeerAccess.handleOf(bus.peer())
+    return bus.peer()
+        .runtime()
+        .handle()
         .self()
         .listenAddresses()
         .getFirst()
@@ -367,11 +368,11 @@ class BorderNodesTest {
   }
 
   private static Swarm swarmOf(EventBus bus) {
-    return PeerAccess.handleOf(bus.peer()).swarm();
+    return bus.peer().runtime().handle().swarm();
   }
 
   private static BorderStatus statusOf(EventBus bus) {
-    return PeerAccess.borderStatusOf(bus.peer());
+    return bus.peer().runtime().borderStatus();
   }
 
   private static void awaitLinks(EventBus bus, int count) {

@@ -4,7 +4,6 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -17,7 +16,7 @@ final class Catalogues {
   private Catalogues() {}
 
   static CatalogueClient catalogueOf(EventBus bus) {
-    return PeerAccess.durableOf(bus.peer()).catalogue();
+    return bus.peer().runtime().durableModule().catalogue();
   }
 
   /** Returns the settings of a keeper that every peer may manage. */

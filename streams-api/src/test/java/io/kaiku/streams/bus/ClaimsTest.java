@@ -10,7 +10,6 @@ import io.kaiku.kernel.access.Claim;
 import io.kaiku.services.GatewayCalls;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerRuntime;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.uplink.actor.Destinations;
 import java.util.concurrent.CompletableFuture;
@@ -40,7 +39,7 @@ class ClaimsTest extends PolicyFixture {
 
   /** Has no default, so that a new kind does not compile until it is covered. */
   private Case caseOf(Claim.Kind kind, EventBus claimant) {
-    PeerRuntime observer = PeerAccess.runtimeOf(admin.peer());
+    PeerRuntime observer = admin.peer().runtime();
     DurableModule durable = observer.durable().module();
     return switch (kind) {
       case SERVER ->
@@ -84,7 +83,7 @@ class ClaimsTest extends PolicyFixture {
         claimant.topic("news", Codec.utf8()).consumer().group("workers").start(event -> {});
 
     var unusedGateway =
-        new GatewayCalls(PeerAccess.servicesOf(claimant.peer()), 1)
+        new GatewayCalls(claimant.peer().runtime().services(), 1)
             .serve(call -> {}, () -> CompletableFuture.completedFuture(null));
 
     for (Claim.Kind kind : Claim.Kind.values()) {

@@ -7,7 +7,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.trust.NetworkDirectory;
 import io.kaiku.trust.PeerTrust;
@@ -52,7 +51,7 @@ class ClosingNetworkTest {
   }
 
   private static PeerTrust trustOf(EventBus bus) {
-    return PeerAccess.trustOf(bus.peer()).orElseThrow().trust();
+    return bus.peer().runtime().trust().orElseThrow().trust();
   }
 
   private static void close(EventBus admin) throws MalformedException {
@@ -101,7 +100,7 @@ class ClosingNetworkTest {
 
     Wait.until(
         "it is shut out",
-        () -> PeerAccess.handleOf(keeper.peer()).swarm().connections(old.peer().id()).isEmpty());
+        () -> keeper.peer().runtime().handle().swarm().connections(old.peer().id()).isEmpty());
     assertThat(Wait.failure(dial(keeper, old))).hasMessageContaining("no certificate");
   }
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import java.nio.file.Path;
@@ -23,7 +22,10 @@ class CompressionTest {
   private static final String EVENT = "{\"status\":\"paid\"}".repeat(20_000);
 
   private static long bytesSent(EventBus from, EventBus to) {
-    return PeerAccess.handleOf(from.peer())
+    return from
+        .peer()
+        .runtime()
+        .handle()
         .swarm()
         .peer(to.peer().id())
         .orElseThrow()

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.ConsumerContract;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Buffer;
@@ -253,7 +252,10 @@ class ConsumerContractTest {
     }
 
     private static long receivedBytes() {
-      return PeerAccess.servicesOf(service.peer())
+      return service
+          .peer()
+          .runtime()
+          .services()
           .environment()
           .peer()
           .swarm()

@@ -8,7 +8,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.trust.NetworkDirectory;
@@ -106,7 +105,10 @@ class DefaultNetworkTest {
     EventBus billing = BUSES.start(at(home).ticket(network.issue("billing", List.of())));
     EventBus admin = BUSES.start(at(home).config(TestBuses.ADMIN));
     network.remember(
-        PeerAccess.trustOf(admin.peer())
+        admin
+            .peer()
+            .runtime()
+            .trust()
             .orElseThrow()
             .trust()
             .apply(PolicyText.revoking(network.policy().policy(), List.of("service billing"))));

@@ -8,7 +8,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
@@ -168,8 +167,7 @@ class DurableAccessTest {
 
     Orders.publish(writer, 1, 1);
 
-    assertThat(
-            PeerAccess.runtimeOf(keeper.peer()).durable().pubSub().topicConfig("orders").access())
+    assertThat(keeper.peer().runtime().durable().pubSub().topicConfig("orders").access())
         .isEqualTo(new TopicAccess(ids(writer), ids(keeper)));
     assertThat(Orders.replay(keeper)).containsExactly(1);
     assertThat(Orders.failureOf(Orders.of(writer).status())).hasMessageContaining("access list");
@@ -342,7 +340,7 @@ class DurableAccessTest {
     topics.forEach(topic -> Wait.value(topic.ready(2, Duration.ofMinutes(1))));
     Wait.until(
         "the keepers know each other",
-        () -> PeerAccess.durableOf(first.peer()).isKeeper("orders", second.peer().id()));
+        () -> first.peer().runtime().durableModule().isKeeper("orders", second.peer().id()));
 
     joined.close();
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -85,7 +84,7 @@ class DurableActorCrashTest {
     Set<Integer> handled = ConcurrentHashMap.newKeySet();
     Wait.value(
         Orders.of(shop).consumer("billing").start(message -> handled.add(message.value())).ready());
-    Object heartbeat = field(PeerAccess.durableOf(shop.peer()), "heartbeat");
+    Object heartbeat = field(shop.peer().runtime().durableModule(), "heartbeat");
     Wait.until("the consumer is renewed", () -> renewedSlot(heartbeat).isPresent());
     Wait.value(Orders.of(keeper).publish(7));
     Wait.until("it handles an event", () -> handled.contains(7));
@@ -101,7 +100,7 @@ class DurableActorCrashTest {
     EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
     EventBus shop = BUSES.start("eu", "", keeper);
     Wait.value(Orders.of(shop).consumer("billing").start(message -> {}).ready());
-    Object joins = field(PeerAccess.durableOf(shop.peer()), "joins");
+    Object joins = field(shop.peer().runtime().durableModule(), "joins");
     Wait.until("the first turn has ended", () -> !hasTurns(joins));
     keeper.close();
     Wait.until("the consumer has another turn", () -> hasTurns(joins));

@@ -11,7 +11,6 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.uplink.actor.Destinations;
 import java.io.IOException;
 import java.time.Duration;
@@ -83,7 +82,7 @@ class FalseKeeperTest extends PolicyFixture {
   }
 
   private static Destinations.Route routeAt(EventBus relay) {
-    return PeerAccess.runtimeOf(relay.peer()).protocols().destinations().routeOf("orders", false);
+    return relay.peer().runtime().protocols().destinations().routeOf("orders", false);
   }
 
   /** Returns once a neighbour has the announcement, which is in one offer with the marker. */

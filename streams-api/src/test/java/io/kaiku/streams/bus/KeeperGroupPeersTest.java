@@ -13,7 +13,6 @@ import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -128,7 +127,7 @@ class KeeperGroupPeersTest {
       Wait.value(catalogueOf(shop).found(hung, new GroupPlan(places, "preferred"), text -> {}));
       Wait.value(declare(shop, "orders"));
       Traffic before = isIdle ? null : new Traffic(shop);
-      var module = PeerAccess.durableOf(keepers.get(hung).peer());
+      var module = keepers.get(hung).peer().runtime().durableModule();
 
       database.signal("STOP");
 

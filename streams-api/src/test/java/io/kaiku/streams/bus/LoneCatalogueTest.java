@@ -15,7 +15,6 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -220,7 +219,7 @@ class LoneCatalogueTest {
     // A relay waits only a second for an offer, and then confirms the event.
     Wait.until(
         "the uplink server has the keeper's offer",
-        PeerAccess.durableOf(relay.peer()).catalogue()::knowsCatalogue);
+        relay.peer().runtime().durableModule().catalogue()::knowsCatalogue);
     relay.topic("orders", Codec.utf8()).subscribe(event -> {});
     EventBus device =
         BUSES.start("eu", "uplink.relays = [\"" + relay.peer().addresses().getFirst() + "\"]");

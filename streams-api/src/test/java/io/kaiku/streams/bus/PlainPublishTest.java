@@ -12,7 +12,6 @@ import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.spi.Audience;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.PublishGate;
 import java.nio.file.Path;
@@ -132,14 +131,15 @@ class PlainPublishTest {
     EventBus keeper = catalogue();
     EventBus shop = joining(keeper);
     // The lock keeps the keeper from announcing a filter, as one of release 1.2 never does.
-    synchronized (PeerAccess.runtimeOf(keeper.peer()).durable()) {
+    synchronized (keeper.peer().runtime().durable()) {
       announce(keeper, TopicFilter.EMPTY, shop);
       Wait.until("it is cached", () -> isCachedAsLive(orders(shop)));
 
       Wait.value(keeper.catalogue().declare(TopicDefinition.of("orders")));
 
       Wait.until(
-          "it is listed", () -> PeerAccess.durableOf(shop.peer()).knownTopics().contains("orders"));
+          "it is listed",
+          () -> shop.peer().runtime().durableModule().knownTopics().contains("orders"));
       Wait.until("the cache is dropped", () -> !PublishGate.isKnownLive(orders(shop).raw()));
       assertThat(Wait.value(orders(shop).publish(1)).stored()).isPresent();
       awaitFilter(shop, TopicFilter::isEmpty);
@@ -151,13 +151,13 @@ class PlainPublishTest {
   }
 
   private static void announce(EventBus keeper, TopicFilter filter, EventBus receiver) {
-    PeerRuntime runtime = PeerAccess.runtimeOf(keeper.peer());
+    PeerRuntime runtime = keeper.peer().runtime();
     runtime.protocols().directory().announceCatalogue(runtime.handle(), filter);
     awaitFilter(receiver, filter::equals);
   }
 
   private static TopicFilter awaitFilter(EventBus bus, Predicate<TopicFilter> condition) {
-    var offers = PeerAccess.runtimeOf(bus.peer()).protocols().directory().index();
+    var offers = bus.peer().runtime().protocols().directory().index();
     return Wait.present(
         "the filter",
         () ->
@@ -206,7 +206,7 @@ class PlainPublishTest {
     EventBus shop = joining(other);
     Wait.until(
         "the keeper is announced",
-        () -> PeerAccess.durableOf(shop.peer()).catalogue().knowsCatalogue());
+        () -> shop.peer().runtime().durableModule().catalogue().knowsCatalogue());
     keeper.close();
 
     assertThat(Wait.value(shop.topic("news", Codec.utf8()).publish("a")).stored()).isEmpty();

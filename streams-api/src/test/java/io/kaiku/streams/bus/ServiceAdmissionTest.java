@@ -9,7 +9,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.TestServices;
 import io.kaiku.trust.CertificateAuthority;
@@ -176,7 +175,10 @@ class ServiceAdmissionTest {
     List<String> seen = listen(admin);
     CertificateAuthority next = TestServices.newAuthority();
     var connection =
-        PeerAccess.handleOf(orders.peer())
+        orders
+            .peer()
+            .runtime()
+            .handle()
             .swarm()
             .peer(admin.peer().id())
             .orElseThrow()
@@ -200,7 +202,10 @@ class ServiceAdmissionTest {
     Wait.until("all events have arrived", () -> seen.size() == 6);
     assertThat(trustOf(orders).certificate().authority()).isEqualTo(next.root().chain().getFirst());
     assertThat(
-            PeerAccess.handleOf(orders.peer())
+            orders
+                .peer()
+                .runtime()
+                .handle()
                 .swarm()
                 .peer(admin.peer().id())
                 .orElseThrow()

@@ -7,7 +7,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,7 +61,7 @@ class SparseTopicsTest {
     EventBus subscriber = SERVICES.get(14);
     Queue<String> received = subscribe(subscriber, "audit");
     EventBus job = BUSES.start("us", FEW_CONNECTIONS, SERVICES.get(1));
-    var offers = PeerAccess.runtimeOf(job.peer()).protocols().directory().index();
+    var offers = job.peer().runtime().protocols().directory().index();
     Wait.until(
         "the job knows the subscription",
         () ->
@@ -112,7 +111,7 @@ class SparseTopicsTest {
       Wait.value(writer.topic("salaries", Codec.utf8()).publish("raised"));
 
       Wait.until("the event has arrived", () -> received.contains("raised"));
-      var directory = PeerAccess.runtimeOf(reader.peer()).protocols().directory();
+      var directory = reader.peer().runtime().protocols().directory();
       Wait.until("the reader has an offer", () -> !directory.topics().isEmpty());
       assertThat(directory.topics().bits().hex())
           .as("only the key of all restricted topics")

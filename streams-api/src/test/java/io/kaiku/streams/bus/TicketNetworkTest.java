@@ -12,7 +12,6 @@ import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.hostile.harness.HostilePeer;
 import io.kaiku.streams.hostile.harness.RawSocket;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.trust.NetworkDirectory;
@@ -101,14 +100,17 @@ class TicketNetworkTest {
     Wait.value(unsigned.publish("before"));
     member.peer().overlay().watch(overlay -> {}).close();
 
-    PeerAccess.trustOf(join(network, "admin").peer())
+    join(network, "admin")
+        .peer()
+        .runtime()
+        .trust()
         .orElseThrow()
         .trust()
         .apply(Policy.parse(Bytes.utf8("member may publish news")));
     Wait.until(
         "it has the policy",
         () ->
-            !Authorizers.of(PeerAccess.handleOf(member.peer()).swarm())
+            !Authorizers.of(member.peer().runtime().handle().swarm())
                 .allowsEveryone(new Permission(Right.PUBLISH, "news")));
 
     assertThatThrownBy(() -> Wait.value(unsigned.publish("after")))

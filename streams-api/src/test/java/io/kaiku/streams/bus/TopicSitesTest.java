@@ -7,7 +7,6 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -43,7 +42,9 @@ class TopicSitesTest {
             Stream.of(eu, us)
                 .allMatch(
                     bus ->
-                        PeerAccess.servicesOf(bus.peer())
+                        bus.peer()
+                                .runtime()
+                                .services()
                                 .environment()
                                 .directory()
                                 .index()

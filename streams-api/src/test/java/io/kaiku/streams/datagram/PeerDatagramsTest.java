@@ -18,7 +18,6 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.Provenance;
@@ -257,7 +256,7 @@ class PeerDatagramsTest {
         Peer bob = Peer.builder().system(system).listen(TCP, QUIC).startBlocking()) {
       bob.acceptDatagrams(flow -> {}, "/echo");
       connectOverTcp(alice, bob);
-      PeerHandle handle = PeerAccess.handleOf(alice);
+      PeerHandle handle = alice.runtime().handle();
       Wait.until(
           "bob is identified",
           () -> handle.swarm().peer(bob.id()).filter(PeerState::identified).isPresent());
@@ -294,7 +293,9 @@ class PeerDatagramsTest {
       bob.acceptDatagrams(flow -> {}, "/echo");
       Wait.value(alice.connect(bob.addresses().getFirst()));
       var quic = Multiaddr.of("/ip4/127.0.0.1/udp/" + silent.getLocalPort() + "/quic-v1");
-      PeerAccess.handleOf(alice)
+      alice
+          .runtime()
+          .handle()
           .peerstore()
           .update(
               (store, nowMs) ->

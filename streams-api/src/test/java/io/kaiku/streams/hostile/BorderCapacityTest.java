@@ -15,7 +15,6 @@ import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.hostile.harness.SmallHeapPeer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -194,10 +193,10 @@ class BorderCapacityTest {
   }
 
   private static Swarm swarmOf(Peer peer) {
-    return PeerAccess.handleOf(peer).swarm();
+    return peer.runtime().handle().swarm();
   }
 
   private static BorderStatus statusOf(Peer peer) {
-    return PeerAccess.borderStatusOf(peer);
+    return peer.runtime().borderStatus();
   }
 }

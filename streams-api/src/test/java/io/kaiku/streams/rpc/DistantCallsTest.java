@@ -8,7 +8,6 @@ import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.hostile.harness.KamonCounters;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.testing.TestBuses;
 import java.time.Duration;
 import java.util.List;
@@ -90,7 +89,7 @@ class DistantCallsTest {
           caller.peer().connect(delayed(server, () -> CompletableFuture.completedStage(true))));
       RequestTopic<String, String> topic = topic(caller);
       Wait.value(topic.ready());
-      var environment = PeerAccess.servicesOf(caller.peer()).environment();
+      var environment = caller.peer().runtime().services().environment();
       Wait.value(
           environment
               .peer()

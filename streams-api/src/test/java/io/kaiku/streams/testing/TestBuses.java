@@ -5,7 +5,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -95,7 +94,7 @@ public final class TestBuses implements AutoCloseable, AfterEachCallback {
   public void stopAll() {
     // Consumers need their keepers for a last commit.
     started.stream()
-        .filter(bus -> !PeerAccess.durableOf(bus.peer()).isKeeper())
+        .filter(bus -> !bus.peer().runtime().durableModule().isKeeper())
         .map(EventBus::stop)
         .toList()
         .forEach(Wait::value);

@@ -6,7 +6,6 @@ import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.CertificateAuthority;
 import io.kaiku.trust.PeerTrust;
 import io.kaiku.trust.ServiceCertificate;
@@ -82,7 +81,7 @@ public final class TestServices {
   }
 
   public static PeerTrust trustOf(EventBus bus) {
-    return PeerAccess.trustOf(bus.peer()).orElseThrow().trust();
+    return bus.peer().runtime().trust().orElseThrow().trust();
   }
 
   /** Applies a policy, and waits until some other buses have it. */

@@ -5,7 +5,6 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -56,7 +55,7 @@ enum BuiltInMetric {
       case HOLE_PUNCH -> holePunch(peer.reach()::punches);
       case ROUND_TRIP -> {
         NumericBuckets numeric = NumericBuckets.parse(buckets).orElseThrow();
-        yield () -> roundTripMs(PeerAccess.handleOf(peer)).flatMap(numeric::labelOf);
+        yield () -> roundTripMs(peer.runtime().handle()).flatMap(numeric::labelOf);
       }
     };
   }

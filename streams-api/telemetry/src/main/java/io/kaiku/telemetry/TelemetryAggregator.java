@@ -6,7 +6,6 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.telemetry.actor.RunningRole;
 import io.kaiku.telemetry.core.AggregatorKeys;
 import io.kaiku.telemetry.core.TelemetryEvent.LeaderState;
@@ -40,7 +39,7 @@ public final class TelemetryAggregator implements AutoCloseable {
   public static TelemetryAggregator start(Peer peer, List<TelemetryTask> tasks) {
     var aggregator = new TelemetryAggregator(List.copyOf(tasks));
     TelemetryTask.checkAll(aggregator.tasks);
-    PeerHandle handle = PeerAccess.handleOf(peer);
+    PeerHandle handle = peer.runtime().handle();
     if (handle.dataFolder().isEmpty()) {
       throw new KaikuException.Misconfigured(
           DataDirectoryFormat.SETTING,
@@ -48,7 +47,7 @@ public final class TelemetryAggregator implements AutoCloseable {
           "give it one");
     }
     boolean leads = tasks.stream().anyMatch(task -> task.leader().peer().equals(peer.id()));
-    if (leads && PeerAccess.trustOf(peer).isPresent()) {
+    if (leads && peer.runtime().trust().isPresent()) {
       throw new KaikuException.Misconfigured(
           "kaiku.node.access",
           "reports come from anonymous peers, which a network with tickets or certificates refuses",

@@ -3,7 +3,6 @@ package io.kaiku.telemetry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.telemetry.actor.RunningRole;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -115,7 +114,7 @@ public final class TelemetryReporter implements AutoCloseable {
       TelemetryTask.checkAll(tasks);
       return new TelemetryReporter(
           RunningRole.reporter(
-              PeerAccess.handleOf(peer),
+              peer.runtime().handle(),
               tasks.stream().map(TelemetryTask::config).toList(),
               Map.copyOf(measurements)));
     }

@@ -16,7 +16,6 @@ import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.TopicDefinition;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
@@ -240,7 +239,9 @@ public final class TestNetwork implements AutoCloseable {
     keepers.forEach(keeper -> places.put(keeper.identity.peerId(), ""));
     Peer founder = keepers.getFirst().peer();
     await(
-        PeerAccess.durableOf(founder)
+        founder
+            .runtime()
+            .durableModule()
             .catalogue()
             .found(founder.id(), new GroupPlan(places, ""), progress -> {}),
         "founding the keeper group");
@@ -304,11 +305,11 @@ public final class TestNetwork implements AutoCloseable {
   public synchronized void kill(String name) {
     Member member = runningMember(name);
     running().forEach(other -> setReachable(member, other, false));
-    PeerAccess.servicesOf(member.peer()).stop();
+    member.peer().runtime().services().stop();
     // The stop would wait for the handlers that are running.
     await(handleOf(member).stop(), "killing " + name);
     // A successor needs the store before that stop has ended.
-    PeerAccess.durableOf(member.peer()).close();
+    member.peer().runtime().durableModule().close();
     var unused = member.peer().stop();
     forget(member);
   }
@@ -442,7 +443,7 @@ public final class TestNetwork implements AutoCloseable {
     }
     try {
       // A consumer whose keepers have gone would wait until its last commit times out.
-      stopAll(peers.stream().filter(peer -> !PeerAccess.durableOf(peer).isKeeper()));
+      stopAll(peers.stream().filter(peer -> !peer.runtime().durableModule().isKeeper()));
       stopAll(peers.stream());
     } finally {
       system.terminate();
@@ -566,7 +567,7 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   private static PeerHandle handleOf(Member member) {
-    return PeerAccess.servicesOf(member.peer()).environment().peer();
+    return member.peer().runtime().services().environment().peer();
   }
 
   private static void await(CompletionStage<?> stage, String what) {

@@ -7,7 +7,6 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.telemetry.TelemetryAggregator;
 import java.net.URI;
 import java.nio.file.Path;
@@ -182,7 +181,7 @@ public final class AdminService implements AutoCloseable {
 
   private void serve(String listenAddress, CommandPeer live, List<HttpRoute> routes) {
     // An open network shows any peer what the reads show.
-    if (auth == null && readTokenFile == null && PeerAccess.isOpen(live.peer())) {
+    if (auth == null && readTokenFile == null && live.peer().runtime().isOpen()) {
       access = access.withMode(AdminAccess.Mode.WRITES);
     }
     access = access.withTokensIfNeeded();

@@ -9,7 +9,6 @@ import io.kaiku.nats.NatsGateway;
 import io.kaiku.nats.NatsGatewayBuilder;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -127,7 +126,7 @@ public final class NatsService {
   public void start(CommandPeer live) {
     if (address == null && webSocket == null) {
       return;
-    } else if (!serviceTokenFiles.isEmpty() && PeerAccess.trustOf(live.peer()).isEmpty()) {
+    } else if (!serviceTokenFiles.isEmpty() && live.peer().runtime().trust().isEmpty()) {
       throw usage(SERVICE_TOKEN + " needs a policy; add --service-certificates");
     }
     if (needsOwnToken(live)) {
@@ -157,7 +156,7 @@ public final class NatsService {
     return tokens.isEmpty()
         && !allowsAnonymous
         && certificate == null
-        && !PeerAccess.isOpen(live.peer())
+        && !live.peer().runtime().isOpen()
         && Stream.of(address, webSocket)
             .filter(Objects::nonNull)
             .allMatch(at -> AdminAddress.parse(at).isLoopback());

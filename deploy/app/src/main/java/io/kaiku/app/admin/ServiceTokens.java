@@ -7,7 +7,6 @@ import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.PeerTrust;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -76,7 +75,8 @@ final class ServiceTokens {
       return NONE;
     }
     PeerTrust trust =
-        PeerAccess.trustOf(peer)
+        peer.runtime()
+            .trust()
             .orElseThrow(() -> usage(OPTION + " needs a policy; add --service-certificates"))
             .trust();
     var result = new ServiceTokens(tokens, trust.certificate().service(), trust::authorizer);

@@ -3,7 +3,6 @@ package io.kaiku.app.admin;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Observation;
 import java.time.Duration;
 import kamon.Kamon;
@@ -69,8 +68,7 @@ final class Telemetry implements AutoCloseable {
       traces = new TraceExporter(peer, System.getenv());
     }
     var unused =
-        PeerAccess.observe(
-            peer, traces == null ? operation -> Observation.NONE : traces.observer());
+        peer.runtime().observe(traces == null ? operation -> Observation.NONE : traces.observer());
   }
 
   @Override

@@ -8,7 +8,6 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
 import java.util.List;
@@ -117,7 +116,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
    */
   synchronized boolean hasSeeds() {
     return (effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty())
-        || PeerAccess.isIsolated(peer);
+        || peer.runtime().isIsolated();
   }
 
   private boolean apply(String option, NodeCommand reparsed) {

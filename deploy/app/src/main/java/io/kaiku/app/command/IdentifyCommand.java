@@ -8,7 +8,6 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.Identification;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.core.Credential;
 import java.util.Locale;
 import java.util.Optional;
@@ -43,7 +42,7 @@ public final class IdentifyCommand implements Callable<Integer> {
       var identification =
           CommandFutures.await(live.peer().identify(remote), "identify", TIMEOUT_S);
       Optional<Credential> credential =
-          PeerAccess.trustOf(live.peer()).flatMap(module -> module.trust().credentialOf(remote));
+          live.peer().runtime().trust().flatMap(module -> module.trust().credentialOf(remote));
       output.event(
           fields(identification)
               .put("service", credential.map(Credential::service).orElse(null))

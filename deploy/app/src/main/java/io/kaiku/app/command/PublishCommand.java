@@ -30,7 +30,6 @@ import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.internal.spi.Audience;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -202,8 +201,9 @@ public final class PublishCommand implements Callable<Integer> {
   private void requireRight(Peer peer) {
     var wanted = new Permission(Right.PUBLISH, topic);
     Optional<Denial> denial =
-        PeerAccess.trustOf(peer)
-            .filter(module -> !PeerAccess.isDevice(peer))
+        peer.runtime()
+            .trust()
+            .filter(module -> !peer.runtime().isDevice())
             .map(module -> module.trust().authorizer().check(peer.id(), wanted));
     if (denial.isPresent() && !denial.get().isTemporary()) {
       throw new CommandException(ExitCode.FAILED, denial.get().text());

@@ -2,7 +2,6 @@ package io.kaiku.app.command;
 
 import io.kaiku.app.command.DoctorReport.Status;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.internal.spi.SiteMap;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -17,7 +16,7 @@ final class SiteChecks {
 
   /** A missing path is only a warning, because it is no fault of this host. */
   static void check(Peer peer, DoctorReport report) {
-    if (!PeerAccess.knowsDataCentres(peer)) {
+    if (!peer.runtime().knowsDataCentres()) {
       return;
     }
     if (!peer.overlay().isEnabled()) {

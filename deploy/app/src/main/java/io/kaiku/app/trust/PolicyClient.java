@@ -14,7 +14,6 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.NetworkDirectory;
 import io.kaiku.trust.TrustModule;
 import io.kaiku.trust.core.SignedPolicy;
@@ -52,7 +51,7 @@ final class PolicyClient implements AutoCloseable {
     CommandPeer live = CommandPeer.start(builder);
     try {
       TrustModule module =
-          PeerAccess.trustOf(live.peer()).orElseThrow(PolicyClient::missingCertificate);
+          live.peer().runtime().trust().orElseThrow(PolicyClient::missingCertificate);
       var unused =
           CommandFutures.await(
               live.peer().seeded(), "dialing the seeds", live.dialTimeoutS(TIMEOUT_S));

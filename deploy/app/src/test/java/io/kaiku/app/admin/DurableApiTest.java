@@ -20,7 +20,6 @@ import io.kaiku.streams.Keys;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.internal.spi.StoppedKeepers;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -364,7 +363,7 @@ class DurableApiTest {
         };
     var entry =
         new Batch.Entry(new EventAttributes("", subject, Map.of()).encode(), letter.encode());
-    var runtime = PeerAccess.runtimeOf(node.bus.peer()).durable();
+    var runtime = node.bus.peer().runtime().durable();
     runtime
         .module()
         .publisher(DeadLetterRecord.topicFor(topic), runtime.pubSub())

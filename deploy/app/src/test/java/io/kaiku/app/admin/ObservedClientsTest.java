@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.harness.Wait;
 import io.kaiku.nats.NatsGateway;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -28,14 +27,16 @@ class ObservedClientsTest {
   @BeforeEach
   void start(@TempDir Path directory) throws IOException {
     node = new KeeperNode(directory, "durable.keep = [orders]", () -> "");
-    PeerAccess.observe(
-        node.bus.peer(),
-        operation ->
-            failure -> {
-              if (failure == null && PARENT.equals(operation.headers().get("traceparent"))) {
-                ended.add(operation.spanName());
-              }
-            });
+    node.bus
+        .peer()
+        .runtime()
+        .observe(
+            operation ->
+                failure -> {
+                  if (failure == null && PARENT.equals(operation.headers().get("traceparent"))) {
+                    ended.add(operation.spanName());
+                  }
+                });
     node.bus.topic("news", Codec.bytes()).subscribe(event -> {});
   }
 

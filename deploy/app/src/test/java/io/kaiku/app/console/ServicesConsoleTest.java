@@ -9,7 +9,6 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import io.kaiku.streams.observe.BusObserver.Observation;
 import io.kaiku.streams.topic.TopicRules;
@@ -148,8 +147,7 @@ class ServicesConsoleTest {
         bus.topic(
             "salaries", Codec.utf8(), TopicRules.signed().withSubscribers(Set.of(bus.peer().id())));
     restricted.subscribe(event -> {});
-    var letters =
-        PeerAccess.runtimeOf(bus.peer()).observations().point(Kind.PROCESS, "salaries.dead", "");
+    var letters = bus.peer().runtime().observations().point(Kind.PROCESS, "salaries.dead", "");
     Inventory inventory = bus.rpc().client(Inventory.class);
     Wait.value(orders.ready());
     Wait.value(prices.ready());

@@ -18,7 +18,6 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.nats.client.Connection;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -145,7 +144,7 @@ final class Attempt {
     var unused = site.witness.topic(target).join();
     Wait.until(
         "the witness subscribes", () -> topic.raw().peers().peers().contains(site.witness.id()));
-    var swarm = PeerAccess.handleOf(visitor.bus.peer()).swarm();
+    var swarm = visitor.bus.peer().runtime().handle().swarm();
     PeerId owner = site.owner.peer().id();
     // Otherwise the visitor may dial the owner again before its absence has been seen.
     swarm.gate(gater -> gater.deny(owner));

@@ -17,7 +17,6 @@ import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.swarm.dial.DialPlan;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.nats.client.Nats;
@@ -165,7 +164,7 @@ class PairsTest {
     EventBus us = fleet.start(fleet.hub("us").seeds(usBorder));
     Fleet.declareTopics(hub);
     Party client = connect(way, fleet, "us", us);
-    Swarm swarm = PeerAccess.handleOf(hub.peer()).swarm();
+    Swarm swarm = hub.peer().runtime().handle().swarm();
     fleet.closing(
         () ->
             assertThat(swarm.connections(us.peer().id()))
@@ -213,7 +212,7 @@ class PairsTest {
         .config("kaiku.reach.hole-punching.enabled = off")
         .seeds(addressOf(relay) + "/p2p-circuit/p2p/" + hub.peer().id());
     EventBus client = fleet.start(builder);
-    Swarm swarm = PeerAccess.handleOf(client.peer()).swarm();
+    Swarm swarm = client.peer().runtime().handle().swarm();
     Wait.until(
         "the client is connected through the relay", () -> swarm.peer(hub.peer().id()).isPresent());
     fleet.closing(

@@ -7,7 +7,6 @@ import static io.kaiku.compat.probe.Samples.found;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -40,20 +39,20 @@ record BorderSample(Path directory) implements Samples.Sample {
         EventBus us = start("us-service", usBorder)) {
       found("response", call(us, eu));
       for (EventBus bus : List.of(euBorder, usBorder, eu, us)) {
-        awaitUntil(() -> !PeerAccess.borderStatusOf(bus.peer()).paths().isEmpty());
+        awaitUntil(() -> !bus.peer().runtime().borderStatus().paths().isEmpty());
         found(
             "peer",
             bus.id(),
             "in",
             siteOf(bus),
             "reaches",
-            PeerAccess.borderStatusOf(bus.peer()).paths().getFirst().site());
+            bus.peer().runtime().borderStatus().paths().getFirst().site());
       }
     }
   }
 
   private static String siteOf(EventBus bus) {
-    return PeerAccess.borderStatusOf(bus.peer()).site();
+    return bus.peer().runtime().borderStatus().site();
   }
 
   private static String call(EventBus from, EventBus to) {

@@ -15,7 +15,6 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -100,7 +99,7 @@ record KeeperOperations(EventBus bus) {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(bus.peer()).catalogue();
+    return bus.peer().runtime().durableModule().catalogue();
   }
 
   private static void report(String progress) {

@@ -9,7 +9,6 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.PeerTrust;
 import io.kaiku.trust.core.SignedPolicy;
 import java.math.BigInteger;
@@ -122,7 +121,7 @@ record PolicySample(Path directory) implements Samples.Sample {
   }
 
   private static PeerTrust trustOf(Peer peer) {
-    return PeerAccess.trustOf(peer).orElseThrow().trust();
+    return peer.runtime().trust().orElseThrow().trust();
   }
 
   private Pki pki() {

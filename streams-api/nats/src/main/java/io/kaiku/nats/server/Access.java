@@ -10,7 +10,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.Services;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.trust.PeerTrust;
 import io.kaiku.trust.TrustModule;
 import java.security.cert.X509Certificate;
@@ -42,8 +41,8 @@ final class Access {
 
   Access(EventBus bus, GatewayConfig config) {
     this.config = config;
-    this.services = PeerAccess.servicesOf(bus.peer());
-    this.trust = PeerAccess.trustOf(bus.peer()).map(TrustModule::trust).orElse(null);
+    this.services = bus.peer().runtime().services();
+    this.trust = bus.peer().runtime().trust().map(TrustModule::trust).orElse(null);
     this.ownService = trust == null ? "" : trust.certificate().service();
   }
 

@@ -15,7 +15,6 @@ import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +65,7 @@ final class ConsumerApi {
   ConsumerApi(Gateway gateway, StreamApi streams) {
     this.gateway = gateway;
     this.streams = streams;
-    this.module = PeerAccess.durableOf(gateway.bus.peer());
+    this.module = gateway.bus.peer().runtime().durableModule();
   }
 
   ObjectNode create(Client client, String stream, String nameInSubject, ObjectNode request) {

@@ -8,7 +8,6 @@ import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.internal.spi.ApiStages;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.Map;
@@ -105,7 +104,9 @@ public final class Gateway {
 
   /** Returns the verifier of clients' certificates, or null in a network without certificates. */
   public static @Nullable X509TrustManager trustManagerOf(EventBus bus) {
-    return PeerAccess.trustOf(bus.peer())
+    return bus.peer()
+        .runtime()
+        .trust()
         .map(module -> new ServiceTrustManager(module.trust()))
         .orElse(null);
   }

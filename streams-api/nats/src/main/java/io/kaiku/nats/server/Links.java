@@ -11,7 +11,6 @@ import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.ClientCall;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.core.ServiceOffer;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -53,10 +52,10 @@ final class Links {
 
   Links(Gateway gateway) {
     this.gateway = gateway;
-    this.services = PeerAccess.servicesOf(gateway.bus.peer());
+    this.services = gateway.bus.peer().runtime().services();
     this.calls = new GatewayCalls(services, LinkFrames.MAX_BYTES);
     this.remote = new RemoteSubscribers(gateway, services, calls);
-    this.isClosed = PeerAccess.isDevice(gateway.bus.peer());
+    this.isClosed = gateway.bus.peer().runtime().isDevice();
   }
 
   /** Offers this gateway, and links the others. Any thread but the loop may call it. */

@@ -7,7 +7,6 @@ import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.internal.spi.ConsumerDefaults;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
 import java.util.ArrayList;
 import java.util.List;
@@ -87,7 +86,7 @@ final class QueueGroupFeed {
         return settled();
       }
       if (!wanted().isEmpty()
-          && !PeerAccess.servicesOf(gateway.bus.peer()).hasOtherMembers(topic.name(), name)) {
+          && !gateway.bus.peer().runtime().services().hasOtherMembers(topic.name(), name)) {
         bridge = new QueueGroupBridge(gateway, consumerOf(patterns));
       }
       // The old member takes its share of what the clients have already published.

@@ -13,7 +13,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.streams.bus.DurableTopic;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -173,7 +172,12 @@ final class StreamApi {
   Inspection.Reports inspect(String topic) {
     try {
       return Gateway.await(
-          PeerAccess.durableOf(gateway.bus.peer()).inspect(topic, new Inspection.Request(false)));
+          gateway
+              .bus
+              .peer()
+              .runtime()
+              .durableModule()
+              .inspect(topic, new Inspection.Request(false)));
     } catch (DurableFailure e) {
       if (gateway.topics.find(topic).isEmpty()) {
         throw Causes.attach(ApiError.noStream(), e);

@@ -11,7 +11,6 @@ import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -26,7 +25,7 @@ final class StreamChanges {
   StreamChanges(Gateway gateway, StreamApi streams) {
     this.gateway = gateway;
     this.streams = streams;
-    this.catalogue = PeerAccess.durableOf(gateway.bus.peer()).catalogue();
+    this.catalogue = gateway.bus.peer().runtime().durableModule().catalogue();
   }
 
   ObjectNode create(Client client, String name, ObjectNode config) {

@@ -11,7 +11,6 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.Audience;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -102,7 +101,7 @@ final class Topics {
 
   Topics(Gateway gateway) {
     this.gateway = gateway;
-    this.module = PeerAccess.durableOf(gateway.bus.peer());
+    this.module = gateway.bus.peer().runtime().durableModule();
   }
 
   /** Returns a topic, or throws {@link KaikuException} if its name is invalid. */

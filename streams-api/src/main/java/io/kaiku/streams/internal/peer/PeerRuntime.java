@@ -1,6 +1,7 @@
 package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
+import io.kaiku.border.core.BorderStatus;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.gossipsub.actor.PubSub;
@@ -9,6 +10,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.nat.NatTraversal;
 import io.kaiku.node.NodeTransports;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
@@ -19,6 +21,7 @@ import io.kaiku.node.TransportFactory;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.overlay.actor.ReportRouterModule;
@@ -27,17 +30,21 @@ import io.kaiku.resume.ResumeSettings;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.datagram.DatagramProtocols;
+import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationReporter;
+import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.TopicManager;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.PeerLabels;
 import io.kaiku.trust.TrustModule;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,7 +66,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * The running parts of a peer. It connects them at the start and stops them in order. Thread-safe.
+ * The running parts of a peer. It connects them at the start and stops them in order. The builder
+ * passes it to the {@code Peer}, from which the bus and the optional modules get it. Thread-safe.
  */
 public final class PeerRuntime {
   /** The time allowed for discovering a seed's peers and their subscriptions. */
@@ -77,6 +85,7 @@ public final class PeerRuntime {
   private final SharedRuntime shared;
   private final PeerHandle handle;
   private final PeerProtocols protocols;
+  private final AssumedNames assumedNames;
   private final SeedDialer seeds;
 
   /** The dialer that keeps gossipsub's direct peers connected, in the same way as seeds. */
@@ -187,6 +196,7 @@ public final class PeerRuntime {
     this.shared = shared;
     this.handle = handle;
     this.protocols = options.protocols;
+    this.assumedNames = new AssumedNames(options.config.getConfig("kaiku"));
     this.servicesSettings = options.services;
     this.resumeSettings = options.resume;
     this.hasTemporaryIdentity = options.hasTemporaryIdentity;
@@ -373,6 +383,69 @@ public final class PeerRuntime {
 
   public OverlayService overlayService() {
     return overlayService;
+  }
+
+  public AssumedNames assumedNames() {
+    return assumedNames;
+  }
+
+  /** Records the names whose spelling is assumed, and checks some topics against them. */
+  public void assumeNames(Map<List<String>, String> variables, Collection<String> usedTopics) {
+    variables.forEach(assumedNames::add);
+    usedTopics.forEach(assumedNames::checkTopic);
+  }
+
+  public DurableModule durableModule() {
+    return durable.module();
+  }
+
+  /** Calls {@link DurableRuntime#keeperProblem}. */
+  public Optional<String> keeperProblem() {
+    return durable.keeperProblem();
+  }
+
+  public NatTraversal nat() {
+    return protocols.nat();
+  }
+
+  /** Returns what the peer knows about border nodes. */
+  public BorderStatus borderStatus() {
+    return protocols.border().status();
+  }
+
+  /** Returns the modules that the application has added. */
+  public List<ProtocolModule<?>> customModules() {
+    return protocols.custom();
+  }
+
+  /** Returns the certificate and the policy of the peer, if it is a service. */
+  public Optional<TrustModule> trust() {
+    return protocols.trust();
+  }
+
+  /** Returns whether the peer knows the data centre of any peer. */
+  public boolean knowsDataCentres() {
+    return dataCentres.isAnyKnown();
+  }
+
+  /** Returns whether another peer is a seed of this one, and no peer has accepted it. */
+  public boolean isIsolated() {
+    return seeds.isIsolated();
+  }
+
+  /** Returns whether any host may join the network of the peer. */
+  public boolean isOpen() {
+    return handle.isOpen();
+  }
+
+  /** Returns whether the peer publishes through an uplink. */
+  public boolean isDevice() {
+    return protocols.uplink().isDevice();
+  }
+
+  /** Calls {@link Observations#install}. */
+  public Registration observe(BusObserver observer) {
+    return observations.install(observer);
   }
 
   /**

@@ -22,7 +22,7 @@ public final class Audience {
   private final TopicFilter.Key key;
 
   public Audience(Peer publisher, String topic) {
-    this.peer = PeerAccess.runtimeOf(publisher);
+    this.peer = publisher.runtime();
     this.pubSub = peer.durable().pubSub();
     this.topic = topic;
     this.key = SubscriberFinderModule.keyOf(topic, pubSub);

@@ -26,12 +26,12 @@ public final class DatagramAccess {
 
   /** Calls {@link DatagramProtocols#open}. */
   public static PeerDatagrams open(Peer peer, Substream control, String protocol) {
-    return PeerAccess.runtimeOf(peer).datagrams().open(control, protocol);
+    return peer.runtime().datagrams().open(control, protocol);
   }
 
   /** Calls {@link DatagramProtocols#accept}. */
   public static void accept(
       Peer peer, Substream control, Function<String, @Nullable Consumer<PeerDatagrams>> handlerOf) {
-    PeerAccess.runtimeOf(peer).datagrams().accept(control, handlerOf);
+    peer.runtime().datagrams().accept(control, handlerOf);
   }
 }

@@ -44,8 +44,8 @@ public final class KeeperGroups {
 
   public KeeperGroups(Peer peer) {
     this.peer = peer;
-    this.catalogue = PeerAccess.durableOf(peer).catalogue();
-    this.hasKafkaTopics = !PeerAccess.durableOf(peer).externalTopics().isEmpty();
+    this.catalogue = peer.runtime().durableModule().catalogue();
+    this.hasKafkaTopics = !peer.runtime().durableModule().externalTopics().isEmpty();
   }
 
   /** Returns whether the catalogue has topics that need no keeper. */
@@ -55,7 +55,7 @@ public final class KeeperGroups {
 
   /** Returns whether this peer's settings put a topic on Kafka. */
   public boolean isOnKafka(String topic) {
-    return PeerAccess.durableOf(peer).isExternal(topic);
+    return peer.runtime().durableModule().isExternal(topic);
   }
 
   /** Returns whether a keeper of a catalogue is known, without waiting for one. */
@@ -301,7 +301,7 @@ public final class KeeperGroups {
       return peerAt(name);
     }
     // Without a policy, any peer can claim to be the keeper of a data centre.
-    boolean hasPolicy = PeerAccess.trustOf(peer).isPresent();
+    boolean hasPolicy = peer.runtime().trust().isPresent();
     List<GroupReport.Member> there =
         narrow(
             status("").stream()

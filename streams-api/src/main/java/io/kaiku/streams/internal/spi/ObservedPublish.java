@@ -31,10 +31,7 @@ public final class ObservedPublish {
   public ObservedPublish(Peer peer, Topic topic, Map<String, String> traceHeaders) {
     this.topic = topic;
     this.operation =
-        PeerAccess.runtimeOf(peer)
-            .observations()
-            .point(Kind.PUBLISH, topic.name(), "")
-            .start(traceHeaders);
+        peer.runtime().observations().point(Kind.PUBLISH, topic.name(), "").start(traceHeaders);
   }
 
   /** Publishes the event without blocking. A refused event may be sent again with other headers. */

@@ -80,7 +80,7 @@ public record ServiceMap(
    */
   public static Registration watch(
       Peer peer, Function<String, @Nullable String> verifiedName, Consumer<ServiceMap> watcher) {
-    return PeerAccess.runtimeOf(peer)
+    return peer.runtime()
             .overlayService()
             .watch(view -> watcher.accept(of(view.peers(), view.operations(), verifiedName)))
         ::close;

@@ -85,7 +85,7 @@ public record SiteMap(List<Path> sites, List<Border> borders) {
 
   /** Reports the map with each snapshot of the overlay monitor, which must be enabled. */
   public static Registration watch(Peer peer, Consumer<SiteMap> watcher) {
-    return PeerAccess.runtimeOf(peer)
+    return peer.runtime()
             .overlayService()
             .watch(view -> watcher.accept(of(view.peers(), view.sites())))
         ::close;

@@ -5,7 +5,6 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.streams.observe.KamonObserver;
 import io.kaiku.streams.observe.OpenTelemetryObserver;
@@ -104,7 +103,7 @@ public final class ObserverSwitch {
       awaitTime(slice * SLICE_MS);
       installed.close();
       if (isObserved(slice)) {
-        installed = PeerAccess.observe(peer, observer);
+        installed = peer.runtime().observe(observer);
       }
     }
   }

@@ -15,7 +15,6 @@ import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.spi.PeerAccess;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
@@ -63,12 +62,12 @@ final class KaikuLog implements LogClient {
   }
 
   private CatalogueClient catalogue() {
-    return PeerAccess.durableOf(bus.peer()).catalogue();
+    return bus.peer().runtime().durableModule().catalogue();
   }
 
   /** Returns the bytes that all open connections have sent. */
   long bytesSent() {
-    return PeerAccess.handleOf(bus.peer()).swarm().peers().stream()
+    return bus.peer().runtime().handle().swarm().peers().stream()
         .flatMap(peer -> peer.connections().stream())
         .mapToLong(connection -> connection.stats().bytesOut())
         .sum();
