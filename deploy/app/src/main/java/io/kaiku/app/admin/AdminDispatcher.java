@@ -34,7 +34,7 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
     this.services = services;
     this.needsTls = needsTls;
     this.routes = routes;
-    this.reader = new RequestReader(routes);
+    this.reader = new RequestReader();
   }
 
   @Override

@@ -1,7 +1,6 @@
 package io.kaiku.app.admin;
 
 import io.kaiku.app.admin.HttpRoute.Body;
-import java.nio.charset.Charset;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -25,7 +24,9 @@ final class BodyEncoding {
     HttpFields headers = call.request().getHeaders();
     for (HttpHeader header : List.of(HttpHeader.CONTENT_ENCODING, HttpHeader.TRANSFER_ENCODING)) {
       List<String> codings =
-          headers.getCSV(header, false).stream().filter(BodyEncoding::changesBytes).toList();
+          headers.getCSV(header, false).stream()
+              .filter(name -> !name.matches("(?i)|identity|chunked"))
+              .toList();
       String coding = String.join(",", codings);
       if (codings.isEmpty()
           || eventHeaders.stream().anyMatch(("content-encoding=" + coding)::equalsIgnoreCase)) {
@@ -60,11 +61,5 @@ final class BodyEncoding {
         ignored.add(HttpHeader.CONTENT_TYPE.lowerCaseName());
       }
     }
-  }
-
-  /** Some clients name a character set or a MIME encoding where a compression belongs. */
-  private static boolean changesBytes(String coding) {
-    return !coding.matches("(?i)|identity|chunked|none|binary|[78]bit")
-        && !(coding.matches("\\p{Alnum}[\\w-]*") && Charset.isSupported(coding));
   }
 }

@@ -69,16 +69,6 @@ final class HttpParameters {
     String content = text.strip();
     if (content.startsWith("{")) {
       result.addJson(text);
-    } else if (content.startsWith("[")) {
-      throw new IllegalArgumentException(
-          "the body is a JSON array instead of an object; send one object, without the brackets");
-    } else if (content.startsWith("\"") || content.startsWith("'")) {
-      throw new IllegalArgumentException(
-          "the body is a quoted string instead of a form or a JSON object; remove the outer"
-              + " quotes");
-    } else if (content.startsWith("//") || content.startsWith("/*") || content.startsWith("#")) {
-      throw new IllegalArgumentException(
-          "the body starts with a comment, which neither a form nor JSON allows; remove it");
     } else if (!content.equals("null")) {
       result.addForm("the body", content);
     }

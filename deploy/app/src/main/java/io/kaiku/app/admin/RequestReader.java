@@ -3,14 +3,11 @@ package io.kaiku.app.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.app.admin.HttpRoute.Scope;
-import io.kaiku.kernel.error.Spelling;
 import java.net.URLEncoder;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,9 +18,9 @@ import org.eclipse.jetty.http.HttpHeader;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares a request with what its route declares, before the endpoint runs. Input that the route
- * would not apply is rejected if it may change the request's meaning, and is otherwise reported in
- * a response header. Thread-safe.
+ * Compares a request with what its route declares, before the endpoint runs. An unknown parameter
+ * is rejected, and so is a header that asks for another meaning. Other standard headers that have
+ * no effect are reported in a response header. Thread-safe.
  */
 final class RequestReader {
   private static final String IGNORED_HEADER = "Kaiku-Ignored";
@@ -35,31 +32,11 @@ final class RequestReader {
    */
   private static final int MAX_FORM_BYTES = 256 << 10;
 
-  /**
-   * The parameters that have a meaning only on the routes that declare them. They are left out of
-   * the vocabulary, because the URL of a webhook may use the same names.
-   */
-  private static final Set<String> LOCAL_NAMES =
-      Set.of("delivery", "event", "letter", "reason", "eventid", "match", "page");
-
   /** The query parameters that tools add: cache busters, request IDs and tracking tags. */
   private static final Pattern EXTRA =
       Pattern.compile(
           "(?i)[\\d.]*|_(?!method$).*|utm_.*|.*(cache|bust).*|cb|r|v|rnd|rand(om)?|nonce|pretty"
               + "|(request|trace|correlation)[_-]?id");
-
-  /** The cache busters that could also be meant as the time of an event or a subscription. */
-  private static final Pattern TIMESTAMP = Pattern.compile("(?i)t|ts|time(stamp)?");
-
-  /** The names with which other brokers select, share, route or delay events. */
-  private static final Pattern FOREIGN =
-      Pattern.compile(
-          "(start|since|after|before|until|offset|seq|cursor|position|deliver|last|filter|max"
-              + "|timeout|backoff|retr|delay|ttl|partition|routing|queue).*"
-              + "|.*group.*|to|end|t|ts|time(stamp)?");
-
-  /** The names that ask for another action than that of the route. */
-  private static final Pattern OTHER_ACTION = Pattern.compile("dry[_-]?run|_method");
 
   /**
    * The headers that ask for something that no route does. They are not rejected, because the
@@ -77,26 +54,7 @@ final class RequestReader {
   private static final List<String> NEED_A_VALUE =
       List.of("eventId", "from", "key", "event", "subscription");
 
-  private static final Map<String, String> REMEDIES =
-      Map.of(
-          "group",
-          "; to share events, consume /api/durable/{topic}/subscriptions/{name}/events, or use"
-              + " kaiku sub --group");
-
-  /** The parameters of all routes, in lower case. */
-  private final Set<String> vocabulary = new TreeSet<>();
-
   private final Set<HttpRoute> warned = ConcurrentHashMap.newKeySet();
-
-  RequestReader(List<HttpRoute> routes) {
-    for (HttpRoute route : routes) {
-      route.parameters().forEach(name -> vocabulary.add(name.toLowerCase(Locale.ROOT)));
-    }
-    vocabulary.removeAll(LOCAL_NAMES);
-    for (ManagementRequest request : ManagementRequest.values()) {
-      request.parameters().forEach(name -> vocabulary.remove(name.toLowerCase(Locale.ROOT)));
-    }
-  }
 
   /** Returns the call with its parameters. Throws or fails with the reason for a rejection. */
   CompletionStage<HttpCall> read(HttpRoute route, HttpCall call) {
@@ -116,17 +74,13 @@ final class RequestReader {
         call,
         route.parameters().contains("header") ? query.headers() : List.of(),
         ignored);
-    for (String name : query.names()) {
-      if (isHarmlessTimestamp(route, name)) {
-        ignored.add(name);
-      } else if (!EXTRA.matcher(name).matches()) {
-        checkParameter(route, call, name, query, ignored);
-      }
-    }
+    query.names().stream()
+        .filter(name -> !EXTRA.matcher(name).matches())
+        .forEach(name -> checkParameter(route, call, name, query));
     return parametersInBody(route, call, ignored)
         .thenApply(
             body -> {
-              body.names().forEach(name -> checkParameter(route, call, name, body, ignored));
+              body.names().forEach(name -> checkParameter(route, call, name, body));
               HttpParameters all = query.plus(body);
               body.blanks().stream()
                   .filter(name -> !route.parameters().contains(name))
@@ -175,19 +129,9 @@ final class RequestReader {
     return false;
   }
 
-  /**
-   * Returns whether a parameter is a timestamp that only serves as a cache buster. On a route that
-   * takes {@code from}, it could be meant as the start time, so only {@code t} and {@code ts} in a
-   * GET request qualify.
-   */
-  private static boolean isHarmlessTimestamp(HttpRoute route, String name) {
-    return TIMESTAMP.matcher(name).matches()
-        && (!route.parameters().contains("from") || (route.isGet() && name.length() <= 2));
-  }
-
   private static CompletionStage<HttpParameters> parametersInBody(
       HttpRoute route, HttpCall call, Set<String> ignored) {
-    if (hasParametersInBody(route, call)) {
+    if (hasBody(call) && route.body() == HttpRoute.Body.PARAMETERS) {
       return call.body(MAX_FORM_BYTES).thenApply(HttpParameters::ofBody);
     }
     if (hasBody(call) && route.body() == HttpRoute.Body.IGNORED) {
@@ -201,52 +145,22 @@ final class RequestReader {
         || call.request().getHeaders().contains(HttpHeader.TRANSFER_ENCODING);
   }
 
-  private static boolean hasParametersInBody(HttpRoute route, HttpCall call) {
-    return hasBody(call) && route.body() == HttpRoute.Body.PARAMETERS;
-  }
-
-  private void checkParameter(
-      HttpRoute route, HttpCall call, String name, HttpParameters source, Set<String> ignored) {
+  private static void checkParameter(
+      HttpRoute route, HttpCall call, String name, HttpParameters source) {
     int variable = route.variables().indexOf(name);
     boolean repeatsPath =
         variable >= 0 && source.all(name).equals(List.of(call.variable(variable)));
-    if (repeatsPath || route.parameters().contains(name)) {
-      return;
+    if (!repeatsPath && !route.parameters().contains(name)) {
+      throw new IllegalArgumentException(
+          "unknown parameter "
+              + name
+              + "; this route takes "
+              + (route.parameters().isEmpty() ? "none" : String.join(", ", route.parameters())));
     }
-    String lowerCase = name.toLowerCase(Locale.ROOT);
-    if (!mayChangeMeaning(route, lowerCase)) {
-      ignored.add(name);
-      return;
-    }
-    throw new IllegalArgumentException(
-        "unknown parameter "
-            + name
-            + "; this route takes "
-            + (route.parameters().isEmpty() ? "none" : String.join(", ", route.parameters()))
-            + REMEDIES.getOrDefault(lowerCase, ""));
-  }
-
-  /** Returns whether ignoring an unknown parameter could lose, repeat or misdirect events. */
-  private boolean mayChangeMeaning(HttpRoute route, String name) {
-    if (route.scope() == Scope.READ) {
-      return false;
-    }
-    // These routes change a subscription, give events up or repeat them, which cannot be undone.
-    boolean manages = !route.isGet() && route.body() == HttpRoute.Body.PARAMETERS;
-    if (manages || OTHER_ACTION.matcher(name).matches() || route.variables().contains(name)) {
-      return true;
-    }
-    // The URL of a webhook may have a name such as event or event_id, which resembles eventId.
-    return !route.parameters().isEmpty()
-        && (vocabulary.contains(name)
-            || FOREIGN.matcher(name).matches()
-            || Spelling.closestMatch(name, route.parameters())
-                .filter(meant -> !meant.equals("eventId"))
-                .isPresent());
   }
 
   /** Checks the headers with a known meaning. Clients and proxies add any number of others. */
-  private void checkHeader(HttpRoute route, HttpField header, Set<String> ignored) {
+  private static void checkHeader(HttpRoute route, HttpField header, Set<String> ignored) {
     String name = header.getLowerCaseName();
     String value = header.getValue().toLowerCase(Locale.ROOT);
     if (value.isEmpty()) {
@@ -275,23 +189,12 @@ final class RequestReader {
         ignored.add(name);
       }
       default -> {
-        String parameter = name.replaceFirst("^(x-)?kaiku-", "");
-        if (!parameter.equals(name)) {
-          require(!mayChangeMeaning(route, parameter), header, "use a parameter");
-          ignored.add(name);
-        }
-        if (UNAPPLIED_HEADER.matcher(name).matches() || resemblesParameter(route, name)) {
+        require(!name.matches("(x-)?kaiku-.*"), header, "use a parameter");
+        if (UNAPPLIED_HEADER.matcher(name).matches()) {
           ignored.add(name);
         }
       }
     }
-  }
-
-  /** Returns whether a header is a parameter, either bare or with a misspelled prefix. */
-  private static boolean resemblesParameter(HttpRoute route, String header) {
-    String name = header.replaceFirst("^x[-_]", "");
-    return Spelling.closestMatch(name.split("[-_.]", 2)[0], List.of("kaiku")).isPresent()
-        || route.parameters().stream().anyMatch(name.replaceAll("[-_]", "")::equalsIgnoreCase);
   }
 
   private static void require(boolean harmless, HttpField header, String remedy) {

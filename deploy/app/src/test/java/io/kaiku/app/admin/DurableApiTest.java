@@ -549,14 +549,6 @@ class DurableApiTest {
   }
 
   @Test
-  void aWebhookMayPublishWithParametersThatOnlyInterventionsRead() {
-    var response = node.send("POST", "/api/durable/hooks/events?event=push&reason=x", "one");
-
-    assertThat(response.statusCode()).isEqualTo(200);
-    assertThat(response.headers().firstValue("Kaiku-Ignored")).hasValue("event, reason");
-  }
-
-  @Test
   void aDenialIsForbidden(@TempDir Path directory) throws IOException {
     String settings =
         String.format(

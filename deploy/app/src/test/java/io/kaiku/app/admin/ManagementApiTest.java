@@ -84,10 +84,7 @@ class ManagementApiTest {
     String path = "/api/durable/orders";
     node.call("PUT", "/api/catalogue/orders", "");
     for (int i = 1; i <= 3; i++) {
-      assertThat(
-              node.call("POST", path + "/events?event=hook&via=proxy&eventId=e" + i, "x")
-                  .path("offset")
-                  .asInt())
+      assertThat(node.call("POST", path + "/events?eventId=e" + i, "x").path("offset").asInt())
           .isEqualTo(i);
     }
     JsonNode repeated = node.call("POST", path + "/events?eventId=e2", "x");

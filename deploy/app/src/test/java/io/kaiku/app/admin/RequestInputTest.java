@@ -86,7 +86,7 @@ class RequestInputTest {
           PUT  | subscriptions/s                 | {"from":"now"}{}          | JSON
           PUT  | subscriptions/s                 | {"from":"now","from":"0"} | JSON
           PUT  | subscriptions/s                 | {"from":"now",}           | line 1, column 15
-          PUT  | subscriptions/s                 | [{"from":"now"}]          | JSON array
+          PUT  | subscriptions/s                 | [{"from":"now"}]          | unknown parameter
           PUT  | subscriptions/s?from=now        | from=beginning            | only one from
           PUT  | subscriptions/s?from=1798553257 | ''                        | milliseconds
           PUT  | subscriptions/s?from=1M         | ''                        | ambiguous
@@ -117,6 +117,7 @@ class RequestInputTest {
     "POST, events,          Content-Encoding,       gzip,                            415",
     "POST, events,          X-HTTP-Method-Override, GET,                             400",
     "POST, events,          Kaiku-Key,              42,                              400",
+    "POST, events,          X-Kaiku-Group,          billing,                         400",
     "PUT,  subscriptions/s, If-Match,               *,                               400",
     "GET,  events,          Last-Event-ID,          7,                               400"
   })
@@ -141,7 +142,7 @@ class RequestInputTest {
     "/api/topics/jobs/events?group=workers, 400",
     "/api/topics/jobs/events?subjects=a, 400",
     "/api/topics/jobs/events?from=beginning, 400",
-    "/api/durable/orders/subscriptions/head/events?client=worker-1, 200",
+    "/api/durable/orders/subscriptions/head/events?client=worker-1, 400",
     "/api/durable/orders/subscriptions/head/events?startAt=now, 400",
     "/api/durable/orders/subscriptions/head/events?timeout=5, 400",
     "/api/durable/orders/events?from=1, 200",
@@ -149,7 +150,7 @@ class RequestInputTest {
     "/api/durable/orders/events?from=202603010830, 400",
     "/api/durable/orders/events?timestamp=1798553257000, 400",
     "/api/durable/orders/events?follow=maybe, 400",
-    "/api/durable/orders/events?t=1798553257000&cacheBuster=x, 200",
+    "/api/durable/orders/events?_=1798553257000&cacheBuster=x, 200",
     "/api/durable/orders/subscriptions/head/events?timeoutMs=1m30s&backoffMs=250, 200",
     "/api/durable/orders/subscriptions/head/events?timeoutMs=2h, 400",
     "/readyz?verbose&limit=1, 200",
@@ -181,44 +182,40 @@ class RequestInputTest {
 
   @Test
   void harmlessInputIsReportedAsIgnored() {
-    var read = node.send("GET", "/api/topics?dashboard=%0A&_=1", "", "If-None-Match", "\"a\"");
+    var read = node.send("GET", "/api/topics?_=1", "", "If-None-Match", "\"a\"");
     var published =
         node.send("POST", "/api/durable/other/events?eventId=2", "x", "Idempotency-Key", "1");
     var acknowledged = node.send("POST", "/api/deliveries/gone/ack", "ok");
 
     assertThat(List.of(read, published, acknowledged))
         .extracting(one -> one.statusCode() + " " + one.headers().allValues("Kaiku-Ignored"))
-        .containsExactly("200 [dashboard]", "200 [idempotency-key]", "404 [body]");
+        .containsExactly("200 []", "200 [idempotency-key]", "404 [body]");
   }
 
   @ParameterizedTest
   @CsvSource({
-    "POST, durable/other/events?source=github,   200, source",
-    "GET,  durable/orders/events?client=a,       200, client",
-    "POST, deliveries/gone/ack?subscription=a,   404, subscription",
-    "POST, deliveries/gone/nack?topic=orders,    404, topic",
-    "GET,  durable?topic=orders,                 200, topic",
-    "GET,  telemetry?period=3,                   200, period"
+    "POST, durable/untouched/events?source=github, source",
+    "GET,  durable/orders/events?t=1798553257000,  t",
+    "POST, deliveries/gone/ack?subscription=a,     subscription",
+    "GET,  durable?topic=orders,                   topic",
+    "GET,  telemetry?period=3,                     period"
   })
-  void aHarmlessParameterIsReported(String method, String path, int status, String name) {
+  void everyKindOfRouteRejectsAnUnknownParameter(String method, String path, String name) {
     var response = node.send(method, "/api/" + path, "");
 
-    assertThat(response.statusCode()).isEqualTo(status);
-    assertThat(response.headers().allValues("Kaiku-Ignored")).containsExactly(name);
+    assertThat(response.statusCode()).isEqualTo(400);
+    assertThat(response.body()).contains("unknown parameter " + name + ";");
+    assertUntouched();
   }
 
   @ParameterizedTest
   @CsvSource({
     "POST, events,          x,  content-type,     text/plain; charset=ISO-8859-1",
     "POST, events,          x,  content-md5,      AAAA",
-    "POST, events,          x,  kiaku-key,        42",
-    "POST, events,          x,  kaiku_key,        42",
-    "POST, events,          x,  x-event-id,       42",
     "POST, events,          x,  nats-ttl,         42",
     "GET,  events/page,     '', if-match,         *",
     "GET,  events/page,     '', range,            bytes=0-9",
     "POST, events,          x,  content-type,     multipart/form-data; boundary=x",
-    "POST, events,          x,  x-kaiku-client,   billing",
     "PUT,  subscriptions/a, '', content-encoding, gzip",
     "PUT,  subscriptions/b, '', if-none-match,    *"
   })
@@ -283,7 +280,7 @@ class RequestInputTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"?header=Content-Encoding=gzip, gzip", "'', ISO-8859-1", "'', identity"})
+  @CsvSource({"?header=Content-Encoding=gzip, gzip", "'', identity"})
   void aPayloadThatItsReceiversCanReadIsAccepted(String query, String encoding) {
     assertThat(
             node.send(
@@ -300,8 +297,8 @@ class RequestInputTest {
         "`\n{\"a\": 1,\n}` | line 3, column 1: Unexpected character",
         "{'a': 1} | line 1, column 2: Unexpected character",
         "{\"a\": [1 | end-of-input",
-        "[{\"a\": 1}] | array instead of an object",
-        "'{a: 1}' | remove the outer quotes",
+        "[{\"a\": 1}] | unknown parameter",
+        "'{a: 1}' | unknown parameter",
         "{\0}\0x | UTF-16"
       })
   void everyRouteNamesTheFaultOfABody(String body, String cause) {
