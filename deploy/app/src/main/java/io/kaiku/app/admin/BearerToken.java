@@ -14,9 +14,7 @@ import java.util.regex.Pattern;
 /**
  * The content of a {@link TokenFile}.
  *
- * <p>The token is the first line that is neither blank nor a comment. A generated token may itself
- * start with {@code #}, so a first line that looks like a comment but is one long word counts as
- * the token, unless the first non-comment line is also one long word.
+ * <p>The token is the first line that is neither blank nor a comment.
  *
  * <p>A comment after one long word is ignored on both sides of a comparison. A client such as
  * Prometheus sends the whole line.
@@ -28,8 +26,6 @@ record BearerToken(String line, List<String> warnings) {
   static final int MIN_LENGTH = 16;
   static final BearerToken NONE = new BearerToken("", List.of());
 
-  private static final Pattern LONG_WORD =
-      Pattern.compile("(?=.*\\p{Alnum})\\S{" + MIN_LENGTH + ",}");
   private static final Pattern BEFORE_COMMENT =
       Pattern.compile("\\h*+([!-~]{" + MIN_LENGTH + ",}+)\\h++#");
   private static final Pattern ASCII = Pattern.compile("[\\t -~]*");
@@ -37,16 +33,7 @@ record BearerToken(String line, List<String> warnings) {
       Pattern.compile("(?i)[\"'].*[\"']|(bearer |export |\\w*token\\h*[=:]).*|.*[,;]");
 
   static BearerToken parse(TextReader reader) throws IOException, MalformedException {
-    var first = reader.nextLine();
-    if (first == null) {
-      return NONE;
-    }
-    var entry = first.isEntry() ? first : reader.nextEntry();
-    boolean startsWithHash =
-        !first.isEntry()
-            && isLongWord(first.bytes().utf8())
-            && (entry == null || !isLongWord(withoutComment(entry.bytes().utf8())));
-    var chosen = startsWithHash ? first : entry;
+    var chosen = reader.nextEntry();
     if (chosen == null) {
       return NONE;
     }
@@ -54,14 +41,12 @@ record BearerToken(String line, List<String> warnings) {
     List<String> warnings = new ArrayList<>();
     String token = withoutComment(text);
     String place = "line " + chosen.number();
-    if (startsWithHash) {
-      warnings.add(place + " is the token, although it starts with #; to disable it, delete it");
-    } else if (!ASCII.matcher(token).matches()) {
+    if (!ASCII.matcher(token).matches()) {
       warnings.add(place + " has a character outside ASCII, which HTTP clients cannot send");
     } else if (WRAPPED.matcher(token).matches() || token.matches(".*\\h(#|//).*")) {
       warnings.add("all of " + place + " is the token, including any quotes, name or comment");
     }
-    var ignored = startsWithHash ? entry : reader.nextEntry();
+    var ignored = reader.nextEntry();
     if (ignored != null) {
       warnings.add("line " + ignored.number() + " is ignored, because the token is " + place);
     }
@@ -76,10 +61,6 @@ record BearerToken(String line, List<String> warnings) {
       throw new MalformedException("line " + line.number() + " contains control characters");
     }
     return line.text();
-  }
-
-  private static boolean isLongWord(String text) {
-    return LONG_WORD.matcher(text.strip()).matches();
   }
 
   private static String withoutComment(String text) {

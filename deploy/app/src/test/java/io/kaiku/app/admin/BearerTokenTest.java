@@ -25,7 +25,6 @@ class BearerTokenTest {
   @ParameterizedTest
   @CsvSource({
     "'@\n\n@-new', line 3 is ignored",
-    "'#@', although it starts with #",
     "'\"@\"', all of line 1",
     "ADMIN_TOKEN=@, all of line 1",
     "Bearer @, all of line 1",

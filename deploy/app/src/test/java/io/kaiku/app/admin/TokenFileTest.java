@@ -42,10 +42,7 @@ class TokenFileTest {
       strings = {
         TOKEN + "\nanother-line-that-is-ignored",
         "correct horse battery staple\n",
-        "sesame#sesame # sesame-1234\n",
-        "#x7Gq-generated-token\n",
-        "#x7Gq-generated-token\n# a comment\n",
-        "#x7Gq-generated-token\nrotated by the operator in May\n"
+        "sesame#sesame # sesame-1234\n"
       })
   void theFirstLineIsTheTokenUnlessItIsAComment(String text) throws IOException {
     var token = new TokenFile(Files.writeString(directory.resolve("t"), text));
@@ -54,7 +51,7 @@ class TokenFileTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "# admin token of eu-1", "####################"})
+  @ValueSource(strings = {"", "# admin token of eu-1", "####################", "#" + TOKEN})
   void aFileWithOnlyACommentHasNoToken(String comment) throws IOException {
     var token = new TokenFile(Files.writeString(directory.resolve("t"), comment + "\n"));
 
