@@ -15,9 +15,7 @@ public final class PolicyText {
   /** Decodes the file as the parser has, and converts its line ends to LF. */
   public static String of(Policy policy) {
     try (TextReader reader = TextReader.of(policy.text())) {
-      return new String(policy.text().toArray(), reader.charset())
-          .replace("\uFEFF", "")
-          .replaceAll("\r\n?", "\n");
+      return reader.remainingText();
     } catch (IOException e) {
       throw new UncheckedIOException("the text of a parsed policy cannot be read again", e);
     }
