@@ -1,6 +1,5 @@
 package io.kaiku.app;
 
-
 /** The entry point of the kaiku command line. */
 public final class Main {
   private Main() {}
