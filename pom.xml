@@ -542,18 +542,9 @@
       </build>
     </profile>
 
-    <!-- Runs google-java-format with -Dformat=check or -Dformat=apply; see .ci/format. -->
+    <!-- Copies google-java-format to target/, for .ci/format. -->
     <profile>
-      <id>format</id>
-      <activation>
-        <property>
-          <name>format</name>
-        </property>
-      </activation>
-      <properties>
-        <!-- Without a toolchain, the formatter would run on the java of the PATH. -->
-        <use.maven.jdk>Never</use.maven.jdk>
-      </properties>
+      <id>formatter</id>
       <build>
         <plugins>
           <plugin>
@@ -577,38 +568,6 @@
                       <outputDirectory>${project.build.directory}</outputDirectory>
                     </artifactItem>
                   </artifactItems>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <version>3.6.4</version>
-            <inherited>false</inherited>
-            <executions>
-              <execution>
-                <id>format</id>
-                <phase>verify</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <executable>java</executable>
-                  <arguments>
-                    <argument>-XX:TieredStopAtLevel=1</argument>
-                    <argument>--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</argument>
-                    <argument>--add-exports=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</argument>
-                    <argument>--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</argument>
-                    <argument>--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</argument>
-                    <argument>--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</argument>
-                    <argument>--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</argument>
-                    <argument>-cp</argument>
-                    <argument>${project.build.directory}/google-java-format-${googlejavaformat.version}-all-deps.jar</argument>
-                    <argument>${project.basedir}/.ci/Format.java</argument>
-                    <argument>${format}</argument>
-                    <argument>${project.basedir}</argument>
-                  </arguments>
                 </configuration>
               </execution>
             </executions>
