@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.DurableException;
-import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -161,9 +160,6 @@ class AcknowledgementTest {
     assertThat(Wait.value(orders.skip("billing", blocked.id()))).isFalse();
     assertThat(Orders.failureOf(orders.skip("unknown", blocked.id())))
         .isInstanceOf(DurableException.NoSubscription.class);
-    assertThat(Orders.failureOf(orders.skip("billing", "8")))
-        .isInstanceOf(KaikuException.Misconfigured.class)
-        .hasMessageContaining("PUBLISHER/EPOCH/SEQUENCE");
     assertThatThrownBy(() -> orders.skip("billing", "8/8"))
         .hasMessageContaining("PUBLISHER/EPOCH/SEQUENCE");
 

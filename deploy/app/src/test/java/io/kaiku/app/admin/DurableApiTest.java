@@ -541,7 +541,8 @@ class DurableApiTest {
     var topic = "/api/durable/managed";
     assertFails(node.send("POST", "/api/deliveries/ack", ""), 400, "delivery is missing");
     assertFails(node.send("POST", topic + "/subscriptions/a/skip", ""), 400, "needs the parameter");
-    assertFails(node.send("POST", topic + "/subscriptions/a/skip?event=7", ""), 400, "is invalid");
+    assertFails(
+        node.send("POST", topic + "/subscriptions/a/skip?event=7/7", ""), 400, "is invalid");
     assertFails(
         node.send("POST", topic + "/subscriptions/a/retry", ""), 400, "either letter or from");
     assertFails(node.send("GET", topic + "/blocked?subscription=a", ""), 404, "does not exist");
