@@ -8,9 +8,11 @@ import io.kaiku.app.peer.Replays;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TopicBackend;
+import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -325,17 +327,25 @@ class DurableApiTest {
     var path = "/api/durable/mislabelled";
     var stored = Wait.value(node.bus.topic("mislabelled", Codec.utf8()).durable().publish("paid"));
     node.call("PUT", path + "/subscriptions/billing", "");
-    var event = EventRef.parse("mislabelled", node.bus.id() + "/" + stored.epoch() + "/1");
+    var reader =
+        node.bus
+            .peer()
+            .runtime()
+            .durable()
+            .module()
+            .replay("mislabelled", StartPoint.atOffset(1), false);
+    var stream = ((Replay.Events) reader.take()).batch().stream();
+    reader.close();
     var letter =
         new DeadLetterRecord(
             "billing",
             "",
             1,
-            event.stream(),
+            stream,
             1,
             stored.publishedAt().toEpochMilli(),
             new Batch.Entry(Bytes.utf8(""), Bytes.utf8("paid")),
-            new EventRef(event.stream(), 1));
+            new EventRef(stream, 1));
     storeLetter("mislabelled", "audit", letter);
     awaitStates(path, "open");
 

@@ -46,7 +46,7 @@ final class DurableOptions {
       description =
           "Give each event of these three workloads an ID, which the servers remember for this"
               + " long, up to 600. Kaiku remembers a million IDs, so a long window limits its rate."
-              + " Kafka and the order publisher only carry the IDs.")
+              + " Kafka only carries the IDs.")
   int deduplicationS;
 
   @Option(
