@@ -64,7 +64,7 @@ class TypedInputTest {
   @ValueSource(strings = {"pub t \"$text\"", "pub \"$text\" a", "node"})
   void bytesThatTheLocaleCannotDecodeAreRejected(String arguments) throws Exception {
     String script =
-        "text=$(printf 'Z\374rich'); export LC_ALL=C.UTF-8; "
+        "text=$(printf 'Z\\374rich'); export LC_ALL=C.UTF-8; "
             + (arguments.equals("node") ? "export KAIKU_TOPIC=$text; " : "")
             + "exec \"$1\" -XX:TieredStopAtLevel=1 -cp \"$2\" io.kaiku.app.Main "
             + arguments;
