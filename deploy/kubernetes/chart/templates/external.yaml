@@ -10,6 +10,8 @@ metadata:
   name: {{ $pod }}-external
   labels: {app.kubernetes.io/name: {{ $set }}-external}
   annotations:
+    {{- /* ExternalDNS reads the first name since its release 0.22, and the second one before that. */}}
+    external-dns.kubernetes.io/hostname: {{ printf "%s.%s" $pod $.Values.external.domain | quote }}
     external-dns.alpha.kubernetes.io/hostname: {{ printf "%s.%s" $pod $.Values.external.domain | quote }}
     {{- range $name, $value := $.Values.external.annotations }}
     {{ quote $name }}: {{ quote $value }}

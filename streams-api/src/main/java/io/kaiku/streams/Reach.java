@@ -15,6 +15,7 @@ import io.kaiku.reach.mapping.PortMappings;
 import io.kaiku.reach.nat.NatDiagnosis;
 import io.kaiku.reach.relay.RelayService;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import java.time.Duration;
 import java.util.Collections;
@@ -103,15 +104,16 @@ public final class Reach {
    */
   public CompletionStage<Boolean> direct(PeerId peer) {
     Swarm swarm = handle.swarm();
-    return swarm
-        .upgraded(peer)
-        .thenApplyAsync(
-            done ->
-                swarm
-                    .peer(peer)
-                    .filter(state -> !state.connections().getFirst().relayed())
-                    .isPresent(),
-            Thread::startVirtualThread);
+    return ContextFuture.of(
+        swarm
+            .upgraded(peer)
+            .thenApplyAsync(
+                done ->
+                    swarm
+                        .peer(peer)
+                        .filter(state -> !state.connections().getFirst().relayed())
+                        .isPresent(),
+                Thread::startVirtualThread));
   }
 
   /**

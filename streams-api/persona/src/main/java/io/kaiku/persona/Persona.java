@@ -118,12 +118,13 @@ public final class Persona implements AutoCloseable {
    *     channel
    */
   public CompletionStage<Call> call(Card callee, String service, Disclose disclose) {
-    return CompletableFuture.supplyAsync(
-        () -> {
-          checkCall(callee, service, disclose);
-          return switchboard.call(callee.signed(), service, disclose);
-        },
-        ApiStages::runCallback);
+    return ApiStages.inCallerContext(
+        CompletableFuture.supplyAsync(
+            () -> {
+              checkCall(callee, service, disclose);
+              return switchboard.call(callee.signed(), service, disclose);
+            },
+            ApiStages::runCallback));
   }
 
   private void checkCall(Card callee, String service, Disclose disclose) {

@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.NameLimit;
 import io.kaiku.node.metrics.TraceParent;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.observe.BusObserver;
@@ -12,8 +13,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,13 +29,12 @@ final class MicrometerObserver implements BusObserver {
       List.of(
           "messaging.system",
           "messaging.destination.name",
-          "rpc.system",
-          "rpc.service",
+          "rpc.system.name",
           "rpc.method",
           "outcome");
 
   private final ObservationRegistry registry;
-  private final Set<String> destinations = ConcurrentHashMap.newKeySet();
+  private final Map<Kind, NameLimit> names = new ConcurrentHashMap<>();
 
   MicrometerObserver(ObservationRegistry registry) {
     this.registry = registry;
@@ -55,12 +55,19 @@ final class MicrometerObserver implements BusObserver {
         .forEach(
             (name, value) -> {
               if (isTag(operation.kind(), name)) {
-                observation.lowCardinalityKeyValue(name, bounded(name, value.toString()));
+                observation.lowCardinalityKeyValue(
+                    name, bounded(operation.kind(), name, value.toString()));
               } else {
                 observation.highCardinalityKeyValue(name, value.toString());
               }
             });
     return new Started(observation.start(), sent);
+  }
+
+  @Override
+  public @Nullable Supplier<Registration> captureContext() {
+    var current = registry.getCurrentObservation();
+    return current == null ? null : () -> current.openScope()::close;
   }
 
   private static String nameOf(Kind kind) {
@@ -76,15 +83,12 @@ final class MicrometerObserver implements BusObserver {
         || (kind == Kind.SETTLE && attribute.equals("messaging.operation.name"));
   }
 
-  private String bounded(String tag, String value) {
-    if (!tag.equals("messaging.destination.name") || destinations.contains(value)) {
-      return value;
-    }
-    if (destinations.size() >= MAX_TAG_VALUES) {
-      return MetricNames.OTHER;
-    }
-    destinations.add(value);
-    return value;
+  private String bounded(Kind kind, String tag, String value) {
+    boolean isChosenByUser = tag.equals("messaging.destination.name") || tag.equals("rpc.method");
+    return !isChosenByUser
+            || names.computeIfAbsent(kind, first -> new NameLimit(MAX_TAG_VALUES)).admits(value)
+        ? value
+        : MetricNames.OTHER;
   }
 
   private Context contextOf(Operation operation, Map<String, String> sent) {

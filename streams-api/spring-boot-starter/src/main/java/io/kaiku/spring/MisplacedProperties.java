@@ -6,6 +6,7 @@ import io.kaiku.streams.KaikuException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.BeanUtils;
@@ -25,6 +26,15 @@ final class MisplacedProperties {
   /** The names of the properties below {@code kaiku.bus}, without case and punctuation. */
   private static final List<String> BUS_PROPERTIES = propertiesOf(KaikuProperties.class).toList();
 
+  /**
+   * The variables that the library or the launcher reads, and those that Kubernetes gives to every
+   * pod for a Service whose name begins with {@code kaiku}.
+   */
+  private static final Pattern OTHER_VARIABLE =
+      Pattern.compile(
+          "kaiku\\.(ticket|open|java\\.opts|trust\\.home)"
+              + "|kaiku\\.(?!bus\\.)(.+\\.)?(service\\.(host|port(\\..+)?)|port(\\[\\d+]\\..+)?)");
+
   private MisplacedProperties() {}
 
   /**
@@ -41,8 +51,8 @@ final class MisplacedProperties {
       if (source instanceof IterableConfigurationPropertySource names) {
         boolean variables = source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
         for (ConfigurationPropertyName name : names.filter(KAIKU::isAncestorOf)) {
-          if (variables && name.toString().equals("kaiku.ticket")) {
-            continue; // The library reads this variable itself.
+          if (variables && OTHER_VARIABLE.matcher(name.toString()).matches()) {
+            continue;
           }
           rejectTicket(name);
           String correct = correctNameOf(name);

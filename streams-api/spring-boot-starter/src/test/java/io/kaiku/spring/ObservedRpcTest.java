@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.rpc.CallContext;
@@ -93,6 +94,17 @@ class ObservedRpcTest {
 
     assertThat(stopped)
         .containsExactly("kaiku.rpc.server Stock/available", "kaiku.rpc.client Stock/available");
+  }
+
+  @Test
+  void aCallbackRunsInTheObservationOfTheCaller() {
+    var checkout = Observation.start("checkout", registry);
+
+    var seen =
+        checkout.scoped(() -> stock.count().thenApply(n -> registry.getCurrentObservation()));
+    counted.complete(1);
+
+    assertThat(Wait.value(seen)).isSameAs(checkout);
   }
 
   @Test

@@ -10,6 +10,9 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.testkit.KaikuExtension;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
@@ -28,6 +31,7 @@ import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.StandardEnvironment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.core.io.support.SpringFactoriesLoader;
 import org.springframework.scheduling.annotation.Async;
 
@@ -230,6 +234,34 @@ class StartFailureTest {
                   .doesNotThrowAnyException();
             });
     ConfigFactory.invalidateCaches();
+  }
+
+  @Test
+  void theVariablesOfKubernetesAndOfTheLibraryAreNotMisspelt() {
+    Map<String, Object> variables = new HashMap<>();
+    for (String name :
+        List.of(
+            "PORT",
+            "SERVICE_HOST",
+            "GATEWAY_PORT",
+            "GATEWAY_PORT_4222_TCP_ADDR",
+            "SEED_0_EXTERNAL_SERVICE_PORT_P2P",
+            "OPEN",
+            "JAVA_OPTS",
+            "TRUST_HOME",
+            "BUS_SEEDZ")) {
+      variables.put("KAIKU_" + name, "1");
+    }
+    var environment = new StandardEnvironment();
+    String source = StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
+    environment
+        .getPropertySources()
+        .replace(source, new SystemEnvironmentPropertySource(source, variables));
+
+    assertThat(MisplacedProperties.reject(environment))
+        .singleElement()
+        .asString()
+        .contains("[KAIKU_BUS_SEEDZ]");
   }
 
   @Test

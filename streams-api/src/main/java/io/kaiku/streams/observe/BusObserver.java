@@ -3,6 +3,7 @@ package io.kaiku.streams.observe;
 import io.kaiku.streams.Registration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +38,14 @@ public interface BusObserver {
     return () -> {};
   }
 
+  /**
+   * Returns what makes the context of this thread current on another one, or null if this thread
+   * has none. The callbacks of each {@code CompletionStage} that Kaiku returns run in that context.
+   */
+  default @Nullable Supplier<Registration> captureContext() {
+    return null;
+  }
+
   /** The kinds of operations. Later releases may add others. */
   enum Kind {
     /** Publishes an event until its stage completes, or adds it to an outbox. */
@@ -62,7 +71,10 @@ public interface BusObserver {
     /** Returns its kind. */
     Kind kind();
 
-    /** Returns a name for its span, such as {@code publish orders} or {@code Stock/reserve}. */
+    /**
+     * Returns a name for its span, such as {@code publish orders} or {@code Stock/reserve}. A peer
+     * has a limited number of them, and further destinations appear only in the attributes.
+     */
     String spanName();
 
     /** Returns the headers of the event or the call, whose names are in lower case. */

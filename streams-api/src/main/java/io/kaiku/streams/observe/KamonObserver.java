@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import kamon.Kamon;
 import kamon.context.Context;
 import kamon.trace.Identifier;
@@ -33,6 +34,10 @@ public final class KamonObserver implements BusObserver {
   private static final Logger LOG = LoggerFactory.getLogger(KamonObserver.class);
   private static final String COMPONENT = "kaiku";
   private static final Context.Key<String> TRACE_STATE = Context.key(TraceParent.STATE_HEADER, "");
+
+  /** The trace whose header has had the flag of a random ID, for which Kamon has no field. */
+  private static final Context.Key<String> RANDOM_TRACE = Context.key("kaiku-random-trace", "");
+
   private static final Trace.SamplingDecision SAMPLE = decision("Sample");
   private static final Trace.SamplingDecision DO_NOT_SAMPLE = decision("DoNotSample");
 
@@ -93,6 +98,12 @@ public final class KamonObserver implements BusObserver {
         ::close;
   }
 
+  @Override
+  public @Nullable Supplier<Registration> captureContext() {
+    Context context = Kamon.currentContext();
+    return context.isEmpty() ? null : () -> Kamon.storeContext(context)::close;
+  }
+
   private static SpanBuilder builderOf(Operation operation) {
     String name = operation.spanName();
     return switch (operation.kind()) {
@@ -127,6 +138,7 @@ public final class KamonObserver implements BusObserver {
     return context
         .withEntry(
             Span.Key(), new Span.Remote(identifier(parent.spanId()), Identifier.Empty(), trace))
+        .withEntry(RANDOM_TRACE, parent.hasRandomId() ? parent.traceId() : "")
         .withEntry(TRACE_STATE, headers.getOrDefault(TraceParent.STATE_HEADER, ""));
   }
 
@@ -163,7 +175,8 @@ public final class KamonObserver implements BusObserver {
           new TraceParent(
                   "0".repeat(32 - traceId.length()) + traceId,
                   span.id().string(),
-                  span.trace().samplingDecision().equals(SAMPLE))
+                  span.trace().samplingDecision().equals(SAMPLE),
+                  traceId.equals(context.get(RANDOM_TRACE)))
               .format();
       String state = Objects.requireNonNullElse(context.get(TRACE_STATE), "");
       return state.isEmpty()

@@ -16,6 +16,7 @@ import io.opentelemetry.context.propagation.TextMapPropagator;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,6 +97,13 @@ public final class OpenTelemetryObserver implements BusObserver {
   @SuppressWarnings("MustBeClosedChecker") // The caller closes it.
   public Registration leaveTrace() {
     return Span.getInvalid().makeCurrent()::close;
+  }
+
+  @Override
+  @SuppressWarnings("MustBeClosedChecker") // The caller closes it.
+  public @Nullable Supplier<Registration> captureContext() {
+    Context context = Context.current();
+    return context.equals(Context.root()) ? null : () -> context.makeCurrent()::close;
   }
 
   private static boolean hasSpan(Context context) {

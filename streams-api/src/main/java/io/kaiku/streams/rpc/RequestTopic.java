@@ -54,7 +54,7 @@ public final class RequestTopic<Q, R> {
   private final Codec<Q> requests;
   private final Codec<R> responses;
   private final String operation;
-  private final OperationPoint requesting;
+  private final @Nullable OperationPoint requesting;
   private final OperationPoint responding;
 
   /** The content types, which are sent as context. */
@@ -84,6 +84,24 @@ public final class RequestTopic<Q, R> {
                 responses.contentType()));
     types.values().removeIf(ContentTypes.BYTES::equals);
     this.contentTypes = Map.copyOf(types);
+  }
+
+  private RequestTopic(RequestTopic<Q, R> observed) {
+    this.handle = observed.handle;
+    this.requests = observed.requests;
+    this.responses = observed.responses;
+    this.operation = observed.operation;
+    this.requesting = null;
+    this.responding = observed.responding;
+    this.contentTypes = observed.contentTypes;
+  }
+
+  /**
+   * Returns a view whose requests are in no metric and no span, such as those of a gateway that
+   * observes them itself.
+   */
+  public RequestTopic<Q, R> unobserved() {
+    return new RequestTopic<>(this);
   }
 
   /** Returns the name of the subject. */
@@ -172,7 +190,8 @@ public final class RequestTopic<Q, R> {
       Q value,
       CallOptions options,
       BiFunction<CallRequest, RunningOperation, CompletableFuture<V>> send) {
-    RunningOperation observed = requesting.start(options.headers);
+    RunningOperation observed =
+        requesting == null ? RunningOperation.NONE : requesting.start(options.headers);
     return observed.endWith(
         () -> {
           try {

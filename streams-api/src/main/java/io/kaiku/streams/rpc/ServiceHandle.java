@@ -26,6 +26,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationPoint;
@@ -280,7 +281,7 @@ final class ServiceHandle {
   <T> CompletableFuture<T> runAsync(String operation, @Nullable ClientCall call, Blocking<T> work) {
     // An ordinary callback would end the observation only after those of the caller.
     CompletableFuture<T> result =
-        observations.isActive() ? new ObservedFuture<>() : new CompletableFuture<>();
+        observations.isActive() ? new ObservedFuture<>() : new ContextFuture<>();
     if (call != null) {
       var unused = result.whenComplete((value, failure) -> call.cancel());
     }

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.reactivestreams.Publisher;
 
 /** The traces of calls, also through a service that uses Kamon. */
@@ -99,7 +99,7 @@ class ObservedCallsTest {
               return String.join(
                   " ",
                   context.getTraceId(),
-                  "" + context.isSampled(),
+                  context.getTraceFlags().asHex(),
                   context.getTraceState().get("shop"));
             });
     subject(kamon, "middle")
@@ -185,19 +185,19 @@ class ObservedCallsTest {
 
     assertThat(traces.await(seen[0]).getName()).isEqualTo("request middle");
     assertThat(traces.await(seen[0]).getTraceId()).isEqualTo(seen[1]);
-    assertThat(seen[2]).isEqualTo("true");
+    assertThat(seen[2]).isEqualTo(traces.await(seen[0]).getSpanContext().getTraceFlags().asHex());
   }
 
   @ParameterizedTest
-  @CsvSource({"00, false", "01, true", "02, false", "03, true"})
-  void kamonPassesOnTheDecisionAndTheState(String flags, boolean isSampled) {
+  @ValueSource(strings = {"00", "01", "02", "03"})
+  void kamonPassesOnTheDecisionAndTheState(String flags) {
     CallOptions options =
         CallOptions.defaults()
             .withHeader("traceparent", "00-" + TRACE + "-00f067aa0ba902b7-" + flags)
             .withHeader("tracestate", "shop=7");
 
     assertThat(Wait.value(subject(plain, "middle").request("", options)))
-        .isEqualTo("00f067aa0ba902b7 " + TRACE + " " + isSampled + " 7");
+        .isEqualTo("00f067aa0ba902b7 " + TRACE + " " + flags + " 7");
   }
 
   @Test

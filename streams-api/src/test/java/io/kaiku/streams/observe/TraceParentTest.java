@@ -60,7 +60,11 @@ class TraceParentTest {
                 W3CTraceContextPropagator.getInstance().extract(Context.root(), header, getter))
             .getSpanContext();
     return context.isValid()
-        ? new TraceParent(context.getTraceId(), context.getSpanId(), context.isSampled())
+        ? new TraceParent(
+            context.getTraceId(),
+            context.getSpanId(),
+            context.isSampled(),
+            (context.getTraceFlags().asByte() & 2) != 0)
         : null;
   }
 }

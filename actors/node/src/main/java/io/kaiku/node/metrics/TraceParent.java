@@ -9,8 +9,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param traceId 32 hexadecimal digits
  * @param spanId 16 hexadecimal digits
+ * @param hasRandomId the flag of level 2, on which samplers rely
  */
-public record TraceParent(String traceId, String spanId, boolean isSampled) {
+public record TraceParent(String traceId, String spanId, boolean isSampled, boolean hasRandomId) {
   public static final String HEADER = "traceparent";
   public static final String STATE_HEADER = "tracestate";
 
@@ -26,11 +27,12 @@ public record TraceParent(String traceId, String spanId, boolean isSampled) {
         : new TraceParent(
             header.substring(3, 35),
             header.substring(36, 52),
-            (HexFormat.fromHexDigit(header.charAt(54)) & 1) == 1);
+            (HexFormat.fromHexDigit(header.charAt(54)) & 1) != 0,
+            (HexFormat.fromHexDigit(header.charAt(54)) & 2) != 0);
   }
 
   /** Returns the value of the header. */
   public String format() {
-    return "00-" + traceId + "-" + spanId + (isSampled ? "-01" : "-00");
+    return "00-" + traceId + "-" + spanId + "-0" + ((isSampled ? 1 : 0) | (hasRandomId ? 2 : 0));
   }
 }

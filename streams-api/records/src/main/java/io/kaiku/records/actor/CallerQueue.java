@@ -65,7 +65,7 @@ public final class CallerQueue {
                   }
                 },
                 ApiStages::runCallback);
-    return result;
+    return ApiStages.inCallerContext(result);
   }
 
   private static <T> CompletionStage<T> overloaded() {

@@ -8,7 +8,7 @@ import java.util.function.Function;
 
 /**
  * Adapts the stages of lower layers to the API's contract: they fail with {@link KaikuException},
- * and their callbacks run on virtual threads.
+ * and their callbacks run on virtual threads, in the context of the caller.
  */
 public final class ApiFutures {
 
@@ -20,7 +20,7 @@ public final class ApiFutures {
    */
   public static <T> CompletionStage<T> translated(
       CompletionStage<T> stage, Function<Throwable, KaikuException> translate) {
-    CompletableFuture<T> translated = new CompletableFuture<>();
+    CompletableFuture<T> translated = new ContextFuture<>();
     Thread caller = Thread.currentThread();
     boolean[] returned = {false}; // Confined to the caller's thread.
     var unused =

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * A future that detects ignored failures. If no caller has attached a dependent stage or queried
  * the result one second after {@link #fail}, the failure is passed to a fallback, which logs it.
  */
-public class ObservedFuture<T> extends CompletableFuture<T> {
+public class ObservedFuture<T> extends ContextFuture<T> {
   private static final Executor AFTER_GRACE_PERIOD = delayedExecutor(1, TimeUnit.SECONDS);
 
   private volatile boolean observed;
@@ -122,7 +122,7 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
   public <U> CompletableFuture<U> newIncompleteFuture() {
     chained = true;
     observe();
-    return new CompletableFuture<>();
+    return super.newIncompleteFuture();
   }
 
   @Override

@@ -3,14 +3,19 @@ package io.kaiku.streams.internal.observe;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.metrics.NameLimit;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.CallerContext;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.streams.observe.BusObserver.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,11 +23,8 @@ import org.slf4j.LoggerFactory;
 /** The observer of a peer, and the metrics of its operations. Thread-safe. */
 public final class Observations {
 
-  /**
-   * The most pairs of a destination and a name with metrics of their own. Each kind of operation
-   * has this many, so that requests to ever new subjects do not displace the topics.
-   */
-  private static final int MAX_METERS = 128;
+  /** For each kind of operation, the {@link NameLimit} of its series and span names. */
+  private static final int NAMES = 128;
 
   private static final Logger LOG = LoggerFactory.getLogger(BusObserver.class);
 
@@ -31,7 +33,8 @@ public final class Observations {
   private final String peerTag;
   private final String dataCentre;
   private final LogThrottle failureLog = new LogThrottle();
-  private final Map<Kind, Map<Key, OperationMeter>> meters = new ConcurrentHashMap<>();
+  private final Map<Kind, NameLimit> names = new ConcurrentHashMap<>();
+  private final Map<Key, OperationMeter> meters = new ConcurrentHashMap<>();
   private final List<Runnable> removals = new ArrayList<>();
   private volatile @Nullable BusObserver observer;
   private boolean isStopped;
@@ -52,10 +55,12 @@ public final class Observations {
       return () -> {};
     }
     Registration attached = added.attach();
+    Registration tracer = CallerContext.add(() -> captureContext(added));
     setObserver(added);
     Runnable removal =
         () -> {
           setObserver(null);
+          tracer.close();
           guard(attached::close);
         };
     removals.add(removal);
@@ -70,6 +75,15 @@ public final class Observations {
    */
   public OperationPoint point(Kind kind, String destination, String name) {
     return new OperationPoint(this, kind, destination, name);
+  }
+
+  /** Binds a peer's start to the caller's context, although the peer's observer comes later. */
+  public static <T> CompletionStage<T> inContextOf(BusObserver observer, CompletionStage<T> start) {
+    var shield = new Observations("", "", OperationReporter.NONE);
+    Registration tracer = CallerContext.add(() -> shield.captureContext(observer));
+    try (tracer) {
+      return ContextFuture.of(start);
+    }
   }
 
   /** Detaches the observer, and removes the metrics. */
@@ -91,15 +105,20 @@ public final class Observations {
     return dataCentre;
   }
 
+  /** Returns whether a destination and a name appear in the tags of metrics and in span names. */
+  boolean isNamed(Kind kind, String destination, String name) {
+    return names
+        .computeIfAbsent(kind, first -> new NameLimit(NAMES))
+        .admits(destination + " " + name);
+  }
+
   OperationMeter meterOf(Kind kind, String destination, String name) {
-    var key = new Key(kind, destination, name);
-    Map<Key, OperationMeter> ofKind =
-        meters.computeIfAbsent(kind, first -> new ConcurrentHashMap<>());
-    OperationMeter known = ofKind.get(key);
-    if (known == null && ofKind.size() >= MAX_METERS) {
-      known = ofKind.get(new Key(kind, MetricNames.OTHER, ""));
-    }
-    return known == null ? register(ofKind, key) : known;
+    Key key =
+        isNamed(kind, destination, name)
+            ? new Key(kind, destination, name)
+            : new Key(kind, MetricNames.OTHER, "");
+    OperationMeter known = meters.get(key);
+    return known == null ? register(key) : known;
   }
 
   void guard(Runnable callOfObserver) {
@@ -107,6 +126,27 @@ public final class Observations {
       callOfObserver.run();
     } catch (RuntimeException | LinkageError e) {
       onFailed(e);
+    }
+  }
+
+  /** Opens a scope of the observer, and shields the caller from its failures. */
+  Registration open(Supplier<Registration> scopeOfObserver) {
+    try {
+      Registration scope = scopeOfObserver.get();
+      return () -> guard(() -> scope.close());
+    } catch (RuntimeException | LinkageError e) {
+      onFailed(e);
+      return () -> {};
+    }
+  }
+
+  private @Nullable Supplier<Registration> captureContext(BusObserver tracer) {
+    try {
+      Supplier<Registration> context = tracer.captureContext();
+      return context == null ? null : () -> open(context);
+    } catch (RuntimeException | LinkageError e) {
+      onFailed(e);
+      return null;
     }
   }
 
@@ -131,13 +171,12 @@ public final class Observations {
     }
   }
 
-  private synchronized OperationMeter register(Map<Key, OperationMeter> ofKind, Key wanted) {
+  private synchronized OperationMeter register(Key wanted) {
     if (isStopped) {
       return new OperationMeter(nanos -> {}, System.nanoTime());
     }
-    boolean fits = ofKind.size() < MAX_METERS || ofKind.containsKey(wanted);
-    return ofKind.computeIfAbsent(
-        fits ? wanted : new Key(wanted.kind, MetricNames.OTHER, ""),
+    return meters.computeIfAbsent(
+        wanted,
         key -> {
           Map<String, String> tags =
               Map.of(

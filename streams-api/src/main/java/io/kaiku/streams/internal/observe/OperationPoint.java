@@ -68,19 +68,25 @@ public final class OperationPoint {
   Description description() {
     Description known = description;
     if (known == null) {
-      String spanName = isRpc() ? destination + "/" + name : verb() + " " + destination;
-      known = new Description(spanName, Collections.unmodifiableMap(attributes()));
+      known = new Description(spanName(), Collections.unmodifiableMap(attributes()));
       description = known;
     }
     return known;
   }
 
+  /** Kamon's sampler keeps every name, and OpenTelemetry's conventions ask for few. */
+  private String spanName() {
+    if (!owner.isNamed(kind, destination, name)) {
+      return verb();
+    }
+    return isRpc() ? destination + "/" + name : verb() + " " + destination;
+  }
+
   private Map<String, Object> attributes() {
     Map<String, Object> attributes = new LinkedHashMap<>();
     if (isRpc()) {
-      attributes.put("rpc.system", "kaiku");
-      attributes.put("rpc.service", destination);
-      attributes.put("rpc.method", name);
+      attributes.put("rpc.system.name", "kaiku");
+      attributes.put("rpc.method", destination + "/" + name);
     } else {
       attributes.put("messaging.system", "kaiku");
       attributes.put("messaging.destination.name", destination);

@@ -146,28 +146,18 @@ public final class RunningOperation implements BusObserver.Operation {
 
   /** Makes the context current on this thread, until the result is closed. */
   public Registration enter() {
-    return hasSpan() ? open(observation::enter) : NO_SCOPE;
+    return hasSpan() ? point.owner.open(observation::enter) : NO_SCOPE;
   }
 
   /** Like {@link #enter}, for a thread that may be in another trace. */
   public Registration enterAlone() {
     BusObserver observer = point.owner.observer();
-    return hasSpan() || observer == null ? enter() : open(observer::leaveTrace);
+    return hasSpan() || observer == null ? enter() : point.owner.open(observer::leaveTrace);
   }
 
   /** Returns whether the peer has an observer. */
   public boolean isObserved() {
     return point.isObserved();
-  }
-
-  private Registration open(Supplier<Registration> scopeOfObserver) {
-    try {
-      Registration scope = scopeOfObserver.get();
-      return () -> point.owner.guard(() -> scope.close());
-    } catch (RuntimeException | LinkageError e) {
-      point.owner.onFailed(e);
-      return NO_SCOPE;
-    }
   }
 
   /** Ends the timing and the observation. */

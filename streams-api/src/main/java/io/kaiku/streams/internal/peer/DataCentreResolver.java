@@ -8,6 +8,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -67,7 +68,7 @@ public final class DataCentreResolver {
     if (isResolved(peers)) {
       return CompletableFuture.completedFuture(knownDataCentres(peers));
     }
-    CompletableFuture<SortedSet<String>> result = new CompletableFuture<>();
+    CompletableFuture<SortedSet<String>> result = new ContextFuture<>();
     // Called by the peer exchange actor or the timer, neither of which may run user callbacks.
     Runnable complete =
         () -> ApiFutures.runCallback(() -> result.complete(knownDataCentres(peers)));

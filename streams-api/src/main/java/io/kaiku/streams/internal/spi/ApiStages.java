@@ -3,6 +3,7 @@ package io.kaiku.streams.internal.spi;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -14,6 +15,11 @@ public final class ApiStages {
   public static <T> CompletionStage<T> translated(
       CompletionStage<T> stage, Function<Throwable, KaikuException> translate) {
     return ApiFutures.translated(stage, translate);
+  }
+
+  /** Calls {@link ContextFuture#of}. */
+  public static <T> CompletionStage<T> inCallerContext(CompletionStage<T> stage) {
+    return ContextFuture.of(stage);
   }
 
   /** Calls {@link ApiFutures#runCallback}. */

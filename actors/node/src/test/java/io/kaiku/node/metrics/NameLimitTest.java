@@ -1,0 +1,38 @@
+package io.kaiku.node.metrics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Random;
+import java.util.UUID;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class NameLimitTest {
+  @Test
+  void generatedNamesDisplaceNoService() {
+    var random = new Random(1);
+    var limit = new NameLimit(128);
+    for (IntFunction<String> names :
+        List.<IntFunction<String>>of(
+            i -> "users." + i + ".get",
+            i -> "session" + i,
+            i -> "rooms/" + Integer.toString(i, 36),
+            i -> new UUID(random.nextLong(), random.nextLong()).toString())) {
+      long admitted = IntStream.range(0, 10_000).mapToObj(names).filter(limit::admits).count();
+      assertThat(admitted).isLessThanOrEqualTo(128);
+    }
+
+    assertThat(List.of("taxes", "prices.eu", "users.0.get")).allMatch(limit::admits);
+    assertThat(limit.admits("users.200.get")).isFalse();
+  }
+
+  @Test
+  void namesOfManyFamiliesAreBoundedToo() {
+    var limit = new NameLimit(4);
+
+    assertThat("abcdefghijklmnop".chars().mapToObj(Character::toString).filter(limit::admits))
+        .hasSize(8);
+  }
+}
