@@ -250,6 +250,7 @@ public final class NatsGatewayBuilder {
   private void awaitNetwork() {
     var unused =
         bus.requests("kaiku.nats.start", Codec.bytes(), Codec.bytes())
+            .unobserved()
             .requestAll(Bytes.EMPTY, DISCOVERY_TIMEOUT)
             .handle((replies, failure) -> true)
             .toCompletableFuture()

@@ -32,7 +32,7 @@ class ConsumersTest extends StreamFixture {
 
   @BeforeEach
   void createStream() throws Exception {
-    call("STREAM.CREATE.t", "{}");
+    call("STREAM.CREATE.t", "{'subjects': ['t', 't.>']}");
   }
 
   private static ConsumerConfiguration.Builder durable() {

@@ -27,7 +27,7 @@ class JetStreamUpdateTest extends StreamFixture {
   @BeforeEach
   void createStream() throws Exception {
     catalogue = network.bus("a").catalogue();
-    call("STREAM.CREATE.t", json("{'discard': 'new'}"));
+    call("STREAM.CREATE.t", json("{'subjects': ['t', 't.>'], 'discard': 'new'}"));
   }
 
   @Test

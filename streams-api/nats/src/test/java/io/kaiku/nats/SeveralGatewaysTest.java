@@ -83,6 +83,18 @@ class SeveralGatewaysTest extends GatewayFixture {
   }
 
   @Test
+  void aMessageReachesAnInboxAtAnotherGateway() throws Exception {
+    Connection caller = connect(gateway("a"));
+    Connection worker = connect(gateway("b"));
+    Subscription inbox = subscribe(caller, caller.createInbox());
+
+    worker.publish(inbox.getSubject(), new Headers().add("Job", "1"), bytes("done"));
+
+    Message result = inbox.nextMessage(TIMEOUT);
+    assertThat(text(result) + " " + result.getHeaders().getFirst("Job")).isEqualTo("done 1");
+  }
+
+  @Test
   void aQueueGroupLosesNothingToAMemberOnItsBareTopic() throws Exception {
     Connection first = connect(gateway("a"));
     Connection second = connect(gateway("b"));

@@ -56,7 +56,9 @@ class StreamsTest extends StreamFixture {
 
   @Test
   void anUpdateRemovesTheLimitsThatAClientHasSet() throws Exception {
-    call("STREAM.CREATE.t", "{'max_bytes': 100000, 'max_age': 3600000000000, 'description': 'd'}");
+    call(
+        "STREAM.CREATE.t",
+        "{'subjects': ['t.>'], 'max_bytes': 100000, 'max_age': 3600000000000, 'description': 'd'}");
 
     JsonNode config = call("STREAM.UPDATE.t", "{'max_bytes': -1, 'max_age': 0}").path("config");
 
@@ -68,7 +70,7 @@ class StreamsTest extends StreamFixture {
 
   @Test
   void aPurgeHidesMessagesAtOnceAndFreesTheirSpace() throws Exception {
-    call("STREAM.CREATE.t", "{}");
+    call("STREAM.CREATE.t", "{'subjects': ['t', 't.>']}");
     publish("t", 100);
     ConsumerContext consumer =
         client
@@ -121,7 +123,7 @@ class StreamsTest extends StreamFixture {
 
   @Test
   void noResultCountsADuplicate() throws Exception {
-    call("STREAM.CREATE.t", "{}");
+    call("STREAM.CREATE.t", "{'subjects': ['t', 't.>']}");
 
     assertThat(publishIds(List.of("a", "a", "b", "c", "c", "c")))
         .containsExactly(1L, 1L, 3L, 4L, 4L, 4L);
@@ -150,7 +152,7 @@ class StreamsTest extends StreamFixture {
 
   @Test
   void aPurgeKeepsExactlyTheLastMessagesAmongManyDuplicates() throws Exception {
-    call("STREAM.CREATE.t", "{}");
+    call("STREAM.CREATE.t", "{'subjects': ['t', 't.>']}");
     var random = new SplittableRandom(1);
     publishIds(
         numbers(900).stream()
@@ -173,7 +175,7 @@ class StreamsTest extends StreamFixture {
   /** The reference is compared with the official schemas in deploy/interop/nats/run. */
   @Test
   void eachFieldIsTreatedAsTheReferenceSays() throws Exception {
-    call("STREAM.CREATE.t", "{}");
+    call("STREAM.CREATE.t", "{'subjects': ['t', 't.>']}");
     Map<String, String> operations =
         Map.of(
             "A stream", "STREAM.UPDATE.t",
@@ -192,6 +194,27 @@ class StreamsTest extends StreamFixture {
         assertThat(send(operation.getValue(), body).at("/error/description").asText())
             .contains("does not support", field);
       }
+    }
+  }
+
+  @Test
+  void aStreamWithoutSubjectsTakesOnlyItsName() throws Exception {
+    assertThat(call("STREAM.CREATE.t", "{}").at("/config/subjects")).hasToString("[\"t\"]");
+    respond(client, "t.price", text -> "3");
+
+    assertThat(text(request(client, "t.price", ""))).isEqualTo("3");
+    assertThat(client.jetStream().publish("t", bytes("tea")).getSeqno()).isOne();
+  }
+
+  @Test
+  void aCoreSubscriberGetsWhatTheStreamRefuses() throws Exception {
+    call("STREAM.CREATE.t", "{'subjects': ['t.>'], 'max_msg_size': 2}");
+    var subscribers = List.of(subscribe(client, "t.a"), subscribe(connect(gateway("b")), "t.a"));
+
+    assertThat(text(request(client, "t.a", "large"))).contains("10054");
+
+    for (var subscriber : subscribers) {
+      assertThat(text(subscriber.nextMessage(TIMEOUT))).isEqualTo("large");
     }
   }
 }

@@ -143,6 +143,13 @@ final class Access {
     return services.authorizer().allows(gateway, wanted);
   }
 
+  /** Returns whether another gateway can have clients of a service. */
+  boolean mayActFor(PeerId gateway, String service) {
+    return trust == null
+        || service.equals(services.authorizer().serviceOf(gateway))
+        || allowsGateway(gateway, new Permission(Right.ACT_FOR, service));
+  }
+
   boolean allowsItself(Permission wanted) {
     return allowsGateway(services.environment().peer().id(), wanted);
   }

@@ -11,6 +11,7 @@ import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.ProtocolParser;
 import io.kaiku.nats.core.Session;
 import io.kaiku.nats.transport.Link;
+import io.kaiku.streams.internal.spi.InputBudget;
 import io.netty.buffer.ByteBuf;
 import java.util.HashSet;
 import java.util.Set;
@@ -60,11 +61,11 @@ final class Client implements Session.Host, Link.Listener {
 
   private final Gateway gateway;
   private final long id;
+  private final InputBudget.Share input;
   private final Set<JetStreamConsumer> waitingConsumers = new HashSet<>();
   private Access.Credentials credentials = Access.Credentials.NONE;
   private String service = "";
   private long outputBytes;
-  private long inputBytes;
   private long backlogBytes;
   private long sentBytes;
   private long progressMs = connectedMs;
@@ -76,6 +77,7 @@ final class Client implements Session.Host, Link.Listener {
     this.gateway = gateway;
     this.link = link;
     this.id = id;
+    this.input = InputBudget.SHARED.newShare(() -> gateway.execute(() -> drop(InputBudget.CAUSE)));
     this.session = new Session(this, connectedMs);
   }
 
@@ -90,10 +92,6 @@ final class Client implements Session.Host, Link.Listener {
 
   long outputBytes() {
     return outputBytes;
-  }
-
-  long inputBytes() {
-    return inputBytes;
   }
 
   @Override
@@ -306,6 +304,7 @@ final class Client implements Session.Host, Link.Listener {
     if (isSlow || !session.deliver(interest, message)) {
       return false;
     }
+    gateway.requests.open.onSent(message);
     if (gateway.clients.isOutputScarce()) {
       link.flush();
     }
@@ -360,9 +359,7 @@ final class Client implements Session.Host, Link.Listener {
   @Override
   public void onBuffersChanged() {
     countOutput();
-    long input = session.isClosed() ? 0 : session.inputBytes() + link.undecodedBytes();
-    gateway.clients.addInput(input - inputBytes);
-    inputBytes = input;
+    input.set(session.isClosed() ? 0 : session.inputBytes() + link.undecodedBytes());
     if (!session.isClosed()) {
       gateway.clients.dropLargestIfOverfull();
     }

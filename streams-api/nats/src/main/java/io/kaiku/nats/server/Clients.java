@@ -15,10 +15,8 @@ import java.util.stream.Collectors;
 final class Clients {
   private static final int MAX_CLIENTS = 16_384;
 
-  /** The memory for the unsent output of all clients, and for their incomplete input. */
+  /** The memory for the unsent output of all clients. */
   private static final long MAX_OUTPUT_BYTES = 128 << 20;
-
-  private static final long MAX_INPUT_BYTES = 64 << 20;
 
   /** The size of all messages that the bus has yet to finish. */
   private static final long MAX_BACKLOG_BYTES = 32 << 20;
@@ -30,7 +28,6 @@ final class Clients {
   private final Set<Client> all = new LinkedHashSet<>();
   private final Set<Client> throttled = new LinkedHashSet<>();
   private long outputBytes;
-  private long inputBytes;
   private long backlogBytes;
   private long authenticatedMs = Gateway.nowMs();
   private long lastId;
@@ -99,10 +96,6 @@ final class Clients {
     outputBytes += bytes;
   }
 
-  void addInput(long bytes) {
-    inputBytes += bytes;
-  }
-
   /** Returns whether output memory is so scarce that messages must be flushed without batching. */
   boolean isOutputScarce() {
     return outputBytes > MAX_OUTPUT_BYTES / 2;
@@ -116,14 +109,10 @@ final class Clients {
     return outputBytes > MAX_OUTPUT_BYTES * 5 / 4;
   }
 
-  /** Drops the client with the largest buffer if those of all clients are too large. */
+  /** Drops the client with the most unsent output if that of all clients is too large. */
   void dropLargestIfOverfull() {
     if (outputBytes > MAX_OUTPUT_BYTES) {
       Collections.max(all, Comparator.comparingLong(Client::outputBytes)).dropAsSlow();
-    }
-    if (inputBytes > MAX_INPUT_BYTES) {
-      Collections.max(all, Comparator.comparingLong(Client::inputBytes))
-          .drop("the incomplete messages of all clients exceed " + MAX_INPUT_BYTES + " bytes");
     }
   }
 

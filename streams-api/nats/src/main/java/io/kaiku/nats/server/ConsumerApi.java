@@ -148,11 +148,8 @@ final class ConsumerApi {
     OriginFilter origins =
         config.isDurable() || config.origins().isStated() ? config.origins() : OriginFilter.ALL;
     checkOrigins(origins, existing, status);
-    long offset = config.firstOffset(status.lastOffset(), stream.purged());
-    if (existing == null && offset > status.lastOffset() + 1) {
-      throw ApiError.invalid(
-          "opt_start_seq is beyond the end of the stream, which is " + status.lastOffset());
-    }
+    long offset =
+        Math.min(config.firstOffset(status.lastOffset(), stream.purged()), status.lastOffset() + 1);
     StartPoint start =
         offset > 0 && existing == null
             ? StartPoint.atOffset(offset)
@@ -399,6 +396,7 @@ final class ConsumerApi {
     return new JetStreamConsumer.Progress(
             local.delivered(),
             Math.max(found.floor, local.streamSequence()),
+            found.lag == 0 ? local.delivered() : local.ackFloor(),
             local.unacknowledged(),
             local.redelivered(),
             local.waiting(),

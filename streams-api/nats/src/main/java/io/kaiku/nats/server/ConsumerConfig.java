@@ -224,6 +224,11 @@ final class ConsumerConfig {
         || filters.stream().anyMatch(filter -> Subjects.matches(filter, subject));
   }
 
+  /** Returns whether an offset precedes its start, which may have been beyond the stream's end. */
+  boolean startsAfter(long offset) {
+    return offset > 0 && offset < json.path("opt_start_seq").asLong();
+  }
+
   /** Returns whether it may get only some messages of its stream. */
   boolean isSelectiveIn(StreamConfig stream) {
     List<String> subjects = stream.isConfigured() ? stream.subjects : List.of(topic + ".>");

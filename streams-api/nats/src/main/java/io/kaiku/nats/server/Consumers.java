@@ -253,7 +253,13 @@ final class Consumers {
     return earlier == null || !earlier.generation.equals(found.definition().generation())
         ? JetStreamConsumer.Progress.NONE
         : new JetStreamConsumer.Progress(
-            earlier.progress.delivered(), earlier.progress.streamSequence(), 0, 0, 0, 0);
+            earlier.progress.delivered(),
+            earlier.progress.streamSequence(),
+            earlier.progress.ackFloor(),
+            0,
+            0,
+            0,
+            0);
   }
 
   /** Returns the consumer that a client means, if it runs here. */

@@ -115,6 +115,7 @@ public final class Gateway {
     schedule(TICK_MS, this::tick);
     clients.tick(nowMs());
     publications.tick();
+    requests.open.tick(nowMs());
     links.tick(nowMs());
     jetStream.consumers.tick();
     if (!clients.isEmpty()) {

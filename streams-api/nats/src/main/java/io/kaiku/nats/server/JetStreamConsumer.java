@@ -36,11 +36,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   final Gateway gateway;
   final Consumers.Key key;
   final String stream;
-  final ConsumerConfig config;
   final PullQueue<Receiver> pulls = new PullQueue<>(this);
 
   /** Completes when it has ended, and the bus has released what it used. */
   final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+
+  ConsumerConfig config;
 
   /** When it last had a pull. */
   long usedMs = Gateway.nowMs();
@@ -75,15 +76,17 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
    * What a consumer has done at this gateway.
    *
    * @param streamSequence the highest that it has delivered
+   * @param ackFloor the delivery up to which all are settled
    */
   record Progress(
       long delivered,
       long streamSequence,
+      long ackFloor,
       int unacknowledged,
       int redelivered,
       int waiting,
       long pending) {
-    static final Progress NONE = new Progress(0, 0, 0, 0, 0, 0);
+    static final Progress NONE = new Progress(0, 0, 0, 0, 0, 0, 0);
 
     /** Returns the information that the API gives about a consumer. */
     ObjectNode describe(String stream, ConsumerConfig config, Instant created, long floor) {
@@ -99,9 +102,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
               .put("push_bound", config.isPush() && waiting > 0)
               .put("num_pending", pending);
       info.putObject("delivered").put("consumer_seq", delivered).put("stream_seq", streamSequence);
-      info.putObject("ack_floor")
-          .put("consumer_seq", delivered - unacknowledged)
-          .put("stream_seq", floor);
+      info.putObject("ack_floor").put("consumer_seq", ackFloor).put("stream_seq", floor);
       return info.set("config", config.toJson());
     }
   }
@@ -145,10 +146,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   /** Releases what it uses of the bus. */
   abstract CompletionStage<?> onEnd();
 
-  final Progress progress(int unacknowledged, int redelivered, long pending) {
+  final Progress progress(long firstOpen, int unacknowledged, int redelivered, long pending) {
     int waiting =
         config.isPush() ? (int) bound.stream().filter(one -> !one.isLeaving).count() : pulls.size();
-    return new Progress(delivered, streamSequence, unacknowledged, redelivered, waiting, pending);
+    long ackFloor = Math.max(0, Math.min(firstOpen - 1, delivered - unacknowledged));
+    return new Progress(
+        delivered, streamSequence, ackFloor, unacknowledged, redelivered, waiting, pending);
   }
 
   final long streamSequence() {

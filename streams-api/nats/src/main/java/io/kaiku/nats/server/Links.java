@@ -247,6 +247,11 @@ final class Links {
         links.stream().map(GatewayLink::sync).toArray(CompletableFuture<?>[]::new));
   }
 
+  /** Returns one link to each other gateway. */
+  Collection<GatewayLink> called() {
+    return called.values();
+  }
+
   @Nullable GatewayLink get(String id) {
     return all.get(id);
   }

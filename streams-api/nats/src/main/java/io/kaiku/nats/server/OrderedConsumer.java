@@ -181,7 +181,8 @@ final class OrderedConsumer extends JetStreamConsumer {
   @Override
   Progress progress() {
     long position = Math.max(Math.max(streamSequence(), purged()), firstOffset - 1);
-    return progress(0, 0, isFollowing ? buffer.size() : sequences.countAfter(position));
+    return progress(
+        Long.MAX_VALUE, 0, 0, isFollowing ? buffer.size() : sequences.countAfter(position));
   }
 
   ObjectNode describe() {

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -49,6 +50,7 @@ final class RequestRouter {
   private static final String LINK_PREFIX = ReplyTokens.PREFIX + "link.";
 
   final ServedSubjects served;
+  final OpenRequests open;
 
   private final Gateway gateway;
   private final ReplyTokens tokens = new ReplyTokens();
@@ -61,6 +63,7 @@ final class RequestRouter {
 
   RequestRouter(Gateway gateway, List<String> services) {
     this.gateway = gateway;
+    this.open = new OpenRequests(gateway);
     this.served = new ServedSubjects(gateway, services, tokens);
   }
 
@@ -148,6 +151,7 @@ final class RequestRouter {
       return;
     }
     HeaderMapping mapping = HeaderMapping.of(headers);
+    open.start(request, mapping);
     Reached reached = offer(client, request, mapping);
     if (reached.queues.isEmpty()) {
       call(client, request, mapping, null);
@@ -251,6 +255,10 @@ final class RequestRouter {
   }
 
   void onRemoteReply(GatewayLink link, Wire.Message reply) {
+    if (isInbox(reply.getSubject())) {
+      onRemoteInboxMessage(link, reply);
+      return;
+    }
     ReplyTokens.Inbox inbox =
         isReplyToken(reply.getSubject()) ? tokens.open(reply.getSubject()) : null;
     if (inbox != null) {
@@ -260,6 +268,17 @@ final class RequestRouter {
           ownersOf(inbox),
           fromWire(link, inbox.subject(), reply),
           shown(headersOf(link, reply), service),
+          null);
+    }
+  }
+
+  private void onRemoteInboxMessage(GatewayLink link, Wire.Message message) {
+    var inbox = new ReplyTokens.Inbox(message.getService(), message.getSubject());
+    if (gateway.access.mayActFor(link.peer, inbox.service())) {
+      deliver(
+          ownersOf(inbox),
+          fromWire(link, inbox.subject(), message),
+          shown(headersOf(link, message), inbox.service()),
           null);
     }
   }
@@ -278,7 +297,10 @@ final class RequestRouter {
     }
     CallOptions options = CallOptions.defaults().withTimeout(TIMEOUT);
     options = target == null ? options : options.withTarget(target.toString());
-    for (Map.Entry<String, String> header : mapping.headers().entrySet()) {
+    Map<String, String> headers = new LinkedHashMap<>(mapping.headers());
+    // Only replacing keeps the call within its limits.
+    open.contextOf(request).forEach(headers::replace);
+    for (Map.Entry<String, String> header : headers.entrySet()) {
       options = options.withHeader(header.getKey(), header.getValue());
     }
     if (gateway.access.isOther(client.service())) {
@@ -288,6 +310,7 @@ final class RequestRouter {
         gateway
             .bus
             .requests(subject, Codec.bytes(), Codec.bytes())
+            .unobserved()
             .request(request.payload(), options),
         CALL_WEIGHT + request.size(),
         (response, failure) -> {
@@ -308,6 +331,7 @@ final class RequestRouter {
         (linked, failure) -> {
           if (!gateway.links.remote.hasResponder(request.subject())
               || offer(client, request, mapping).queues.isEmpty()) {
+            open.onNoResponders(request.reply());
             client.replyNoResponders(request.reply());
           }
         });
@@ -339,14 +363,38 @@ final class RequestRouter {
         isInbox(reply.subject())
             ? new ReplyTokens.Inbox(client.service(), reply.subject())
             : tokens.open(reply.subject());
-    if (inbox == null
-        || deliver(
-                ownersOf(inbox).stream().filter(one -> !isEcho(client, one)).toList(),
-                new Command.Publish(inbox.subject(), reply.reply(), Bytes.EMPTY, reply.payload()),
-                shown(headers, client.service()),
-                client.service())
-            .isEmpty()) {
+    if (inbox == null) {
       client.replyNoResponders(reply.reply());
+      return;
+    }
+    List<Subscriber> owners = ownersOf(inbox);
+    if (owners.isEmpty() && isInbox(reply.subject()) && offerToGateways(client, reply)) {
+      return;
+    }
+    owners.removeIf(one -> isEcho(client, one));
+    var message = new Command.Publish(inbox.subject(), reply.reply(), Bytes.EMPTY, reply.payload());
+    if (deliver(owners, message, shown(headers, client.service()), client.service()).isEmpty()) {
+      client.replyNoResponders(reply.reply());
+    }
+  }
+
+  /**
+   * Sends a message to all gateways that may act for its sender, and returns whether there are any.
+   * Gateways do not announce inboxes, and one that has travelled in a stored job can be anywhere.
+   */
+  private boolean offerToGateways(Client client, Command.Publish message) {
+    List<GatewayLink> links =
+        gateway.links.called().stream()
+            .filter(link -> gateway.access.mayActFor(link.peer, client.service()))
+            .toList();
+    links.forEach(link -> sendReply(link, client, message.subject(), message));
+    return !links.isEmpty();
+  }
+
+  private void sendReply(GatewayLink link, Client client, String subject, Command.Publish reply) {
+    link.send(Wire.Frame.newBuilder().setReply(toWire(client, subject, reply)));
+    if (link.isBusy()) {
+      client.yieldToSubscriber();
     }
   }
 
@@ -358,17 +406,23 @@ final class RequestRouter {
             : new String[0];
     GatewayLink link = parts.length == 2 ? gateway.links.get(parts[0]) : null;
     if (link != null) {
-      link.send(Wire.Frame.newBuilder().setReply(toWire(client, parts[1], reply)));
-      if (link.isBusy()) {
-        client.yieldToSubscriber();
-      }
+      sendReply(link, client, parts[1], reply);
     }
     return link != null;
   }
 
   private List<Subscriber> ownersOf(ReplyTokens.Inbox inbox) {
     List<Subscriber> owners = gateway.subscribers.matching(inbox.subject());
-    owners.removeIf(one -> !one.client.service().equals(inbox.service()));
+    if (owners.removeIf(one -> !one.client.service().equals(inbox.service())) && owners.isEmpty()) {
+      gateway.report(
+          "inbox.refused",
+          1,
+          () ->
+              "discarded a message of the service "
+                  + inbox.service()
+                  + " to an inbox of another service; use a reply subject that does not begin with"
+                  + " _INBOX");
+    }
     return owners;
   }
 

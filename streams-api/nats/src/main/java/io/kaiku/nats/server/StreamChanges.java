@@ -232,7 +232,7 @@ final class StreamChanges {
     return StreamConfig.optionsOf(
         stream.isConfigured() ? stream.name : name,
         stream.topic,
-        config,
+        stream.withImpliedSubjects(config),
         stream.created(),
         gateway.names);
   }

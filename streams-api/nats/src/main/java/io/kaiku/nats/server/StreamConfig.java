@@ -48,14 +48,15 @@ final class StreamConfig {
     this.name = stored.path("name").asText(TopicNames.streamOf(topic));
     // Keepers have checked the right to each source, but cannot read the text.
     this.subjects =
-        subjectsOf(stored, topic).stream()
-            .filter(Subjects::isPattern)
-            .filter(
-                subject -> {
-                  String source = names.addressOf(subject).topic();
-                  return source.equals(topic) || options.sources().contains(source);
-                })
-            .toList();
+        (stored.has("subjects") ? subjectsOf(stored, topic) : allSubjectsOf(topic))
+            .stream()
+                .filter(Subjects::isPattern)
+                .filter(
+                    subject -> {
+                      String source = names.addressOf(subject).topic();
+                      return source.equals(topic) || options.sources().contains(source);
+                    })
+                .toList();
   }
 
   private static ObjectNode parse(String text) {
@@ -66,11 +67,25 @@ final class StreamConfig {
     }
   }
 
-  /** Returns the subjects in a configuration, which are by default all those of its topic. */
+  /** Returns the subjects in a configuration, where the default is only the topic's name. */
   static List<String> subjectsOf(JsonNode config, String topic) {
     return config.path("subjects").isEmpty()
-        ? List.of(topic, topic + ".>")
+        ? List.of(topic)
         : config.path("subjects").valueStream().map(JsonNode::asText).toList();
+  }
+
+  private static List<String> allSubjectsOf(String topic) {
+    return List.of(topic, topic + ".>");
+  }
+
+  /** Returns a request in which absent subjects stand for its own, if it has all of its topic. */
+  ObjectNode withImpliedSubjects(ObjectNode request) {
+    if (!request.path("subjects").isEmpty() || !subjects.equals(allSubjectsOf(topic))) {
+      return request;
+    }
+    ObjectNode completed = request.deepCopy();
+    subjects.forEach(completed.putArray("subjects")::add);
+    return completed;
   }
 
   /** Returns the topics of the subjects in a request, or throws {@link ApiError}. */

@@ -18,8 +18,11 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.SequencedSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -61,6 +64,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private static final int MAX_SETTLED = 1_024;
 
   private static final int MAX_LATE = 4_096;
+  private static final int MAX_OPEN = 2 * MAX_LATE;
 
   /** How long a late acknowledgement is kept. This outlasts the leases of a crashed gateway. */
   private static final long LATE_MS = 15_000;
@@ -69,13 +73,29 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private final ConsumerApi api;
   private final boolean isSelective;
   private final DurableConsumer member;
+
+  /** The configuration whose limits the member has, which cannot change. */
+  private final ConsumerConfig initial;
+
   private final Deque<Held> held = new ArrayDeque<>();
   private final Map<MessageId, Sent> unacknowledged = new HashMap<>();
+
+  /**
+   * The first delivery of each message that is not settled for good, in their order. Unlike {@link
+   * #unacknowledged}, it keeps those whose deadline has passed.
+   */
+  private final SequencedMap<MessageId, Long> open = new LinkedHashMap<>();
+
   private final SequencedSet<MessageId> settled = new LinkedHashSet<>();
   private final Map<MessageId, Late> late = new HashMap<>();
   private long startMs = Gateway.nowMs();
   private boolean isPaused;
   private boolean hasLeft;
+
+  /** Whether it delivers nothing more, so that a member with new limits can follow. */
+  private boolean isDraining;
+
+  private long revision;
   private long lastOffset;
   private Duplicates duplicates;
   private long reportedMs = startMs;
@@ -140,6 +160,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
       ConsumerApi.Durable found) {
     super(gateway, key, stream, found.config());
     this.api = api;
+    this.initial = config;
+    this.revision = found.definition().options().revision();
     this.generation = found.definition().generation();
     this.isSelective = config.isSelectiveIn(found.stream());
     this.lastOffset = found.sequences().last();
@@ -178,7 +200,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
       var unused = apply(MessageId.of(message), message, acknowledgement.body);
     } else if (hasEnded() || hasLeft || isPaused) {
       message.release();
-    } else if (!config.accepts(ConvertedEvent.subjectOf(message))) {
+    } else if (!config.accepts(ConvertedEvent.subjectOf(message))
+        || config.startsAfter(message.offset())) {
       message.acknowledge();
     } else {
       held.add(new Held(message, Gateway.nowMs()));
@@ -192,7 +215,14 @@ final class SubscribedConsumer extends JetStreamConsumer {
       held.remove().message.acknowledge();
       outlook = null;
     }
-    if (held.isEmpty()) {
+    // A busy consumer goes on until nothing is open, or a limit of either configuration matters.
+    isDraining |=
+        config.maxAttempts() != initial.maxAttempts()
+            || (isOutdated()
+                && (unacknowledged.isEmpty()
+                    || unacknowledged.size() + outlook().failed()
+                        >= Math.min(config.maxAckPending(), initial.maxAckPending())));
+    if (held.isEmpty() || isDraining) {
       return null;
     }
     Outlook known = outlook();
@@ -204,6 +234,11 @@ final class SubscribedConsumer extends JetStreamConsumer {
       return null;
     }
     return held.getFirst().message;
+  }
+
+  private boolean isOutdated() {
+    return config.maxAttempts() != initial.maxAttempts()
+        || config.maxAckPending() != initial.maxAckPending();
   }
 
   private Outlook outlook() {
@@ -232,18 +267,30 @@ final class SubscribedConsumer extends JetStreamConsumer {
     AcknowledgeableMessage<Bytes> message = held.remove().message;
     undelivered--;
     return config.isAcknowledged()
-        ? startDeadline(subject, message, receiver.subscriber().client, nowMs)
+        ? startDeadline(
+            MessageId.of(subject),
+            subject.consumerSequence(),
+            message,
+            receiver.subscriber().client,
+            nowMs)
         : message.acknowledge();
   }
 
   private boolean startDeadline(
-      AckSubject subject, AcknowledgeableMessage<Bytes> message, Client client, long nowMs) {
-    var id = MessageId.of(subject);
+      MessageId id,
+      long delivery,
+      AcknowledgeableMessage<Bytes> message,
+      Client client,
+      long nowMs) {
     long waitMs = config.ackWaitMs(message.attempt());
     boolean isOpen = message.extendDeadline(Duration.ofMillis(waitMs));
     if (isOpen) {
       settled.remove(id);
-      unacknowledged.put(id, new Sent(message, client, subject.consumerSequence(), nowMs + waitMs));
+      open.putIfAbsent(id, delivery);
+      if (open.size() > MAX_OPEN) {
+        open.pollFirstEntry();
+      }
+      unacknowledged.put(id, new Sent(message, client, delivery, nowMs + waitMs));
     }
     return isOpen;
   }
@@ -251,24 +298,31 @@ final class SubscribedConsumer extends JetStreamConsumer {
   @Override
   boolean settle(AckSubject subject, String body) {
     var id = MessageId.of(subject);
-    Sent sent = unacknowledged.get(id);
     long nowMs = Gateway.nowMs();
-    // Messages of different keys can overtake each other, so "earlier" refers to the deliveries.
-    if (config.acknowledgesEarlier() && isPositive(body) && sent != null) {
-      long upTo = Math.min(subject.consumerSequence(), sent.consumerSequence);
-      Map.copyOf(unacknowledged)
-          .forEach(
-              (other, earlier) -> {
-                if (earlier.consumerSequence < upTo && !other.equals(id)) {
-                  apply(other, earlier.message, body);
-                }
-              });
+    if (config.acknowledgesEarlier() && isPositive(body) && open.containsKey(id)) {
+      settleEarlier(id, subject.consumerSequence(), body, nowMs);
     }
+    return settle(id, body, nowMs);
+  }
+
+  /** Messages of different keys can overtake each other, so "earlier" refers to the deliveries. */
+  private void settleEarlier(MessageId id, long delivery, String body, long nowMs) {
+    List<MessageId> earlier =
+        open.entrySet().stream()
+            .takeWhile(first -> first.getValue() < delivery)
+            .map(Map.Entry::getKey)
+            .filter(other -> !other.equals(id))
+            .toList();
+    earlier.forEach(other -> settle(other, body, nowMs));
+  }
+
+  private boolean settle(MessageId id, String body, long nowMs) {
+    Sent sent = unacknowledged.get(id);
     if (sent == null || nowMs > sent.deadlineMs) {
       unacknowledged.remove(id);
       return !config.isAcknowledged() || settled.contains(id) || settleLate(id, body, nowMs);
     } else if (body.equals("+WPI")) {
-      return startDeadline(subject, sent.message, sent.client, nowMs);
+      return startDeadline(id, sent.consumerSequence, sent.message, sent.client, nowMs);
     }
     return apply(id, sent.message, body);
   }
@@ -315,8 +369,16 @@ final class SubscribedConsumer extends JetStreamConsumer {
       return false;
     }
     unacknowledged.remove(id);
-    if (isInTime && !body.startsWith("-NAK") && settled.add(id) && settled.size() > MAX_SETTLED) {
-      settled.removeFirst();
+    if (isInTime && !body.startsWith("-NAK")) {
+      open.remove(id);
+      if (settled.add(id) && settled.size() > MAX_SETTLED) {
+        settled.removeFirst();
+      }
+    } else if (!isInTime && isPositive(body) && late.size() < MAX_LATE) {
+      late.put(id, new Late(body, Gateway.nowMs())); // Its deadline has only just passed.
+    }
+    if (isDraining) {
+      wake();
     }
     return isInTime;
   }
@@ -421,7 +483,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
         .removeIf(
             sent ->
                 nowMs > sent.deadlineMs || (isPurged(sent.message) && sent.message.acknowledge()));
-    if (nowMs - usedMs >= (config.expiresMs() > 0 ? Math.min(IDLE_MS, config.expiresMs()) : IDLE_MS)
+    long idleMs = config.expiresMs() > 0 ? Math.min(IDLE_MS, config.expiresMs()) : IDLE_MS;
+    if ((nowMs - usedMs >= idleMs || isDraining || isOutdated())
         && commit == null
         && unacknowledged.values().stream().allMatch(sent -> sent.client.session.isClosed())) {
       // The attempts count, because a message may have crashed its client.
@@ -477,8 +540,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
   }
 
   /**
-   * Applies a status report of the keepers. If the configuration has changed, this consumer ends,
-   * and the next pull starts a new one.
+   * Applies a status report of the keepers. A change of the configuration leaves the open
+   * deliveries and their deadlines, because programs declare their consumers at each start.
    */
   void onReport(ConsumerApi.Durable found) {
     lastOffset = Math.max(lastOffset, found.sequences().last());
@@ -486,9 +549,18 @@ final class SubscribedConsumer extends JetStreamConsumer {
     lag = found.lag();
     lagMs = Gateway.nowMs();
     wake();
-    if (!found.config().equals(config)) {
-      gateway.jetStream.consumers.pushes.put(key, stream, found.config());
+    open.keySet().removeIf(id -> id.sequence > 0 && id.sequence <= found.floor());
+    if (!found.definition().generation().equals(generation)) {
       end(PULL_AGAIN);
+    } else if (found.definition().options().revision() >= revision
+        && !found.config().equals(config)) {
+      revision = found.definition().options().revision();
+      config = found.config();
+      if (config.isPush()) {
+        pulls.endAll(
+            PULL_AGAIN); // Its subscribers are bound again, with the new subject and heartbeat.
+      }
+      gateway.jetStream.consumers.pushes.put(key, stream, config);
     }
   }
 
@@ -497,6 +569,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     // A message that waits for its next attempt is still unacknowledged.
     int waiting = (int) held.stream().filter(one -> one.message.attempt() > 1).count();
     return progress(
+        open.isEmpty() ? Long.MAX_VALUE : open.firstEntry().getValue(),
         unacknowledged.size() + waiting + api.outlookOf(key).failed(),
         (int) unacknowledged.values().stream().filter(sent -> sent.message.attempt() > 1).count(),
         held.size());
