@@ -26,7 +26,9 @@ import io.kaiku.streams.internal.HomeSettings;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.streams.internal.TypedSettings;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.peer.GuardedDialPolicy;
 import io.kaiku.streams.internal.peer.PeerProtocols;
 import io.kaiku.streams.internal.peer.PeerRuntime;
@@ -46,6 +48,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -320,7 +323,7 @@ public final class PeerBuilder {
    * traffic between data centres.
    */
   public PeerBuilder dataCentre(String label) {
-    dataCentre = label;
+    dataCentre = TypedSettings.clean("dataCentre", label);
     return this;
   }
 
@@ -554,7 +557,8 @@ public final class PeerBuilder {
    *     {@link KaikuException.ListenFailed}.
    */
   public CompletionStage<Peer> start() {
-    return Startup.run(this::assemble);
+    CompletionStage<Peer> started = Startup.run(this::assemble);
+    return observer == null ? started : Observations.inContextOf(observer, started);
   }
 
   /**
@@ -616,6 +620,7 @@ public final class PeerBuilder {
             dialPolicy,
             chosenSeeds,
             system);
+    settings.checkReloadsWith(dryStart(keyPair.peerId(), node));
     List<PeerExtension<?>> extensions = new ArrayList<>();
     for (ProtocolModule<?> module : customProtocols.values()) {
       if (module instanceof PeerExtension<?> extension) {
@@ -632,6 +637,22 @@ public final class PeerBuilder {
           extensions.forEach(extension -> extension.started(peer));
           return peer;
         });
+  }
+
+  /** Returns what builds the modules from other settings as a start would, and discards them. */
+  private Consumer<Config> dryStart(PeerId self, PeerConfig node) {
+    String label = dataCentre;
+    Map<String, Validator> validators = Map.copyOf(namespaces);
+    return kaiku -> {
+      var unusedServices = ServicesSettings.parse(kaiku.getConfig("services"));
+      var unusedResume = ResumeSettings.parse(kaiku.getConfig("resume"));
+      var traffic =
+          new TrafficControl(TrafficSettings.parse(kaiku.getConfig("traffic")), null, null);
+      StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
+      var unused =
+          PeerProtocols.create(
+              kaiku, Optional.empty(), self, node, streams, label, validators, traffic, List.of());
+    };
   }
 
   private static List<List<Multiaddr>> seedsOfTicket(Config kaiku) {

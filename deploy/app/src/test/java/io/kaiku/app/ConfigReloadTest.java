@@ -77,6 +77,11 @@ class ConfigReloadTest {
       Files.writeString(file, "kaiku.ping.timout = 7s");
       assertThat(reload(node)).contains("did you mean kaiku.ping.timeout?");
 
+      Files.writeString(file, "kaiku.durable.topic.max-age = 30");
+      assertThat(reload(node)).contains("max-age must be at least 1h");
+      Files.writeString(file, "kaiku.options.topic = ['orders']");
+      assertThat(reload(node)).contains("the quotes in kaiku.options.topic", "kaiku.conf: 1");
+
       node.handle().destroy();
       assertThat(node.exitCode()).isEqualTo(143);
       var log = KaikuProcess.json(node.stderr().lines().findFirst().orElseThrow());

@@ -13,7 +13,6 @@ import io.kaiku.node.PeerConfig;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
-import io.kaiku.trust.TrustFiles;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,6 +58,7 @@ public final class ReloadableSettings {
   private @Nullable Ticket ticket;
   private Optional<HomeNetwork> home = Optional.empty();
   private boolean hasStarted;
+  private Consumer<Config> startCheck = kaiku -> {};
   private final Config initial;
 
   /** The values in effect, by key without the {@code kaiku.} prefix. */
@@ -108,6 +108,11 @@ public final class ReloadableSettings {
     return all;
   }
 
+  /** Sets what throws for a section {@code kaiku} with which the peer could not start again. */
+  public synchronized void checkReloadsWith(Consumer<Config> check) {
+    startCheck = check;
+  }
+
   /**
    * Reloads the configuration files.
    *
@@ -120,7 +125,7 @@ public final class ReloadableSettings {
       ConfigFactory.invalidateCaches();
       Config all = read();
       Config checked = withoutFilesInUse(all);
-      var unused = TrustFiles.read(checked.getConfig("kaiku.trust"));
+      startCheck.accept(checked.getConfig("kaiku"));
       apply.accept(PeerConfig.parse(checked));
       Map<String, ConfigValue> values = values(all);
       var keys = new TreeSet<>(effective.keySet());
@@ -196,8 +201,9 @@ public final class ReloadableSettings {
 
   private Config read() {
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
-    Config all = additions.apply(merged.withFallback(load()).resolve());
     Config reference = ConfigFactory.defaultReference(loader);
+    Config all =
+        additions.apply(TypedSettings.clean(merged.withFallback(load()).resolve(), reference));
     MisplacedSettings.check(all, reference.getObject("kaiku"), LOG::warn);
     Config current = withNetworkOfTicket(all);
     RoundedSettings.check(current, reference);

@@ -11,14 +11,11 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.eclipse.jetty.http.HttpHeader;
-import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
-import org.eclipse.jetty.util.Promise;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -76,14 +73,7 @@ record HttpCall(
   }
 
   CompletionStage<byte[]> body(int maxBytes) {
-    var body = new CompletableFuture<byte[]>();
-    Content.Source.asByteArrayAsync(request, maxBytes, Promise.Invocable.toPromise(body));
-    return body.exceptionally(
-        failure -> {
-          throw ErrorReporter.unwrap(failure) instanceof IllegalStateException
-              ? new Rejected(413, "the request body exceeds the limit of " + maxBytes + " bytes")
-              : new IllegalArgumentException("the request body is incomplete", failure);
-        });
+    return BodyReader.read(request, maxBytes);
   }
 
   /** Signals a client error that has a more specific status than 400. */

@@ -43,6 +43,8 @@ final class HttpParameters {
   private static final JsonFactory JSON =
       JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
 
+  private static final Pattern FORM = Pattern.compile("[\\p{L}\\p{N}_%&]");
+
   /** The ends of Jackson's messages that concern its own settings. */
   private static final Pattern PARSER_DETAILS =
       Pattern.compile("( \\((start marker|for \\w+ starting|not recognized)|: enable `).*");
@@ -69,6 +71,12 @@ final class HttpParameters {
     String content = text.strip();
     if (content.startsWith("{")) {
       result.addJson(text);
+    } else if (!content.isEmpty() && !FORM.matcher(content).lookingAt()) {
+      throw new IllegalArgumentException(
+          "the body is neither a form nor a JSON object, and begins with "
+              + (content.startsWith("```")
+                  ? "a code fence"
+                  : Character.toString(content.codePointAt(0))));
     } else if (!content.equals("null")) {
       result.addForm("the body", content);
     }

@@ -438,6 +438,45 @@ class AdminServerTest {
   }
 
   @Test
+  void aBodyThatIsAnnouncedAsTooLargeIsRefusedBeforeItArrives() throws Exception {
+    try (Socket client = beginBody(10_000_000_000L, 1)) {
+      assertThat(new String(client.getInputStream().readNBytes(12), UTF_8))
+          .isEqualTo("HTTP/1.1 413");
+    }
+  }
+
+  @Test
+  void stalledBodiesShareOneBudget() throws Exception {
+    List<Socket> stalled = new ArrayList<>();
+    try {
+      for (int i = 0; i < 80; i++) {
+        stalled.add(beginBody(1_000_001, 1_000_000));
+      }
+
+      assertThat(new String(stalled.getFirst().getInputStream().readNBytes(12), UTF_8))
+          .isEqualTo("HTTP/1.1 503");
+      assertThat(send("/api/topics/large/events", "POST", "x".repeat(900_000), TOKEN).statusCode())
+          .isEqualTo(200);
+    } finally {
+      for (Socket client : stalled) {
+        client.close();
+      }
+    }
+  }
+
+  private static Socket beginBody(long announced, int sent) throws IOException {
+    var client = connect();
+    String head =
+        "POST /api/topics/large/events HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "
+            + TOKEN
+            + "\r\nContent-Length: "
+            + announced
+            + "\r\n\r\n";
+    client.getOutputStream().write((head + "x".repeat(sent)).getBytes(UTF_8));
+    return client;
+  }
+
+  @Test
   void invalidRequestsGetSpecificErrors() throws Exception {
     var level = send("/api/log-levels/io.kaiku", "PUT", "LOUD", TOKEN);
     var topic = send("/api/topics/" + "x".repeat(600) + "/events", "POST", "x", TOKEN);
@@ -449,6 +488,8 @@ class AdminServerTest {
     assertThat(level.body()).contains("use TRACE, DEBUG, INFO");
     assertThat(topic.statusCode()).isEqualTo(400);
     assertThat(large.statusCode()).isEqualTo(413);
+    assertThat(send("/api/catalogue/t", "PUT", "```json\n{}\n```", TOKEN).body())
+        .contains("neither a form nor a JSON object, and begins with a code fence");
     assertThat(method.statusCode()).isEqualTo(405);
     assertThat(method.headers().firstValue("Allow")).hasValue("GET");
     assertThat(path.statusCode()).isEqualTo(404);
