@@ -39,6 +39,7 @@ final class LocalStatus {
   private final EventSampler sampler;
   private final OverlayService.LocalLabels labels;
   private final Supplier<SiteStatus> site;
+  private final Supplier<Map<String, Long>> delays;
   private final RecentOperations operations;
   private final long startedMs = System.currentTimeMillis();
 
@@ -48,7 +49,9 @@ final class LocalStatus {
       EventSampler sampler,
       OverlayService.LocalLabels labels,
       Supplier<SiteStatus> site,
+      Supplier<Map<String, Long>> delays,
       RecentOperations operations) {
+    this.delays = delays;
     this.peer = peer;
     this.pubSub = pubSub;
     this.sampler = sampler;
@@ -143,16 +146,17 @@ final class LocalStatus {
     Set<String> names = new HashSet<>(pubSub.counters().publicTopics());
     names.addAll(pubSub.joinedTopics());
     names.remove(PubSub.OVERLAY_TOPIC);
+    Map<String, Long> delaysMs = delays.get();
     // The counts are copied, because they change during the sort.
     return names.stream()
         .map(name -> Map.entry(name, pubSub.counters().peek(name).events()))
         .sorted(BUSIEST_FIRST)
         .limit(MemberStatus.MAX_TOPICS)
-        .map(topic -> membership(topic.getKey(), listed))
+        .map(topic -> membership(topic.getKey(), listed, delaysMs.getOrDefault(topic.getKey(), 0L)))
         .toList();
   }
 
-  private Membership membership(String topic, Set<PeerId> listed) {
+  private Membership membership(String topic, Set<PeerId> listed, long delayMs) {
     TopicState state = pubSub.state(topic);
     TopicCounters.Counts counts = pubSub.counters().peek(topic);
     return new Membership(
@@ -164,6 +168,7 @@ final class LocalStatus {
         counts.missed(),
         counts.ordering(OrderingEvent.Counter.GAPS),
         counts.ordering(OrderingEvent.Counter.REPAIRED),
-        counts.ordering(OrderingEvent.Counter.UNRECOVERED));
+        counts.ordering(OrderingEvent.Counter.UNRECOVERED),
+        delayMs);
   }
 }

@@ -24,6 +24,7 @@ import io.kaiku.overlay.core.SignedStatus;
 import io.kaiku.overlay.core.SiteStatus;
 import io.kaiku.swarm.peers.PeerInfo;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -106,6 +107,7 @@ public final class OverlayService {
    *
    * @param router must be among the modules of the peer, unless this service stays idle
    * @param site describes how this peer reaches other data centres
+   * @param delays returns how long the events of each topic wait for its slowest subscriber
    * @param otherMembers estimates the number of other peers in the network
    */
   public OverlayService(
@@ -114,13 +116,14 @@ public final class OverlayService {
       ReportRouterModule router,
       LocalLabels labels,
       Supplier<SiteStatus> site,
+      Supplier<Map<String, Long>> delays,
       IntSupplier otherMembers) {
     this.peer = peer;
     this.pubSub = pubSub;
     this.router = router;
     this.otherMembers = otherMembers;
     this.sampler = new EventSampler(peer.id(), peer.tools().clock()::nowMs, pubSub::setTracer);
-    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels, site, operations);
+    this.localStatus = new LocalStatus(peer, pubSub, sampler, labels, site, delays, operations);
     router.setListener(this::onRouterEvent);
   }
 

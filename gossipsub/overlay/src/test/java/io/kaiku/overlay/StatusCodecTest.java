@@ -35,7 +35,16 @@ class StatusCodecTest {
             "\u202e" + "p".repeat(99), true, "tcp", Double.NaN, -1, Long.MAX_VALUE, Double.NaN);
     var topic =
         new Membership(
-            "t\n", true, Collections.nCopies(99, "m"), Long.MAX_VALUE, 0, 0, -1, Long.MAX_VALUE, 3);
+            "t\n",
+            true,
+            Collections.nCopies(99, "m"),
+            Long.MAX_VALUE,
+            0,
+            0,
+            -1,
+            Long.MAX_VALUE,
+            3,
+            0);
     var member =
         new Member(
             "other peer id",

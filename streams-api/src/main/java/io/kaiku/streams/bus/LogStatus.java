@@ -365,6 +365,14 @@ public final class LogStatus {
           KeeperStatus.warnings(status.report().getHealth(), status.version()).values());
     }
 
+    /**
+     * Returns the number of the topic's dead letters that are open or being retried. It follows
+     * changes within seconds, and is 0 for a topic on Kafka.
+     */
+    public long openDeadLetters() {
+      return status.report().getHealth().getOpenLetters();
+    }
+
     /** Returns the version of the manifest that it runs. */
     public long version() {
       return status.version();

@@ -22,6 +22,8 @@ public final class OverlayDetails {
   /** The repairs by peer ID and topic. */
   private final Map<List<String>, Repairs> memberships = new HashMap<>();
 
+  private final Map<List<String>, Long> delaysMs = new HashMap<>();
+
   /** The metadata by publisher and event ID. */
   private final Map<List<String>, Metadata> events = new HashMap<>();
 
@@ -56,6 +58,7 @@ public final class OverlayDetails {
     }
     for (var peer : view.peers()) {
       for (var topic : peer.topics()) {
+        delaysMs.put(List.of(peer.id(), topic.name()), topic.delayMs());
         memberships.put(
             List.of(peer.id(), topic.name()),
             new Repairs(topic.gaps(), topic.repaired(), topic.unrecovered()));
@@ -85,6 +88,11 @@ public final class OverlayDetails {
   /** Returns the repairs of one member in one of its topics. */
   public Repairs repairs(Overlay.Member member, Overlay.Membership topic) {
     return memberships.getOrDefault(List.of(member.id(), topic.name()), NO_REPAIRS);
+  }
+
+  /** Returns about how long the live events of a topic wait for a member's slowest subscriber. */
+  public long delayMs(Overlay.Member member, Overlay.Membership topic) {
+    return delaysMs.getOrDefault(List.of(member.id(), topic.name()), 0L);
   }
 
   /**

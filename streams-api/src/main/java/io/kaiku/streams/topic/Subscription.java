@@ -10,6 +10,7 @@ import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.Element;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -31,7 +32,9 @@ import org.slf4j.LoggerFactory;
 public final class Subscription implements ConsumerHandle {
   private static final Logger LOG = LoggerFactory.getLogger(Subscription.class);
 
-  private final String topic;
+  final String topic;
+  final BufferDelay delay = new BufferDelay();
+
   private final Buffer options;
   private final ElementReceiver receiver;
   private final SerialExecutor deliveryTask;
@@ -132,7 +135,7 @@ public final class Subscription implements ConsumerHandle {
    */
   @Override
   public CompletionStage<Done> ready() {
-    return receiver.ready().thenApply(none -> Done.getInstance());
+    return ContextFuture.of(receiver.ready().thenApply(none -> Done.getInstance()));
   }
 
   /**
@@ -142,7 +145,7 @@ public final class Subscription implements ConsumerHandle {
    */
   @Override
   public CompletionStage<Done> ended() {
-    return ended.copy();
+    return ContextFuture.of(ended.copy());
   }
 
   /**
@@ -151,7 +154,7 @@ public final class Subscription implements ConsumerHandle {
   @Override
   public CompletionStage<Done> stop() {
     close();
-    return ended.exceptionally(cause -> Done.getInstance());
+    return ContextFuture.of(ended.exceptionally(cause -> Done.getInstance()));
   }
 
   /**

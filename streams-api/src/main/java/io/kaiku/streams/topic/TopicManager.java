@@ -6,7 +6,9 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.StreamsConfig;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -174,6 +176,16 @@ public final class TopicManager {
       trackUntilEnded(subscription, exported.subscriptions());
     }
     return subscription;
+  }
+
+  /** Returns about how long the events of each topic wait for its slowest subscriber. */
+  public Map<String, Long> sampleDelaysMs() {
+    long nowMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    Map<String, Long> delays = new HashMap<>();
+    for (Subscription open : openSubscriptions) {
+      delays.merge(open.topic, open.delay.sample(open.counts(), nowMs), Math::max);
+    }
+    return delays;
   }
 
   private static void trackUntilEnded(Subscription subscription, Set<Subscription> set) {

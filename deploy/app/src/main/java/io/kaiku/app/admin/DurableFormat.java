@@ -91,6 +91,9 @@ final class DurableFormat {
         .put(
             "deadLetters",
             deadLetters.keepers().stream().mapToLong(LogStatus.Keeper::events).max().orElse(0))
+        .put(
+            "openDeadLetters",
+            topic.keepers().stream().mapToLong(LogStatus.Keeper::openDeadLetters).max().orElse(0))
         .put("deadLetterProblems", LogFormat.deadLetterProblems(topic, deadLetters))
         .put(
             "keepers",

@@ -112,7 +112,10 @@ final class OverlayCache {
       fields.put("service", serviceOf(member.id()));
       fields.put("reportedMs", details.reportTimes().get(member.id()));
       for (int j = 0; j < member.topics().size(); j++) {
-        addRepairs(element(fields, "topics", j), details.repairs(member, member.topics().get(j)));
+        var topic = member.topics().get(j);
+        addRepairs(
+            element(fields, "topics", j).put("delayMs", details.delayMs(member, topic)),
+            details.repairs(member, topic));
       }
     }
     for (int i = 0; i < overlay.topics().size(); i++) {

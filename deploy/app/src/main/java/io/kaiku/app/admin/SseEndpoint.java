@@ -15,7 +15,9 @@ import org.eclipse.jetty.util.Callback;
  */
 final class SseEndpoint {
   private static final int MAX_CLIENTS = 32;
-  private static final int KEEP_ALIVE_S = 10;
+
+  /** The web console takes twice this silence for an outage. */
+  private static final int KEEP_ALIVE_S = 2;
 
   private static final Executor NEXT_SECOND =
       CompletableFuture.delayedExecutor(

@@ -17,7 +17,6 @@ import io.kaiku.streams.internal.spi.ApiStages;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
@@ -78,11 +77,7 @@ final class CatchUpDemo implements AutoCloseable {
             .config(ConfigFactory.parseMap(Map.of("kaiku.durable.directory", store.toString())))
             .startBlocking();
     topic = EventBus.of(keeper).topic(TOPIC, Codec.bytes()).durable();
-    var unused =
-        topic
-            .consumer(FailingHandler.SUBSCRIPTION)
-            .retry(FailingHandler.ATTEMPTS, Duration.ofSeconds(1))
-            .start(new FailingHandler());
+    var unused = topic.consumer(FailingHandler.SUBSCRIPTION).start(new FailingHandler());
     Thread.ofPlatform().daemon().name("demo-catch-up").start(this::run);
   }
 

@@ -12,6 +12,7 @@ import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.overlay.core.Durations;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
@@ -106,6 +107,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
               .buffer(Buffer.spilling().withoutOwn())
               .onMissed(this::missed)
               .start(this::handle);
+      DemoCalls.start(EventBus.of(live.peer()));
       live.announce(output, true);
       if (admin.isEnabled()) {
         // The web console lists the durable topics that its node uses.

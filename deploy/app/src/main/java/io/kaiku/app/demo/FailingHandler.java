@@ -11,9 +11,6 @@ import io.kaiku.streams.bus.MessageHandler;
 final class FailingHandler implements MessageHandler<Bytes> {
   static final String SUBSCRIPTION = "billing";
 
-  /** With a back-off of a second, the event is blocked for about a minute. */
-  static final int ATTEMPTS = 7;
-
   private static final Bytes PAYMENT = Bytes.utf8("7");
 
   private int firstAttempts;

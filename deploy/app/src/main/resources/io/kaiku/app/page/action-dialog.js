@@ -15,6 +15,10 @@ import { messageOf, sendAsAdmin } from './admin-request.js';
 
 /** Dispatches the event `done`, whose `detail` is the result, when a request has succeeded. */
 export class ActionDialog extends HTMLElement {
+  close() {
+    this.querySelector('dialog')?.close();
+  }
+
   /** @param {Action} action */
   open(action) {
     const dialog = document.createElement('dialog');
@@ -74,12 +78,11 @@ export class ActionDialog extends HTMLElement {
    * @param {FormData} form
    */
   async #send(dialog, action, form) {
-    sessionStorage.token = String(form.get('token')).trim();
     this.#draw(dialog, action, '', true);
     let result;
     try {
       const { path, ...request } = action.request(form);
-      result = await action.onSuccess(await sendAsAdmin(path, request));
+      result = await action.onSuccess(await sendAsAdmin(path, { ...request, token: String(form.get('token')) }));
       dialog.close();
     } catch (failure) {
       result = messageOf(failure);

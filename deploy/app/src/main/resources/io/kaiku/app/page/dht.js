@@ -1,6 +1,6 @@
 /** `<dht-view>`: the servers of the DHT that the node knows, and a search that shows its steps. */
 import { html, render } from './lit-html/lit-html.js';
-import { ask, read } from './views.js';
+import { read, submit } from './admin-request.js';
 import { link, millis, plural } from './words.js';
 
 const LOOK_AGAIN_MS = 5000;
@@ -83,10 +83,10 @@ class DhtView extends HTMLElement {
 
   async #search(submitted) {
     submitted.preventDefault();
-    const { sought, token, answer } = submitted.target.elements;
-    sessionStorage.token = token.value;
+    const { sought, answer } = submitted.target.elements;
     answer.value = 'Searching…';
-    answer.value = await ask('api/dht/search', 'text/plain', sought.value, ({ steps, found }) => {
+    const request = { path: 'api/dht/search', type: 'text/plain', body: sought.value };
+    answer.value = await submit(submitted.target, request, ({ steps, found }) => {
       this.#steps = steps;
       this.#draw();
       return found.length

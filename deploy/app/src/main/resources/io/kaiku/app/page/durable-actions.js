@@ -1,5 +1,6 @@
 /** The requests that the view of durable topics can send. */
 import { html } from './lit-html/lit-html.js';
+import { segmentOf } from './admin-request.js';
 import { count, plural } from './words.js';
 
 /** @typedef {import('./action-dialog.js').Action} Action */
@@ -16,7 +17,7 @@ import { count, plural } from './words.js';
  */
 
 /** @param {string[]} segments */
-export const pathOf = (...segments) => `api/durable/${segments.map(encodeURIComponent).join('/')}`;
+export const pathOf = (...segments) => `api/durable/${segments.map(segmentOf).join('/')}`;
 
 /** @type {(topic: string, ofDeadLetters: boolean) => string} */
 export const logOf = (topic, ofDeadLetters) => (ofDeadLetters ? `${topic}.dead` : topic);

@@ -1,7 +1,8 @@
 /** `<durable-view>`: the durable topics, and the keepers, subscriptions and events of one. */
 import { html, render } from './lit-html/lit-html.js';
 import { ActionDialog } from './action-dialog.js';
-import { fieldsOf } from './admin-request.js';
+import { remember, route } from './address.js';
+import { fieldsOf, inWordsOfPage, read } from './admin-request.js';
 import * as actions from './durable-actions.js';
 import { groupSection } from './keeper-groups.js';
 import { Poller } from './poller.js';
@@ -9,7 +10,6 @@ import { allSubscriptions, consumerTable, subscriptionTable } from './subscripti
 import { age, cell, table } from './table.js';
 import { changeTopic, createTopic, deleteTopic } from './topic-actions.js';
 import { TopicEvents } from './topic-events.js';
-import { read } from './views.js';
 import { bytes, count, duration, link, plural } from './words.js';
 
 /**
@@ -59,6 +59,7 @@ import { bytes, count, duration, link, plural } from './words.js';
  * @property {boolean} autoMaxAge
  * @property {number | null} maxBytes
  * @property {number} deadLetters
+ * @property {number} openDeadLetters
  * @property {string[]} deadLetterProblems
  * @property {string | null} site
  * @property {Site[]} otherSites
@@ -75,6 +76,9 @@ import { bytes, count, duration, link, plural } from './words.js';
  */
 
 const POLL_MS = 3000;
+
+/** How long the result of an action is shown. */
+const RESULT_MS = 10_000;
 
 const UNLIMITED_AGE_MS = 1000 * 365 * 86_400_000;
 
@@ -93,6 +97,7 @@ class DurableView extends HTMLElement {
   #groups = [];
   #problem = '';
   #result = '';
+  #resultTimer = 0;
   #dialog = new ActionDialog();
   #poller = new Poller(POLL_MS, () => loadTopics(this.#chosen, this.#match, this.#page), (listing) => this.#onLoaded(listing));
   #groupPoller = new Poller(
@@ -111,27 +116,35 @@ class DurableView extends HTMLElement {
     super();
     this.#dialog.addEventListener('done', (event) => {
       this.#result = /** @type {CustomEvent<string>} */ (event).detail;
+      clearTimeout(this.#resultTimer);
+      this.#resultTimer = window.setTimeout(() => {
+        this.#result = '';
+        this.#draw();
+      }, RESULT_MS);
       this.#events.reload();
       this.#poll();
     });
   }
 
-  /** @param {string} name The topic whose details are shown, or an empty string. */
-  set topic(name) {
-    this.#chosen = name;
-    this.#events = new TopicEvents(name, this.#controls);
-    this.#result = '';
-    if (this.isConnected) {
-      this.#poll();
-    }
-  }
+  /** Shows what the address names. */
+  #onAddress = () => {
+    const { durable = '', match = '', page } = route();
+    this.#dialog.close();
+    this.#chosen = durable;
+    this.#events = new TopicEvents(durable, this.#controls);
+    this.#match = match;
+    this.#page = Math.max(1, Number.parseInt(page, 10) || 1);
+    this.#poll();
+  };
 
   connectedCallback() {
+    addEventListener('hashchange', this.#onAddress);
     this.#groupPoller.start();
-    this.#poll();
+    this.#onAddress();
   }
 
   disconnectedCallback() {
+    removeEventListener('hashchange', this.#onAddress);
     this.#poller.stop();
     this.#groupPoller.stop();
   }
@@ -148,6 +161,7 @@ class DurableView extends HTMLElement {
   #show(match, page) {
     this.#match = match;
     this.#page = page;
+    remember({ match: match || null, page: page > 1 ? String(page) : null });
     this.#poll();
   }
 
@@ -168,6 +182,7 @@ class DurableView extends HTMLElement {
 
   #draw() {
     const status = this.#status();
+    const hadFocus = this.contains(document.activeElement);
     render(
       html`<p class="serious" role="status">${this.#problem}</p>
         ${this.#chosen ? this.#chosenTopic(status) : ''}
@@ -188,6 +203,9 @@ class DurableView extends HTMLElement {
         ${this.#dialog}`,
       this,
     );
+    if (hadFocus && document.activeElement === document.body) {
+      this.querySelector('h2')?.focus({ preventScroll: true }); // The focused button has gone.
+    }
   }
 
   /** @param {Listing} listing */
@@ -206,12 +224,12 @@ class DurableView extends HTMLElement {
     };
     const form = html`<form class="buttons" aria-label="Search topics" @submit=${search}>
       <label for="match">Name contains</label>
-      <input id="match" name="match" autocomplete="off" />
+      <input id="match" name="match" autocomplete="off" .value=${this.#match} />
       <button>Search</button>
       ${pageButton('Previous', page - 1)} ${pageButton('Next', page + 1)}
       <small role="status">Page ${page} of ${pages}, ${plural(total, 'topic')}</small>
     </form>`;
-    return html`${pages > 1 || this.#match ? form : ''} ${topics.length || !this.#match ? topicTable(topics, this.#chosen) : ''}`;
+    return html`${pages > 1 || this.#match ? form : ''} ${topics.length || !this.#match ? topicTable(topics, this.#chosen, this.#match) : ''}`;
   }
 
   /** @param {Status | null | undefined} status */
@@ -358,10 +376,23 @@ async function loadTopics(chosen, match, page) {
   if (listing.topics.some(({ name }) => name === chosen) || !chosen) {
     return listing;
   }
-  const response = await read(actions.pathOf(chosen));
+  return { ...listing, topics: [...listing.topics, await loadTopic(chosen)] };
+}
+
+/**
+ * @param {string} name
+ * @returns {Promise<Topic>}
+ */
+async function loadTopic(name) {
+  let path;
+  try {
+    path = actions.pathOf(name);
+  } catch (failure) {
+    return { name, status: null, error: /** @type {Error} */ (failure).message };
+  }
+  const response = await read(path);
   const body = await response.json();
-  const topic = { name: chosen, status: response.ok ? body : null, error: body.error ?? null };
-  return { ...listing, topics: [...listing.topics, topic] };
+  return response.ok ? { name, status: body, error: null } : { name, status: null, error: inWordsOfPage(body.error) };
 }
 
 /** @param {SubmitEvent} submitted */
@@ -374,8 +405,9 @@ function openTopic(submitted) {
 /**
  * @param {Topic[]} topics
  * @param {string} chosen
+ * @param {string} match Stays in the address when a topic is chosen.
  */
-function topicTable(topics, chosen) {
+function topicTable(topics, chosen, match) {
   if (!topics.length) {
     return html`<p>
       This node knows no durable topic yet. Open one by its name, or create one, which needs a keeper such as
@@ -388,7 +420,7 @@ function topicTable(topics, chosen) {
     ({ name, status, error }) =>
       html`<tr class=${name === chosen ? 'chosen' : ''}>
         <th scope="row">
-          <a href=${link('durable', name)} aria-current=${name === chosen}><bdi>${name}</bdi></a>
+          <a href=${link('durable', name) + (match && `&match=${encodeURIComponent(match)}`)} aria-current=${name === chosen}><bdi>${name}</bdi></a>
         </th>
         ${status ? summary(status) : html`<td colspan="7" class="serious"><bdi>${error}</bdi></td>`}
       </tr>`,
@@ -421,6 +453,7 @@ function summary(status) {
   const subscriptions = allSubscriptions(status);
   const active = keepers.filter(({ retired }) => !retired);
   const working = active.filter(({ problem }) => !problem).length;
+  const commonProblem = active.every(({ problem }) => problem === active[0].problem) ? active[0]?.problem : null;
   const unavailable = unavailableIn(keepers);
   const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
   const troubled = otherSites.filter(({ problem }) => problem).length;
@@ -429,7 +462,7 @@ function summary(status) {
   const notes = [
     lacksLeader && 'no leader',
     stalled && plural(stalled, 'stalled subscription'),
-    status.kafkaTopic ? (active[0]?.problem ?? 'on Kafka') : `${working} of ${plural(active.length, 'keeper')} in service`,
+    commonProblem ?? (status.kafkaTopic ? 'on Kafka' : `${working} of ${plural(active.length, 'keeper')} in service`),
     unavailable && `${plural(unavailable, 'event')} unavailable`,
     troubled && `${plural(troubled, 'site')} with a problem`,
     warnings && plural(warnings, 'warning'),
@@ -440,7 +473,7 @@ function summary(status) {
     <td>${status.order}</td>
     ${cell(count(highest(keepers, 'events')))} ${cell(status.kafkaTopic ? '' : bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}
-    ${cell(count(deadLetters), deadLetters > 0)}`;
+    ${cell(count(deadLetters), status.openDeadLetters > 0)}`;
 }
 
 /** @param {Keeper} keeper */

@@ -1,9 +1,13 @@
 /** Searches the stored events or the dead letters of a topic by time and key, a page at a time. */
 import { html } from './lit-html/lit-html.js';
+import { remember, route } from './address.js';
 import { fieldsOf, messageOf, sendAsAdmin } from './admin-request.js';
+import { pathOf } from './durable-actions.js';
 import { plural } from './words.js';
 
 const PAGE_SIZE = 20;
+
+const FILTERS = ['from', 'until', 'key', 'subscription', 'event'];
 
 /** @template T */
 export class LogBrowser {
@@ -16,17 +20,22 @@ export class LogBrowser {
   #cursors = [];
   #problem = '';
   #lastLoad = 0;
-  #path;
+  #topic;
+  #log;
   #noun;
   #draw;
 
   /**
-   * @param {string} path
+   * @param {string} topic
+   * @param {'events' | 'dead-letters'} log Also begins the names of its filters in the address.
    * @param {string} noun What an item is called.
    * @param {() => void} draw
    */
-  constructor(path, noun, draw) {
-    this.#path = path;
+  constructor(topic, log, noun, draw) {
+    const given = route();
+    this.query = Object.fromEntries(FILTERS.map((name) => [name, given[`${log}.${name}`]]).filter(([, value]) => value));
+    this.#topic = topic;
+    this.#log = log;
     this.#noun = noun;
     this.#draw = draw;
   }
@@ -36,12 +45,15 @@ export class LogBrowser {
     const load = ++this.#lastLoad;
     const cursor = cursors.at(-1);
     const parameters = new URLSearchParams({ ...query, ...(cursor && { cursor }), limit: String(PAGE_SIZE) });
+    if (query !== this.query) {
+      remember(Object.fromEntries(FILTERS.map((name) => [`${this.#log}.${name}`, query[name] ?? null])));
+    }
     this.isLoading = true;
     this.#draw();
     let page = null;
     let problem;
     try {
-      page = await (await sendAsAdmin(`${this.#path}?${parameters}`)).json();
+      page = await (await sendAsAdmin(`${pathOf(this.#topic, this.#log, 'page')}?${parameters}`)).json();
       problem = page.error ? `The page may be incomplete: ${page.error}.` : '';
     } catch (failure) {
       problem = messageOf(failure);

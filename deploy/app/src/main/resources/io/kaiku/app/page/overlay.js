@@ -3,6 +3,7 @@
 const RATE_MS = 10_000; // Members report at their own pace, so a rate is the mean over a while.
 const POINTS = 300; // Of a line: five minutes, as the node tells news once a second at most.
 const EVENTS = 100; // Kept here, so that the page of an event outlives its place in the sample.
+const NAMES = 5000;
 
 const names = new Intl.Collator('en', { numeric: true });
 
@@ -22,6 +23,7 @@ export class Overlay {
   borderLinks = new Map();
   topics = new Map();
   events = new Map();
+  #names = new Map(); // Also of the peers that have gone.
   lines = { deliveredPercent: new Line(), p99Ms: new Line(), missed: new Line() };
 
   /** Takes a document as `GET api/overlay` gives it. */
@@ -31,13 +33,20 @@ export class Overlay {
     this.sites = sites;
     const peers = document.peers.map((peer) => ({
       ...peer,
-      name: labelOf(peer),
+      name: (!peer.reports && this.#names.get(peer.id)) || labelOf(peer),
       dataCentre: peer.dataCentre || null,
       reportedMs: peer.reportedMs ?? document.atMs,
       border: borders.find((it) => it.peer === peer.id) ?? null,
     }));
     peers.sort(byPlaceAndName);
     this.peers = new Map(peers.map((peer) => [peer.id, peer]));
+    for (const { id, name, reports } of peers) {
+      if (reports) {
+        this.#names.delete(id);
+        this.#names.set(id, name);
+      }
+    }
+    [...this.#names.keys()].slice(0, -NAMES).forEach((id) => this.#names.delete(id));
     this.dataCentres = groupBy(this.peers.values(), (peer) => peer.dataCentre);
     this.links = linksOf(this.peers);
     this.#followBorderLinks(document.atMs);
@@ -50,7 +59,7 @@ export class Overlay {
   }
 
   nameOf(id) {
-    return this.peers.get(id)?.name ?? shortId(id);
+    return this.peers.get(id)?.name ?? this.#names.get(id) ?? shortId(id);
   }
 
   /** The pairs of peers that send one another the events of a topic. */
@@ -102,7 +111,9 @@ export class Overlay {
       const paths = this.sites.filter(({ from, to }) => pairOf(from, to) === pair);
       const [border] = paths.filter(({ how }) => how === 'border');
       // The bytes of a circuit are already counted on the links between border nodes.
-      const links = (between.get(pair) ?? []).filter(({ isRelayed }) => !(border && isRelayed));
+      const links = (between.get(pair) ?? []).filter(
+        (link) => !(border && link.isRelayed) && this.borderLinks.get(link.pair)?.up !== false,
+      );
       wan.via = border?.via ?? [];
       wan.isSplit = paths.some(({ failingPeers }) => failingPeers);
       const rtts = links.map(({ rttMs }) => rttMs).filter((rttMs) => rttMs !== null);

@@ -1,21 +1,25 @@
 /** The page of a node: follows what the node tells of the overlay, and shows it. */
 import { html, render } from './lit-html/lit-html.js';
+import { remember, route } from './address.js';
+import { read } from './admin-request.js';
 import { Overlay } from './overlay.js';
 import { servicesView } from './services.js';
 import { splitBanner } from './sites.js';
-import { eventPage, overview, peerPage, read, tables } from './views.js';
+import { eventPage, overview, peerPage, tables } from './views.js';
 import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
 import './durable.js';
 import './reach.js';
-import './stalled.js';
+import './problems.js';
 import './telemetry.js';
 import './graph.js';
 import './line.js';
 
 const CONNECTING = 'Connecting to the node…';
 const DATA = 'data: ';
-const RETRY_MS = 2000;
+const LOST = 'Connection to the node lost. Reconnecting…';
+const RETRY_MS = 500;
+const SILENCE_MS = 4000; // The node writes at least every two seconds.
 const SETTLED_MS = 4000; // After so long, members have told whom an event has reached.
 const SERIOUS = new Set(['lost', 'disconnected', 'missed']); // Notes that are read out.
 
@@ -23,14 +27,21 @@ const overlay = new Overlay();
 let connection = CONNECTING;
 let needsToken = false;
 let refusal = ''; // Why the node sends no overlay. The other views work without one.
-let asTable = false;
+let asTable = route().view === 'table';
+let heardMs = 0;
 let refreshing = 0;
 
 takeToken();
 follow();
 addEventListener('hashchange', () => {
+  if (takeToken() && needsToken) {
+    connect();
+  }
+  asTable ||= route().view === 'table';
+  rememberView();
   draw();
-  document.querySelector(':is(.side, .services, durable-view, telemetry-view) h2')?.focus();
+  // The view of durable topics follows the address itself, after this listener.
+  setTimeout(() => document.querySelector(':is(.side, .services, durable-view, telemetry-view) h2')?.focus());
   const event = overlay.events.get(route().event);
   document.querySelector('overlay-graph')?.travel(event ? [event] : []);
 });
@@ -40,14 +51,29 @@ function takeToken() {
   const { token } = route();
   if (token) {
     sessionStorage.token = sessionStorage.readToken = token;
-    history.replaceState(null, '', '#');
+    remember({ token: null });
+  }
+  return Boolean(token);
+}
+
+function rememberView() {
+  const { durable, telemetry, services } = route();
+  if ((durable ?? telemetry ?? services) === undefined) {
+    remember({ view: asTable ? 'table' : null });
   }
 }
 
 /** The node skips documents that we are too slow for, and we draw once a frame at most. */
 async function follow() {
+  const silence = new AbortController();
+  let timer = setTimeout(() => silence.abort(), SILENCE_MS);
+  const onHeard = () => {
+    heardMs = Date.now();
+    clearTimeout(timer);
+    timer = setTimeout(() => silence.abort(), SILENCE_MS);
+  };
   try {
-    const response = await read('api/stream'); // EventSource cannot send a token.
+    const response = await read('api/stream', silence.signal); // EventSource cannot send a token.
     if (response.status === 401) {
       needsToken = true;
       connection = sessionStorage.readToken
@@ -57,9 +83,10 @@ async function follow() {
       return;
     }
     if (response.ok) {
-      await readEvents(response.body, show);
+      await readEvents(response.body, onHeard, show);
     } else if (response.status === 503) {
       refusal = (await response.json()).error;
+      onHeard();
       connection = 'Live';
       refresh();
       setTimeout(follow, RETRY_MS);
@@ -68,17 +95,18 @@ async function follow() {
   } catch (failure) {
     console.warn(failure);
   }
-  connection = 'Connection to the node lost. Reconnecting…';
+  connection = LOST;
   refresh();
   setTimeout(follow, RETRY_MS);
 }
 
 /** Passes on the data of each server-sent event. The node writes it on a single line. */
-async function readEvents(body, onData) {
+async function readEvents(body, onHeard, onData) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   try {
     let partial = '';
     for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      onHeard();
       const lines = (partial + chunk.value).split('\n');
       partial = lines.pop();
       lines.filter((line) => line.startsWith(DATA)).forEach((it) => onData(it.slice(DATA.length)));
@@ -100,6 +128,10 @@ function show(data) {
 function signIn(submitted) {
   submitted.preventDefault();
   sessionStorage.token = sessionStorage.readToken = submitted.target.elements.token.value.trim();
+  connect();
+}
+
+function connect() {
   needsToken = false;
   connection = CONNECTING;
   refresh();
@@ -113,11 +145,6 @@ function refresh() {
 function draw() {
   refreshing = 0;
   render((overlay.document || refusal) && !needsToken ? page(route()) : opening(), document.body);
-}
-
-/** What the address asks for: at most one of a `topic`, a `peer`, an `event` and a `durable` topic. */
-function route() {
-  return Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
 }
 
 /** Shows the events that have settled since the document before. */
@@ -152,6 +179,7 @@ function page({ topic, peer, event, durable, telemetry, services }) {
   const isOverlay = !isDurable && !isTelemetry;
   document.title = self ? `${overlay.nameOf(peer ?? self)} · Kaiku` : 'Kaiku';
   return html`
+    <p class="outage" role="alert">${connection === LOST ? outage() : ''}</p>
     <header>
       <h1>
         <a href="#"><img src="icon.svg" alt="" />Kaiku</a>
@@ -167,35 +195,37 @@ function page({ topic, peer, event, durable, telemetry, services }) {
         <span role="status">${connection}</span> ${atMs ? html`<time>${time(atMs)}</time>` : ''}
       </p>
     </header>
-    ${isDurable || isTelemetry ? '' : html`<stalled-banner role="status"></stalled-banner>`}
+    ${isOverlay ? html`<problem-list .overlay=${overlay}></problem-list>` : ''}
     <div class="split" role="status">${refusal ? '' : splitBanner(overlay)}</div>
-    ${isDurable ? durableMain(durable) : ''} ${isTelemetry ? telemetryMain() : ''}
-    ${isOverlay ? overlayMain({ topic, peer, event, services }, live) : ''}
+    ${isDurable ? durableMain() : ''} ${isTelemetry ? telemetryMain() : ''}
+    ${isOverlay ? overlayMain({ topic, peer, event, services }) : ''}
   `;
 }
+
+const outage = () => `The node has not responded since ${time(heardMs)}. Everything on this page is from before that time.`;
 
 const seenFrom = (self) =>
   html`Seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>`;
 
-const durableMain = (topic) =>
+const durableMain = () =>
   html`<main class="durable">
-    <durable-view .nameOf=${(id) => overlay.nameOf(id)} .topic=${topic}></durable-view>
+    <durable-view .nameOf=${(id) => overlay.nameOf(id)}></durable-view>
   </main>`;
 
 const telemetryMain = () => html`<main class="telemetry"><telemetry-view></telemetry-view></main>`;
 
-function overlayMain({ topic, peer, event, services }, live) {
+function overlayMain({ topic, peer, event, services }) {
   if (refusal) {
     return html`<main class="opening"><p>The overlay is not available: ${refusal}</p></main>`;
   }
   if (services !== undefined) {
-    return html`<main class="services ${live ? '' : 'stale'}">
+    return html`<main class="services">
       ${servicesView(overlay.document, services)}
     </main>`;
   }
   const { notes } = overlay.document;
   return html`
-    <main class=${live ? '' : 'stale'}>
+    <main>
       ${numbers()}
       <section class="overlay" aria-labelledby="overlay">
         ${picture({ topic, peer, event })}
@@ -261,6 +291,7 @@ function picture(route) {
   const { title, links, chosen } = subject(route);
   const turn = () => {
     asTable = !asTable;
+    rememberView();
     draw();
   };
   return html`

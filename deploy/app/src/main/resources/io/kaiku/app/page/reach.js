@@ -1,6 +1,6 @@
 /** `<reach-view>`: the NAT of the node, its relays and its punches; nothing where there are none. */
 import { html, render } from './lit-html/lit-html.js';
-import { read } from './views.js';
+import { read } from './admin-request.js';
 import { link, millis, plural } from './words.js';
 
 const LOOK_AGAIN_MS = 3000;

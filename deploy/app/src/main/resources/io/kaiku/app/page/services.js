@@ -37,7 +37,7 @@ export function servicesView({ services: reported = [], operations = [], operati
   return html`<section aria-labelledby="services">
       <h2 id="services" tabindex="-1">${chosen ? html`Service <bdi>${chosen}</bdi>` : 'Services'}</h2>
       <p>
-        ${rows.length ? 'The figures cover up to a minute. Wider lines carry more, and dashed red ones have errors.' : 'No service has reported a publish, a handler or a call yet.'}
+        ${rows.length ? 'The figures cover up to a minute. Wider lines carry more, and dashed red ones have errors.' : nothingFrom(chosen)}
         ${operationsOmitted ? 'There are too many operations to show all; the metrics have more.' : ''}
         ${chosen ? html`<a href="#services">Show all services</a>` : ''}
       </p>
@@ -48,6 +48,9 @@ export function servicesView({ services: reported = [], operations = [], operati
     ${section('Handlers', ['Service', 'Method, subject or topic', 'Subscription or group'], rows.filter(({ kind }) => !kind.sends), subscriptionOf)}
     ${replicas(services.filter(({ name }) => !chosen || name === chosen))}`;
 }
+
+/** @param {string} chosen */
+const nothingFrom = (chosen) => `No service ${chosen ? 'of this name ' : ''}has reported a publish, a handler or a call yet.`;
 
 /** @param {Row} row */
 const isCall = ({ kind }) => kind.sends && kind.target !== 'topic';

@@ -1,6 +1,6 @@
 /** `<telemetry-view>`: the histograms of the telemetry tasks that the node aggregates. */
 import { html, render } from './lit-html/lit-html.js';
-import { read } from './views.js';
+import { read } from './admin-request.js';
 import { count, duration, plural } from './words.js';
 
 /**

@@ -1,5 +1,6 @@
 /** The requests that create, change and delete topics. */
 import { html } from './lit-html/lit-html.js';
+import { segmentOf } from './admin-request.js';
 import { input, queryOf } from './durable-actions.js';
 import { bytes, duration, link, plural } from './words.js';
 
@@ -16,7 +17,7 @@ import { bytes, duration, link, plural } from './words.js';
  */
 
 /** @param {unknown} topic */
-const pathOf = (topic) => `api/catalogue/${encodeURIComponent(String(topic))}`;
+const pathOf = (topic) => `api/catalogue/${segmentOf(String(topic))}`;
 
 /** @param {FormData} form */
 const settingsIn = (form) => queryOf(form, 'maxAgeMs', 'maxBytes', 'whenFull', 'deduplicationWindowMs', 'sites');

@@ -55,24 +55,24 @@ export class TopicEvents {
   constructor(topic, controls) {
     this.#topic = topic;
     this.#controls = controls;
-    this.#events = new LogBrowser(actions.pathOf(topic, 'events', 'page'), 'stored event', controls.draw);
-    this.#letters = new LogBrowser(actions.pathOf(topic, 'dead-letters', 'page'), 'dead letter', controls.draw);
+    this.#events = new LogBrowser(topic, 'events', 'stored event', controls.draw);
+    this.#letters = new LogBrowser(topic, 'dead-letters', 'dead letter', controls.draw);
     this.#blocked = new BlockedList(topic, controls, (event) => this.#show(event));
   }
 
   /**
    * Loads what a new status has outdated.
    * @param {Status} status
+   * @param {string | undefined} token
    */
-  async update(status) {
-    const { token } = sessionStorage;
+  async update(status, token = sessionStorage.token) {
     if (!token || token === this.#rejectedToken || this.#isUpdating) {
       return;
     }
     this.#isUpdating = true;
     try {
       const hasBlockedLetters = status.deadLetterSubscriptions.some((it) => it.blockedCount);
-      const lists = await Promise.all([this.#loadBlocked(false), hasBlockedLetters ? this.#loadBlocked(true) : []]);
+      const lists = await Promise.all([this.#loadBlocked(false, token), hasBlockedLetters ? this.#loadBlocked(true, token) : []]);
       this.#blocked.events = lists.flat();
       this.#problem = '';
       if (!this.#isUnlocked) {
@@ -91,9 +91,12 @@ export class TopicEvents {
     this.#controls.draw();
   }
 
-  /** @param {boolean} ofDeadLetters */
-  async #loadBlocked(ofDeadLetters) {
-    const response = await sendAsAdmin(actions.pathOf(actions.logOf(this.#topic, ofDeadLetters), 'blocked'));
+  /**
+   * @param {boolean} ofDeadLetters
+   * @param {string} token
+   */
+  async #loadBlocked(ofDeadLetters, token) {
+    const response = await sendAsAdmin(actions.pathOf(actions.logOf(this.#topic, ofDeadLetters), 'blocked'), { token });
     /** @type {import('./blocked.js').BlockedEvent[]} */
     const events = (await response.json()).blocked;
     return events.map((event) => ({ ...event, ofDeadLetters }));
@@ -140,9 +143,8 @@ export class TopicEvents {
     /** @param {SubmitEvent} submitted */
     const unlock = (submitted) => {
       submitted.preventDefault();
-      sessionStorage.token = fieldsOf(submitted).token.trim();
       this.#rejectedToken = '';
-      this.update(status);
+      this.update(status, fieldsOf(submitted).token);
     };
     if (this.#isUpdating && !this.#problem) {
       return html`<p class="buttons">Waiting for the keepers…</p>`;
@@ -155,7 +157,7 @@ export class TopicEvents {
   }
 
   /** @param {Status} status */
-  renderDeadLetters({ deadLetters, deadLetterProblems, subscriptions }) {
+  renderDeadLetters({ deadLetters, openDeadLetters, deadLetterProblems, subscriptions }) {
     const columns = ['Given up', 'Subscription', 'Key', 'Reason', 'Event', 'State'];
     /** @param {DeadLetter[]} letters */
     const tableOf = (letters) => table('Dead letters', columns, ['Actions'], rowsOf(letters, (it) => this.#letterRow(it)));
@@ -165,7 +167,7 @@ export class TopicEvents {
         <h3 id="dead-letters" tabindex="-1">Dead letters</h3>
         ${deadLetters && subscriptions.length ? this.#controls.button('Retry all…', retryAll) : ''}
       </div>
-      <p>The keepers hold ${plural(deadLetters, 'dead letter')}.${deadLetters ? ' Resolved ones stay until they expire.' : ''}</p>
+      <p>The keepers hold ${plural(deadLetters, 'dead letter')}${openDeadLetters ? `, with ${openDeadLetters} open` : ''}.${deadLetters ? ' Resolved ones stay until they expire.' : ''}</p>
       ${deadLetterProblems.map((problem) => html`<p class="serious">Keepers refuse, because ${problem}.</p>`)}
       ${deadLetters && this.#isUnlocked ? this.#letters.render(tableOf, filter) : ''}`;
   }

@@ -1,9 +1,11 @@
 /** What stands beside the graph, which is topics, a peer or an event; and the graph as tables. */
 import { html, svg } from './lit-html/lit-html.js';
 import { repeat } from './lit-html/directives/repeat.js';
+import { messageOf, segmentOf, submit } from './admin-request.js';
 import { groupBy } from './overlay.js';
+import { SLOW_MS } from './problems.js';
 import { borderLinks } from './sites.js';
-import { bytes, count, dateAndTime, link, millis, plural, time } from './words.js';
+import { bytes, count, dateAndTime, duration, link, millis, plural, time } from './words.js';
 
 export function overview(overlay, topic) {
   return html`${topics(overlay, topic)} ${borderLinks(overlay)} ${events(overlay, topic)}
@@ -13,10 +15,12 @@ export function overview(overlay, topic) {
 }
 
 function topics({ topics }, chosen) {
+  // Peers go on reporting the totals of a topic that nobody uses any longer.
+  const used = [...topics.values()].filter(({ name, peers, events }) => peers || events.rate || name === chosen);
   return html`<section aria-labelledby="topics">
     <h2 id="topics" tabindex="-1">Topics</h2>
     ${
-      topics.size
+      used.length
         ? html`<table>
             <thead>
               <tr>
@@ -29,13 +33,13 @@ function topics({ topics }, chosen) {
             </thead>
             <tbody>
               ${repeat(
-                topics.values(),
+                used,
                 ({ name }) => name,
                 (topic) => topicRow(topic, chosen),
               )}
             </tbody>
           </table>`
-        : html`<p>No peer has subscribed to a topic yet.</p>`
+        : html`<p>No peer subscribes to a topic or publishes on one.</p>`
     }
     ${topics.has(chosen) ? repairs(topics.get(chosen)) : ''}
   </section>`;
@@ -98,10 +102,14 @@ function publish({ topics }, topic) {
   const send = async (submitted) => {
     submitted.preventDefault();
     const { elements } = submitted.target;
-    sessionStorage.token = elements.token.value;
     elements.answer.value = 'Publishing…';
-    const path = `api/topics/${encodeURIComponent(elements.topic.value)}/events`;
-    elements.answer.value = await ask(path, 'text/plain', elements.event.value, whoHasIt);
+    try {
+      const path = `api/topics/${segmentOf(elements.topic.value)}/events`;
+      const request = { path, type: 'text/plain', body: elements.event.value };
+      elements.answer.value = await submit(submitted.target, request, whoHasIt);
+    } catch (failure) {
+      elements.answer.value = messageOf(failure);
+    }
   };
   return html`<section aria-labelledby="publish">
     <h2 id="publish">Publish</h2>
@@ -126,27 +134,6 @@ function publish({ topics }, topic) {
       <output name="answer"></output>
     </form>
   </section>`;
-}
-
-/** Sends a GET request, with the token that the user signed in with, if any. */
-export function read(path) {
-  const { readToken } = sessionStorage;
-  return fetch(path, { headers: readToken ? { Authorization: `Bearer ${readToken}` } : {} });
-}
-
-/** Asks the node to change something, and tells in a sentence what came of it. */
-export async function ask(path, type, body, success) {
-  try {
-    const headers = { Authorization: `Bearer ${sessionStorage.token}`, 'Content-Type': type };
-    const answer = await fetch(path, { method: 'POST', headers, body });
-    const said = await answer.json();
-    if (answer.status === 401) {
-      return 'The node rejected this token. Use the one in its --admin-token-file.';
-    }
-    return answer.ok ? success(said) : `The node rejected the request: ${said.error}.`;
-  } catch (failure) {
-    return `The request failed: ${failure.message}.`;
-  }
 }
 
 function whoHasIt({ stored, received, sent, dataCentres }) {
@@ -186,7 +173,8 @@ export function peerPage(overlay, id) {
       <dt>Up since</dt>
       <dd>${dateAndTime(startedMs)}</dd>
     </dl>
-    ${overlay.document.demo ? breaking(overlay, peer) : ''} ${connections(overlay, peer)}
+    ${repeat(overlay.document.demo ? [id] : [], String, () => breaking(overlay, peer))}
+    ${connections(overlay, peer)}
     ${topicsOf(peer)} ${limits(peer)} ${list('Addresses', addresses)}
     ${list('Protocols', protocols)}
   </section>`;
@@ -197,7 +185,8 @@ function breaking(overlay, { id, connections }) {
   const act = (action, done) => async (click) => {
     const { other, answer } = click.target.form.elements;
     const body = JSON.stringify({ peer: id, other: other.value });
-    answer.value = await ask(`api/demo/${action}`, 'application/json', body, () => done);
+    const request = { path: `api/demo/${action}`, type: 'application/json', body };
+    answer.value = await submit(click.target.form, request, () => done);
   };
   return html`<h3>Inject a fault</h3>
     <form class="demo">
@@ -217,6 +206,10 @@ function breaking(overlay, { id, connections }) {
           ({ peer }) => html`<option value=${peer}>${overlay.nameOf(peer)}</option>`,
         )}
       </select>
+      <label>
+        Token
+        <input name="token" type="password" autocomplete="off" .defaultValue=${sessionStorage.token ?? ''} />
+      </label>
       <output name="answer"></output>
     </form>`;
 }
@@ -265,12 +258,13 @@ function topicsOf({ topics }) {
           <th scope="col" class="number">Mesh peers</th>
           <th scope="col" class="number">Published</th>
           <th scope="col" class="number">Received</th>
+          <th scope="col" class="number">Delay</th>
           <th scope="col" class="number">Missed</th>
         </tr>
       </thead>
       <tbody>
         ${topics.map(
-          ({ name, mesh, published, received, missed }) =>
+          ({ name, mesh, published, received, missed, delayMs }) =>
             html`<tr>
               <th scope="row">
                 <a href=${link('topic', name)}><bdi>${name}</bdi></a>
@@ -278,6 +272,7 @@ function topicsOf({ topics }) {
               <td class="number">${count(mesh.length)}</td>
               <td class="number">${count(published)}</td>
               <td class="number">${count(received)}</td>
+              <td class=${delayMs >= SLOW_MS ? 'number serious' : 'number'}>${delayMs ? duration(delayMs) : '–'}</td>
               <td class=${missed ? 'number serious' : 'number'}>${count(missed)}</td>
             </tr>`,
         )}
@@ -317,7 +312,7 @@ export function eventPage(overlay, key) {
     return html`<section>
       <h2 tabindex="-1">Unknown event</h2>
       <p>
-        This node has no trace of the event. Only a sample of events is traced, and traces expire after a few minutes.
+        This node has no trace of the event. Only a sample of events is traced, and the node keeps the latest 50 traces for at most a minute.
       </p>
     </section>`;
   }

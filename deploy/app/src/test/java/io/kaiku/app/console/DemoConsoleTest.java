@@ -28,6 +28,8 @@ class DemoConsoleTest {
       console.browser.evaluate("location.hash = 'durable=payments'");
       console.awaitText("audit");
       console.awaitText("the demo declines this payment");
+      console.browser.evaluate("location.hash = 'services'");
+      console.awaitText("stock");
 
       assertThat(console.browser.errors).isEmpty();
     }

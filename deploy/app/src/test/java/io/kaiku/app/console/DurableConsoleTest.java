@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
@@ -94,9 +95,9 @@ class DurableConsoleTest {
     browser.evaluate("document.querySelector('[href=\"#durable=orders\"]').click()");
 
     submit("Publish…", Map.of("event", "one", "token", "wrong"));
-    awaitText("invalid token");
+    awaitText("rejected this token");
     submitDialog(Map.of("token", TOKEN));
-    awaitText("Stored as event 1.");
+    awaitText("Stored at offset 1.");
     submit("Create… a subscription", Map.of("name", "billing"));
     awaitRow("Subscriptions", "billing ok 0 1 [0-9.]+ (s|min) old");
 
@@ -155,10 +156,11 @@ class DurableConsoleTest {
     awaitRow("Subscriptions", "billing ok 1 0 none");
     assertThat(textOf("Dead letters")).contains("declined " + MARKUP);
     inspect("dead-letter");
+    followTheOpenLetterFromTheFrontPage();
     skipABlockedDeadLetter();
 
     submit("Publish again…", Map.of());
-    awaitText("Stored as event 26.");
+    awaitText("Stored at offset 26.");
     isFixed.set(true);
     submit("Retry…", Map.of());
     awaitRow("Dead letters", "resolved");
@@ -268,17 +270,25 @@ class DurableConsoleTest {
     browser.open(url);
     awaitText("is stalled: 1 blocked event.");
     inspect("front-page");
-    browser.evaluate("sessionStorage.clear(); document.querySelector('stalled-banner a').click()");
+    browser.evaluate("sessionStorage.clear(); document.querySelector('problem-list a').click()");
     awaitRow("Subscriptions", "billing stalled: 1 blocked event 1 2 ");
     awaitRow("Consumers", "billing .*ok 64 .* shipping");
     submitForm(labelled("Admin token"), Map.of("token", "wrong"));
-    awaitText("invalid token");
+    awaitText("rejected this token");
     assertThat(browser.evaluate("document.body.textContent").asText())
         .doesNotContain("secret", "declined", "customer");
 
     submitForm(labelled("Admin token"), Map.of("token", TOKEN));
     awaitRow("Blocked events", "[0-9]+ failures");
     assertThat(textOf("Blocked events")).contains("key " + MARKUP, "declined " + MARKUP);
+  }
+
+  private static void followTheOpenLetterFromTheFrontPage() {
+    browser.await("document.activeElement !== document.body");
+    browser.evaluate("location.hash = ''");
+    awaitRow("Problems", "has 1 open dead letter: retry or discard");
+    browser.evaluate("document.querySelector('problem-list a').click()");
+    awaitRow("Dead letters", "billing .*secret .* open");
   }
 
   private static void skipABlockedDeadLetter() {
@@ -308,12 +318,54 @@ class DurableConsoleTest {
     awaitText("from must be");
     submitForm(labelled("Search stored events"), Map.of("from", "1h", "key", "customer-1"));
     awaitText("Page 1: 4 stored events");
+    browser.open(URI.create(browser.evaluate("location.href").asText() + "&token=" + TOKEN));
+    awaitText("Page 1: 4 stored events");
+    assertThat(browser.evaluate("location.hash").asText()).doesNotContain(TOKEN);
 
     click("Show event");
     awaitText("Page 1: 1 stored event.");
     assertThat(textOf("Stored events")).contains("secret " + MARKUP, "note=" + MARKUP, "Skip…");
     inspect("blocked");
     submitForm(labelled("Search stored events"), Map.of("from", "", "until", ""));
+  }
+
+  @Test
+  void aSlowSubscriberIsOnTheFrontPageUntilItHasCaughtUp() {
+    var news = EventBus.of(keeper.peer()).topic("news", Codec.utf8());
+    var gate = new CountDownLatch(1);
+    var subscription = news.consumer().start(event -> gate.await());
+    try (subscription) {
+      List.of("a", "b", "c").forEach(event -> Wait.value(news.publish(event)));
+      browser.open(url);
+      awaitRow("Problems", "is a slow subscriber of news: events wait for");
+
+      gate.countDown();
+      browser.await("!document.body.innerText.includes('slow subscriber')");
+    }
+  }
+
+  @Test
+  void dialogsSpeakTheWordsOfThePageAndKeepTheGoodToken() {
+    browser.open(url.resolve("#durable&token=" + TOKEN));
+    submit("Create… a topic", Map.of("name", ".."));
+    awaitText("cannot be a name");
+    submitDialog(Map.of("name", "brief", "maxAgeMs", "10m"));
+    browser.await("/Error: .*(age|hour|1h)/.test(document.querySelector('dialog output').value)");
+    assertThat(browser.evaluate("document.querySelector('dialog output').value").asText())
+        .doesNotContain("maxAgeMs", "PT10M", "[");
+    submitDialog(Map.of("maxAgeMs", "", "token", "wrong"));
+    awaitText("rejected this token");
+    assertThat(browser.evaluate("sessionStorage.token").asText()).isEqualTo(TOKEN);
+
+    submitDialog(Map.of("token", TOKEN));
+    awaitText("The topic has no subscriptions.");
+    awaitText("The topic has been created.");
+    click("Delete… the topic");
+    browser.evaluate("history.back()");
+    browser.await("location.hash === '#durable' && !document.querySelector('dialog')");
+    browser.evaluate("history.forward()");
+    submit("Delete… the topic", Map.of("name", "brief"));
+    awaitText("The topic has been deleted.");
   }
 
   /** The page receives the real status with a second keeper that is down, and with lost events. */

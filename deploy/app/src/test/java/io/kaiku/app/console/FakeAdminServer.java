@@ -10,10 +10,10 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /** Serves the web console and a stub of the admin API with a given overlay. */
@@ -42,6 +42,7 @@ final class FakeAdminServer implements AutoCloseable {
 
   private final HttpServer server;
   private final List<HttpExchange> streamClients = new CopyOnWriteArrayList<>();
+  private final ScheduledExecutorService keepAlive = Executors.newSingleThreadScheduledExecutor();
   private volatile JsonNode overlay;
 
   FakeAdminServer(int port, JsonNode overlay) throws IOException {
@@ -57,6 +58,16 @@ final class FakeAdminServer implements AutoCloseable {
     server.createContext(
         "/api/reach",
         exchange -> respond(exchange, 200, "application/json", REACH.getBytes(UTF_8)));
+    for (var empty :
+        Map.of("durable", "{\"topics\":[],\"total\":0,\"page\":1}", "group", "{\"groups\":[]}")
+            .entrySet()) {
+      byte[] body = empty.getValue().getBytes(UTF_8);
+      server.createContext(
+          "/api/" + empty.getKey(), exchange -> respond(exchange, 200, "application/json", body));
+    }
+    var unused =
+        keepAlive.scheduleWithFixedDelay(
+            () -> streamClients.forEach(client -> write(client, ":\n\n")), 1, 1, TimeUnit.SECONDS);
     server.createContext("/api/topics/", this::change);
     server.createContext("/api/demo/", this::change);
     server.start();
@@ -88,11 +99,12 @@ final class FakeAdminServer implements AutoCloseable {
   }
 
   private void push(HttpExchange client) {
+    write(client, "event: overlay\ndata: " + overlay + "\n\n");
+  }
+
+  private synchronized void write(HttpExchange client, String text) {
     try {
-      client
-          .getResponseBody()
-          .write(
-              String.format(Locale.ROOT, "event: overlay\ndata: %s\n\n", overlay).getBytes(UTF_8));
+      client.getResponseBody().write(text.getBytes(UTF_8));
       client.getResponseBody().flush();
     } catch (IOException e) {
       streamClients.remove(client);
@@ -148,6 +160,7 @@ final class FakeAdminServer implements AutoCloseable {
 
   @Override
   public void close() {
+    keepAlive.shutdownNow();
     server.stop(0);
   }
 }

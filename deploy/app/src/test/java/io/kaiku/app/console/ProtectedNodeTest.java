@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -95,6 +96,38 @@ class ProtectedNodeTest {
     browser.await("document.querySelector('overlay-graph a') && document.querySelector('#dht')");
     assertThat(browser.evaluate("document.body.innerText").asText()).contains("orders");
     assertThat(browser.errors).isEmpty();
+  }
+
+  @Test
+  void eachViewShowsThatItsNodeIsFrozenAndRecovers() throws Exception {
+    browser.open(url.resolve("#view=table"));
+    browser.await("document.body.innerText.includes('requires a token')");
+    browser.evaluate("location.hash += '&token=" + READ_TOKEN + "'");
+    browser.await("document.querySelector('caption') && document.querySelector('.live')");
+
+    signal("STOP");
+    try {
+      for (String view : List.of("", "services", "durable", "telemetry")) {
+        browser.evaluate("location.hash = '" + view + "'");
+        browser.await(
+            "document.querySelector('.outage').innerText.includes('not responded since')");
+      }
+    } finally {
+      signal("CONT");
+    }
+
+    browser.await(
+        "document.querySelector('.live') && !document.querySelector('.outage').innerText");
+  }
+
+  private static void signal(String name) throws Exception {
+    assertThat(new ProcessBuilder("kill", "-" + name, "" + node.handle().pid()).start().waitFor())
+        .isZero();
+  }
+
+  @AfterEach
+  void signOut() {
+    browser.evaluate("try { sessionStorage.clear() } catch { /* No page is open. */ }");
   }
 
   /** A member publishes 100 events a second and reports every 2 s; a document comes every 1 s. */

@@ -64,7 +64,11 @@ public record MemberStatus(
       long bytesOut,
       @Nullable Double score) {}
 
-  /** A member's state and counters for one topic. */
+  /**
+   * A member's state and counters for one topic.
+   *
+   * @param delayMs about how long events wait for its slowest subscriber
+   */
   public record Membership(
       String name,
       boolean subscribed,
@@ -74,7 +78,8 @@ public record MemberStatus(
       long missed,
       long gaps,
       long repaired,
-      long unrecovered) {}
+      long unrecovered,
+      long delayMs) {}
 
   /** The use and the maximum of one resource. */
   public record Limit(String name, long held, long most) {}
@@ -168,7 +173,8 @@ public record MemberStatus(
         number(topic.missed()),
         number(topic.gaps()),
         number(topic.repaired()),
-        number(topic.unrecovered()));
+        number(topic.unrecovered()),
+        number(topic.delayMs()));
   }
 
   private static Limit sanitise(Limit limit) {

@@ -23,6 +23,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -65,6 +66,9 @@ public final class OverlayAggregator {
   private final long startedMs;
   private final ActivityLog activity = new ActivityLog();
   private final Map<String, Reporter> reporters = new LinkedHashMap<>();
+
+  /** The names of the members that have failed or left. */
+  private final SequencedMap<String, String> formerNames = new LinkedHashMap<>();
 
   /** Members that left within the last minute. A delayed report must not add them again. */
   private final Map<String, Reporter> left = new LinkedHashMap<>();
@@ -337,6 +341,10 @@ public final class OverlayAggregator {
 
   private void removeReporter(Reporter reporter) {
     reporters.remove(reporter.member.id());
+    formerNames.putLast(reporter.member.id(), reporter.member.name());
+    if (formerNames.size() > MAX_PEERS) {
+      formerNames.pollFirstEntry();
+    }
     bytes -= reporter.bytes;
     traces -= reporter.published.size();
     reporter.published.clear();
@@ -427,7 +435,7 @@ public final class OverlayAggregator {
         info == null ? List.of() : info.software().protocols(),
         links,
         meshes.entrySet().stream()
-            .map(mesh -> new Membership(mesh.getKey(), true, mesh.getValue(), 0, 0, 0, 0, 0, 0))
+            .map(mesh -> new Membership(mesh.getKey(), true, mesh.getValue(), 0, 0, 0, 0, 0, 0, 0))
             .toList(),
         List.of());
   }
@@ -437,7 +445,8 @@ public final class OverlayAggregator {
     PeerInfo info = peerstoreEntries.get(id);
     return reporter != null
         ? reporter.member.name()
-        : MemberStatus.displayName(id, info == null ? "" : info.labels().name());
+        : MemberStatus.displayName(
+            id, formerNames.getOrDefault(id, info == null ? "" : info.labels().name()));
   }
 
   /**

@@ -44,7 +44,7 @@ class OverlayAggregatorTest {
     void report() {
       var topic =
           new Membership(
-              TOPIC, true, List.of(), 0, received, missed, repaired / 10, repaired, missed);
+              TOPIC, true, List.of(), 0, received, missed, repaired / 10, repaired, missed, 0);
       var member =
           new Member(
               name,

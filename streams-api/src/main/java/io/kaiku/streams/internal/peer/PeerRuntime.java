@@ -36,6 +36,7 @@ import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.observe.OperationReporter;
 import io.kaiku.streams.observe.BusObserver;
@@ -235,6 +236,7 @@ public final class PeerRuntime {
             protocols.overlay().orElseGet(ReportRouterModule::new),
             labels,
             site::report,
+            topics::sampleDelaysMs,
             protocols.peerExchange().directory()::size);
     this.observations =
         new Observations(
@@ -536,7 +538,7 @@ public final class PeerRuntime {
                     ApiFutures.runCallback(() -> stopped.complete(Done.getInstance()));
                   });
     }
-    return stopped.copy();
+    return ContextFuture.of(stopped.copy());
   }
 
   /**

@@ -61,12 +61,17 @@ final class Holds {
     return oldest;
   }
 
+  long openLetters() {
+    return letters.count();
+  }
+
   /**
    * Surveys the topic if that is due.
    *
    * @param timeMs the time of the {@link RetentionClock}
    */
   void update(long timeMs) {
+    letters.scan();
     if (!context.manifest.retention().keepsNeeded()) {
       oldest = List.of();
       isKnown = false;
@@ -74,7 +79,6 @@ final class Holds {
       unconfirmedMs = 0;
       return;
     }
-    letters.scan();
     boolean isDue = context.nowMs >= dueMs;
     if (!isDue && surveyedGenerations == subscriptions.generations()) {
       return;

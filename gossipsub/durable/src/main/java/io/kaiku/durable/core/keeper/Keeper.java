@@ -549,6 +549,7 @@ public final class Keeper {
         .addAllUsage(ValueEncoder.usage(subscriptions.usage()))
         .addAllUsage(ValueEncoder.usage(List.of(reads.usage())))
         .addAllHolds(holds.oldest().stream().map(Hold::toWire).toList())
+        .setOpenLetters(holds.openLetters())
         .setClockLeadMs(retentionClock.leadMs())
         .build();
   }

@@ -42,18 +42,27 @@ final class OpenLetters {
   private Map<String, List<FailureState.Resolved>> resolved = new HashMap<>();
 
   private boolean isComplete;
+  private long count;
 
-  /** The time of a subscription's oldest letter, and the oldest event of its letters. */
-  private record Oldest(long letterMs, long eventMs, EventRef event) {
+  /**
+   * The time of a subscription's oldest letter, the oldest event of its letters, and their number.
+   */
+  private record Oldest(long letterMs, long eventMs, EventRef event, long count) {
     Oldest min(Oldest other) {
       Oldest first = eventMs <= other.eventMs ? this : other;
-      return new Oldest(Math.min(letterMs, other.letterMs), first.eventMs, first.event);
+      return new Oldest(
+          Math.min(letterMs, other.letterMs), first.eventMs, first.event, count + other.count);
     }
   }
 
   OpenLetters(KeeperContext context, SubscriptionTable subscriptions) {
     this.context = context;
     this.subscriptions = subscriptions;
+  }
+
+  /** Returns their number at the end of the last pass. */
+  long count() {
+    return count;
   }
 
   /** Returns the holds on the topic's events. */
@@ -86,6 +95,7 @@ final class OpenLetters {
     if (dead == null || dead.streams.all().isEmpty()) {
       oldest.clear();
       isComplete = true;
+      count = 0;
       return;
     }
     // A pass is finished first, so that a series of retries cannot keep it from ending.
@@ -94,6 +104,9 @@ final class OpenLetters {
     }
     scanned.keySet().removeIf(stream -> dead.streams.get(stream) == null);
     isComplete = readOn(dead);
+    if (isComplete) {
+      count = oldest.values().stream().mapToLong(Oldest::count).sum();
+    }
   }
 
   private void restartIfChanged() {
@@ -165,7 +178,7 @@ final class OpenLetters {
           return false;
         }
         oldest.merge(
-            letter.subscription(), new Oldest(record.timeMs(), eventMs, event), Oldest::min);
+            letter.subscription(), new Oldest(record.timeMs(), eventMs, event, 1), Oldest::min);
       }
     }
     return true;
