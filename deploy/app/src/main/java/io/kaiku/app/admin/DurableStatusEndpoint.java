@@ -1,5 +1,6 @@
 package io.kaiku.app.admin;
 
+import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -54,7 +56,7 @@ final class DurableStatusEndpoint {
             .sorted()
             .toList();
     long page = Math.clamp(Math.ceilDiv(names.size(), limit), 1, wantedPage);
-    List<CompletableFuture<JsonFields>> entries = new ArrayList<>();
+    List<CompletableFuture<Optional<JsonFields>>> entries = new ArrayList<>();
     for (String name : names.stream().skip((page - 1) * limit).limit(limit).toList()) {
       int predecessor = entries.size() - LIST_WINDOW;
       entries.add(
@@ -66,7 +68,12 @@ final class DurableStatusEndpoint {
         .thenApply(
             all ->
                 JsonFields.document()
-                    .put("topics", entries.stream().map(CompletableFuture::join).toList())
+                    .put(
+                        "topics",
+                        entries.stream()
+                            .map(CompletableFuture::join)
+                            .flatMap(Optional::stream)
+                            .toList())
                     .put("total", names.size())
                     .put("page", page));
   }
@@ -87,14 +94,18 @@ final class DurableStatusEndpoint {
                 }));
   }
 
-  private CompletableFuture<JsonFields> entryOf(String name) {
+  /** Has no entry for a topic that this node has used, but that has been deleted. */
+  private CompletableFuture<Optional<JsonFields>> entryOf(String name) {
     return statusOf(name)
         .handle(
             (status, failure) ->
-                JsonFields.document()
-                    .put("name", name)
-                    .put("status", status)
-                    .put("error", failure == null ? null : Causes.describe(failure)));
+                failure != null && ErrorReporter.unwrap(failure) instanceof DurableException.NoTopic
+                    ? Optional.empty()
+                    : Optional.of(
+                        JsonFields.document()
+                            .put("name", name)
+                            .put("status", status)
+                            .put("error", failure == null ? null : Causes.describe(failure))));
   }
 
   /** Concurrent requests for a topic share one result. */

@@ -241,7 +241,7 @@ class DurableView extends HTMLElement {
         ${status ? this.#button('Publish…', () => actions.publish(this.#chosen)) : ''}
         ${status && status.order !== 'publisher' ? this.#topicButtons(status) : ''}
       </div>
-      ${status ? this.#details(status) : html`<p class="serious"><bdi>${error}</bdi></p>`}
+      ${status ? this.#details(status) : html`<p class="serious"><bdi>${inWordsOfPage(error ?? '')}</bdi></p>`}
     </section>`;
   }
 
@@ -392,7 +392,7 @@ async function loadTopic(name) {
   }
   const response = await read(path);
   const body = await response.json();
-  return response.ok ? { name, status: body, error: null } : { name, status: null, error: inWordsOfPage(body.error) };
+  return response.ok ? { name, status: body, error: null } : { name, status: null, error: body.error };
 }
 
 /** @param {SubmitEvent} submitted */
@@ -422,7 +422,7 @@ function topicTable(topics, chosen, match) {
         <th scope="row">
           <a href=${link('durable', name) + (match && `&match=${encodeURIComponent(match)}`)} aria-current=${name === chosen}><bdi>${name}</bdi></a>
         </th>
-        ${status ? summary(status) : html`<td colspan="7" class="serious"><bdi>${error}</bdi></td>`}
+        ${status ? summary(status) : html`<td colspan="7" class="serious"><bdi>${inWordsOfPage(String(error))}</bdi></td>`}
       </tr>`,
   );
   const numbers = ['Events', 'Size', 'Subscriptions', 'Largest lag', 'Dead letters'];

@@ -1,6 +1,6 @@
 /** `<problem-list>`: names everything that needs an operator, with a link to the place where it is mended. */
 import { html, render } from './lit-html/lit-html.js';
-import { read } from './admin-request.js';
+import { inWordsOfPage, read } from './admin-request.js';
 import { Poller } from './poller.js';
 import { allSubscriptions, causeOfStall } from './subscriptions.js';
 import { duration, link, plural } from './words.js';
@@ -63,7 +63,7 @@ class ProblemList extends HTMLElement {
       this.#pages[listing.page - 1] = listing.topics;
       this.#pages.length = pages;
       this.#next = listing.page < pages ? listing.page + 1 : 1;
-      this.#state = this.#pages.flat().length < listing.total ? 'loading' : 'known';
+      this.#state = Object.keys(this.#pages).length < pages ? 'loading' : 'known';
     }
     this.#draw();
   }
@@ -111,7 +111,7 @@ function ofTopic({ name, status, error }, nameOf) {
   /** @type {(title: unknown, cause: string) => Problem} */
   const here = (title, cause) => problem(link('durable', name), title, cause);
   if (!status) {
-    return [here(html`The state of ${topic} is unknown`, String(error))];
+    return [here(html`The state of ${topic} is unknown`, inWordsOfPage(String(error)))];
   }
   const { openDeadLetters, deadLetterProblems, otherSites, keepers } = status;
   const subscriptions = allSubscriptions(status).filter(({ stalled, blockedCount }) => stalled || blockedCount);

@@ -366,6 +366,7 @@ class DurableConsoleTest {
     browser.evaluate("history.forward()");
     submit("Delete… the topic", Map.of("name", "brief"));
     awaitText("The topic has been deleted.");
+    browser.await("!document.querySelector('[href=\"#durable=brief\"]')");
   }
 
   /** The page receives the real status with a second keeper that is down, and with lost events. */

@@ -165,9 +165,11 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     if (isEarlier) {
       var earlier = new EarlierKeeper(this);
       return (in, nowMs, out) -> {
-        if (in instanceof In.Received(PeerId from, Envelope request)
-            && earlier.respondTo(request, nowMs) instanceof DurableMessage response) {
-          out.send(from, new Envelope(request.topic(), response));
+        if (in instanceof In.Received(PeerId from, Envelope request)) {
+          DurableMessage response = earlier.respondTo(request, nowMs);
+          if (response != null) {
+            out.send(from, new Envelope(request.topic(), response));
+          }
         }
       };
     }

@@ -85,7 +85,7 @@ public record TopicSite(String name, List<String> all, long joinedMs, State stat
 
   /** Returns whether two replicated topics are one. Without both IDs, they must share a site. */
   public boolean isSameTopic(TopicSite other) {
-    return sharedId != 0 && other.sharedId != 0
+    return (sharedId != 0 && other.sharedId != 0)
         ? sharedId == other.sharedId
         : (!Collections.disjoint(all, other.all)
             || all.contains(other.name)
