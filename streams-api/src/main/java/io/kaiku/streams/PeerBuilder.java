@@ -640,10 +640,19 @@ public final class PeerBuilder {
   }
 
   /** Returns what builds the modules from other settings as a start would, and discards them. */
-  private Consumer<Config> dryStart(PeerId self, PeerConfig node) {
+  private Consumer<Config> dryStart(PeerId self, PeerConfig running) {
+    List<Multiaddr> chosen = listen;
     String label = dataCentre;
     Map<String, Validator> validators = Map.copyOf(namespaces);
-    return kaiku -> {
+    return all -> {
+      Config kaiku = all.getConfig("kaiku");
+      PeerConfig parsed = PeerConfig.parse(all);
+      // A reload leaves out the membership files that are in use, and so can seem to be open.
+      PeerConfig node =
+          (parsed.swarm().access().isOpen() && !running.swarm().access().isOpen()
+                  ? running
+                  : parsed)
+              .withListen(chosen == null ? parsed.listen() : chosen);
       var unusedServices = ServicesSettings.parse(kaiku.getConfig("services"));
       var unusedResume = ResumeSettings.parse(kaiku.getConfig("resume"));
       var traffic =

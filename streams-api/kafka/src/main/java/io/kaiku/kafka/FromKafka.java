@@ -1,6 +1,7 @@
 package io.kaiku.kafka;
 
 import io.kaiku.streams.DurableException;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -111,7 +112,7 @@ final class FromKafka implements KafkaBridge {
 
   @Override
   public CompletionStage<Done> ended() {
-    return ended.minimalCompletionStage();
+    return ApiStages.inCallerContext(ended.minimalCompletionStage());
   }
 
   @Override

@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.AcknowledgingHandler;
 import io.kaiku.streams.bus.DurableConsumer;
+import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.internal.spi.HandlerRole;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -88,7 +89,7 @@ final class ToKafka implements KafkaBridge {
 
   @Override
   public CompletionStage<Done> ended() {
-    return ended;
+    return ApiStages.inCallerContext(ended);
   }
 
   @Override

@@ -23,6 +23,7 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -250,7 +251,7 @@ public final class NatsGatewayBuilder {
   private void awaitNetwork() {
     var unused =
         bus.requests("kaiku.nats.start", Codec.bytes(), Codec.bytes())
-            .unobserved()
+            .unobserved(Map.of())
             .requestAll(Bytes.EMPTY, DISCOVERY_TIMEOUT)
             .handle((replies, failure) -> true)
             .toCompletableFuture()

@@ -3,6 +3,7 @@ package io.kaiku.nats;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.Start;
 import io.nats.client.ConsumerContext;
 import io.nats.client.Message;
 import io.nats.client.api.AckPolicy;
@@ -88,13 +89,15 @@ class OpenDeliveriesTest extends StreamFixture {
     assertThat(take(updated, 3)).map(GatewayFixture::text).containsExactly("2", "3", "4");
   }
 
-  @Test
-  void aLateAcknowledgementOfAllCoversTheEarlierDeliveries() throws Exception {
+  /** After three seconds without a pull, the gateway's member ends with the deadline. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 4})
+  void aLateAcknowledgementOfAllCoversTheEarlierDeliveries(int waitS) throws Exception {
     publish("t.a", 5);
     ConsumerContext consumer =
-        declare(durable().ackPolicy(AckPolicy.All).ackWait(Duration.ofSeconds(1)));
+        declare(durable().ackPolicy(AckPolicy.All).ackWait(Duration.ofSeconds(waitS)));
     Message last = take(consumer, 5).getLast();
-    long overdueNanos = System.nanoTime() + Duration.ofMillis(1_600).toNanos();
+    long overdueNanos = System.nanoTime() + Duration.ofSeconds(waitS + 1L).toNanos();
     Wait.until("their deadline has passed", () -> System.nanoTime() - overdueNanos > 0);
 
     last.ack();
@@ -127,5 +130,8 @@ class OpenDeliveriesTest extends StreamFixture {
     publish("t.a", 4);
 
     assertThat(take(consumer, 2)).map(GatewayFixture::text).containsExactly("3", "4");
+
+    Wait.value(topic("a", "t").durable().resetSubscription("c", Start.beginning()));
+    assertThat(text(take(consumer, 1).getFirst())).isEqualTo("1");
   }
 }

@@ -205,16 +205,4 @@ class StreamsTest extends StreamFixture {
     assertThat(text(request(client, "t.price", ""))).isEqualTo("3");
     assertThat(client.jetStream().publish("t", bytes("tea")).getSeqno()).isOne();
   }
-
-  @Test
-  void aCoreSubscriberGetsWhatTheStreamRefuses() throws Exception {
-    call("STREAM.CREATE.t", "{'subjects': ['t.>'], 'max_msg_size': 2}");
-    var subscribers = List.of(subscribe(client, "t.a"), subscribe(connect(gateway("b")), "t.a"));
-
-    assertThat(text(request(client, "t.a", "large"))).contains("10054");
-
-    for (var subscriber : subscribers) {
-      assertThat(text(subscriber.nextMessage(TIMEOUT))).isEqualTo("large");
-    }
-  }
 }

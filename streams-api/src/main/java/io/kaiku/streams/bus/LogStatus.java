@@ -367,10 +367,13 @@ public final class LogStatus {
 
     /**
      * Returns the number of the topic's dead letters that are open or being retried. It follows
-     * changes within seconds, and is 0 for a topic on Kafka.
+     * changes within seconds, and is empty on Kafka and for a keeper of release 1.2.
      */
-    public long openDeadLetters() {
-      return status.report().getHealth().getOpenLetters();
+    public OptionalLong openDeadLetters() {
+      Wire.Health health = status.report().getHealth();
+      return health.hasOpenLetters()
+          ? OptionalLong.of(health.getOpenLetters())
+          : OptionalLong.empty();
     }
 
     /** Returns the version of the manifest that it runs. */

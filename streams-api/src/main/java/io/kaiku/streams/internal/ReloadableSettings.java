@@ -58,7 +58,7 @@ public final class ReloadableSettings {
   private @Nullable Ticket ticket;
   private Optional<HomeNetwork> home = Optional.empty();
   private boolean hasStarted;
-  private Consumer<Config> startCheck = kaiku -> {};
+  private Consumer<Config> startCheck = all -> {};
   private final Config initial;
 
   /** The values in effect, by key without the {@code kaiku.} prefix. */
@@ -108,7 +108,7 @@ public final class ReloadableSettings {
     return all;
   }
 
-  /** Sets what throws for a section {@code kaiku} with which the peer could not start again. */
+  /** Sets what throws for settings with which the peer could not start again. */
   public synchronized void checkReloadsWith(Consumer<Config> check) {
     startCheck = check;
   }
@@ -125,7 +125,7 @@ public final class ReloadableSettings {
       ConfigFactory.invalidateCaches();
       Config all = read();
       Config checked = withoutFilesInUse(all);
-      startCheck.accept(checked.getConfig("kaiku"));
+      startCheck.accept(checked);
       apply.accept(PeerConfig.parse(checked));
       Map<String, ConfigValue> values = values(all);
       var keys = new TreeSet<>(effective.keySet());

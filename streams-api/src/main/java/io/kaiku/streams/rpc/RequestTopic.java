@@ -57,6 +57,9 @@ public final class RequestTopic<Q, R> {
   private final @Nullable OperationPoint requesting;
   private final OperationPoint responding;
 
+  /** The trace headers of requests that are not observed here. */
+  private final Map<String, String> outerContext;
+
   /** The content types, which are sent as context. */
   private final Map<String, String> contentTypes;
 
@@ -84,9 +87,11 @@ public final class RequestTopic<Q, R> {
                 responses.contentType()));
     types.values().removeIf(ContentTypes.BYTES::equals);
     this.contentTypes = Map.copyOf(types);
+    this.outerContext = Map.of();
   }
 
-  private RequestTopic(RequestTopic<Q, R> observed) {
+  private RequestTopic(RequestTopic<Q, R> observed, Map<String, String> context) {
+    this.outerContext = Map.copyOf(context);
     this.handle = observed.handle;
     this.requests = observed.requests;
     this.responses = observed.responses;
@@ -99,9 +104,11 @@ public final class RequestTopic<Q, R> {
   /**
    * Returns a view whose requests are in no metric and no span, such as those of a gateway that
    * observes them itself.
+   *
+   * @param context the headers that carry the caller's own span; may be empty
    */
-  public RequestTopic<Q, R> unobserved() {
-    return new RequestTopic<>(this);
+  public RequestTopic<Q, R> unobserved(Map<String, String> context) {
+    return new RequestTopic<>(this, context);
   }
 
   /** Returns the name of the subject. */
@@ -195,7 +202,11 @@ public final class RequestTopic<Q, R> {
     return observed.endWith(
         () -> {
           try {
-            return send.apply(requestOf(value, options.withTrace(observed.context())), observed);
+            return send.apply(
+                requestOf(
+                    value,
+                    options.withTrace(requesting == null ? outerContext : observed.context())),
+                observed);
           } catch (CallFailure failure) {
             return CompletableFuture.failedFuture(
                 ServiceHandle.toException(operation, null, failure));

@@ -93,7 +93,11 @@ final class DurableFormat {
             deadLetters.keepers().stream().mapToLong(LogStatus.Keeper::events).max().orElse(0))
         .put(
             "openDeadLetters",
-            topic.keepers().stream().mapToLong(LogStatus.Keeper::openDeadLetters).max().orElse(0))
+            topic.keepers().stream()
+                .flatMapToLong(keeper -> keeper.openDeadLetters().stream())
+                .boxed()
+                .max(Long::compare)
+                .orElse(null))
         .put("deadLetterProblems", LogFormat.deadLetterProblems(topic, deadLetters))
         .put(
             "keepers",

@@ -1,6 +1,5 @@
 package io.kaiku.app.admin;
 
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
@@ -16,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Responds with the status of durable topics. Its routes may need no token, so it uses only known
@@ -97,15 +97,29 @@ final class DurableStatusEndpoint {
   /** Has no entry for a topic that this node has used, but that has been deleted. */
   private CompletableFuture<Optional<JsonFields>> entryOf(String name) {
     return statusOf(name)
-        .handle(
-            (status, failure) ->
-                failure != null && ErrorReporter.unwrap(failure) instanceof DurableException.NoTopic
-                    ? Optional.empty()
-                    : Optional.of(
-                        JsonFields.document()
-                            .put("name", name)
-                            .put("status", status)
-                            .put("error", failure == null ? null : Causes.describe(failure))));
+        .thenApply(status -> Optional.of(entry(name, status, null)))
+        .exceptionallyCompose(
+            failure ->
+                isDeleted(name)
+                    .thenApply(
+                        isDeleted ->
+                            isDeleted
+                                ? Optional.empty()
+                                : Optional.of(entry(name, null, Causes.describe(failure)))));
+  }
+
+  private static JsonFields entry(
+      String name, @Nullable JsonFields status, @Nullable String error) {
+    return JsonFields.document().put("name", name).put("status", status).put("error", error);
+  }
+
+  private CompletionStage<Boolean> isDeleted(String name) {
+    boolean mayBeDeleted =
+        !catalogue.topics().containsKey(name)
+            && bus.peer().runtime().durableModule().configuredTopics().noneMatch(name::equals);
+    return mayBeDeleted
+        ? bus.catalogue().find(name).handle((found, failure) -> failure == null && found.isEmpty())
+        : CompletableFuture.completedStage(false);
   }
 
   /** Concurrent requests for a topic share one result. */

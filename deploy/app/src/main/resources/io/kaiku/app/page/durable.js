@@ -59,7 +59,7 @@ import { bytes, count, duration, link, plural } from './words.js';
  * @property {boolean} autoMaxAge
  * @property {number | null} maxBytes
  * @property {number} deadLetters
- * @property {number} openDeadLetters
+ * @property {number | null} openDeadLetters
  * @property {string[]} deadLetterProblems
  * @property {string | null} site
  * @property {Site[]} otherSites
@@ -473,7 +473,7 @@ function summary(status) {
     <td>${status.order}</td>
     ${cell(count(highest(keepers, 'events')))} ${cell(status.kafkaTopic ? '' : bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}
-    ${cell(count(deadLetters), status.openDeadLetters > 0)}`;
+    ${cell(count(deadLetters), (status.openDeadLetters ?? deadLetters) > 0)}`;
 }
 
 /** @param {Keeper} keeper */

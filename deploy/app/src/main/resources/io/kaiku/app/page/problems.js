@@ -113,7 +113,7 @@ function ofTopic({ name, status, error }, nameOf) {
   if (!status) {
     return [here(html`The state of ${topic} is unknown`, inWordsOfPage(String(error)))];
   }
-  const { openDeadLetters, deadLetterProblems, otherSites, keepers } = status;
+  const { deadLetters, openDeadLetters, deadLetterProblems, otherSites, keepers } = status;
   const subscriptions = allSubscriptions(status).filter(({ stalled, blockedCount }) => stalled || blockedCount);
   const sites = otherSites.filter((site) => site.problem || Date.now() - (site.oldestMs ?? Infinity) > LAGGING_MS);
   return [
@@ -121,6 +121,7 @@ function ofTopic({ name, status, error }, nameOf) {
       here(html`The subscription <bdi>${it.label}</bdi> of ${topic} is ${it.stalled ? 'stalled' : 'blocked'}`, causeOfStall(it)),
     ),
     ...(openDeadLetters ? [here(html`${topic} has ${plural(openDeadLetters, 'open dead letter')}`, 'retry or discard them')] : []),
+    ...(openDeadLetters === null && deadLetters ? [here(html`${topic} has ${plural(deadLetters, 'dead letter')}`, 'some may be open')] : []),
     ...deadLetterProblems.map((cause) => here(html`Keepers refuse the dead letters of ${topic}`, cause)),
     ...sites.map((site) => here(html`The site <bdi>${site.name}</bdi> lags in ${topic}`, site.problem ?? `it lacks ${plural(site.lag, 'event')}`)),
     ...keepers.flatMap((keeper) =>

@@ -198,12 +198,16 @@ final class Client implements Session.Host, Link.Listener {
     if (link.isBusy() && nowMs - progressMs >= MAX_STALL_MS) {
       dropAsSlow();
     }
+    if (!session.wantsInput()) {
+      input.touch(); // It waits for the gateway.
+    }
     session.tick(nowMs);
     onBuffersChanged();
   }
 
   @Override
   public void onInput(ByteBuf bytes) {
+    input.touch();
     session.onInput(bytes);
     link.setReading(session.wantsInput());
   }

@@ -165,6 +165,12 @@ final class ConsumerApi {
                     start,
                     config.toString(),
                     origins)));
+    // A gateway could not tell this start from one that a reset has replaced.
+    if (existing == null && config.startsAfter(offset) && opened.generation().changes() > 1) {
+      delete(Consumers.Key.durable(topic, config.subscription()));
+      throw ApiError.unsupported(
+          "an opt_start_seq beyond the end, for a name that has been used before");
+    }
     if (!opened.subjects().equals(subjects)) {
       throw cannotChange("filter");
     }

@@ -224,7 +224,10 @@ final class ConsumerConfig {
         || filters.stream().anyMatch(filter -> Subjects.matches(filter, subject));
   }
 
-  /** Returns whether an offset precedes its start, which may have been beyond the stream's end. */
+  /**
+   * Returns whether an offset precedes its start, which may have been beyond the stream's end. A
+   * reset replaces that start.
+   */
   boolean startsAfter(long offset) {
     return offset > 0 && offset < json.path("opt_start_seq").asLong();
   }

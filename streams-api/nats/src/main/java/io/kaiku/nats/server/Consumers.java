@@ -14,7 +14,9 @@ import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
+import java.util.ArrayDeque;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -48,6 +50,9 @@ final class Consumers {
   /** The ended consumers whose numbers it remembers. */
   private static final int MAX_ENDED = 4_096;
 
+  /** Those of them whose unsettled deliveries it remembers too, for late acknowledgements. */
+  private static final int MAX_ENDED_OPEN = 64;
+
   final Pushes pushes;
   private final ConsumerSurvey survey;
   private final Gateway gateway;
@@ -55,6 +60,7 @@ final class Consumers {
   private final Map<Key, JetStreamConsumer> running = new HashMap<>();
 
   private final SequencedMap<Key, Ended> ended = new LinkedHashMap<>();
+  private final Deque<Map<?, ?>> lastOpen = new ArrayDeque<>();
   private boolean isStopping;
 
   /**
@@ -74,7 +80,11 @@ final class Consumers {
     }
   }
 
-  private record Ended(Generation generation, JetStreamConsumer.Progress progress) {}
+  /** What a later member at this gateway continues. See {@link SubscribedConsumer#open}. */
+  private record Ended(
+      Generation generation,
+      JetStreamConsumer.Progress progress,
+      Map<SubscribedConsumer.MessageId, Long> open) {}
 
   Consumers(Gateway gateway, ConsumerApi api) {
     this.pushes = new Pushes(gateway, this);
@@ -192,7 +202,14 @@ final class Consumers {
       pushes.remove(consumer.key);
       return;
     }
-    ended.putLast(consumer.key, new Ended(subscribed.generation, consumer.progress()));
+    ended.putLast(
+        consumer.key, new Ended(subscribed.generation, consumer.progress(), subscribed.open));
+    if (!subscribed.open.isEmpty()) {
+      lastOpen.add(subscribed.open);
+      if (lastOpen.size() > MAX_ENDED_OPEN) {
+        lastOpen.remove().clear();
+      }
+    }
     if (ended.size() > MAX_ENDED) {
       ended.pollFirstEntry();
     }
@@ -334,7 +351,13 @@ final class Consumers {
     JetStreamConsumer consumer = running.get(found.key());
     if (consumer == null) {
       requireRoom();
-      consumer = new SubscribedConsumer(gateway, api, found.key(), stream, found);
+      var started = new SubscribedConsumer(gateway, api, found.key(), stream, found);
+      Ended earlier = ended.get(found.key());
+      if (earlier != null && earlier.generation.equals(started.generation)) {
+        started.open.putAll(earlier.open);
+        started.open.keySet().removeIf(id -> id.sequence() <= found.floor());
+      }
+      consumer = started;
       consumer.continueAfter(earlierOf(found));
       running.put(found.key(), consumer);
       pushes.put(found.key(), stream, found.config());

@@ -13,7 +13,6 @@ import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
-import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.internal.spi.ApiStages;
@@ -201,20 +200,14 @@ final class Publications {
 
   /**
    * Stores an event in the streams of its subject, of which the first replies. Unless its own topic
-   * stores it, and so passes it to the subscribers, it is also published live, because in NATS a
-   * stream is only one more subscriber.
+   * stores it, and so passes it to the subscribers, it is also published live.
    */
   private void distribute(
       Client client, Command.Publish message, HeaderBlock headers, Route route) {
-    boolean isInOwnStream = false;
+    boolean isStoredInTopic = false;
     String inbox = message.reply();
     for (StreamConfig stream : streamsOf(route, message.subject())) {
-      boolean isOwn = stream.topic.equals(route.address.topic());
-      isInOwnStream |= isOwn;
-      Runnable onRefused =
-          isOwn
-              ? () -> guard(client, message, same -> publishLive(client, message, headers, route))
-              : () -> {};
+      isStoredInTopic |= stream.topic.equals(route.address.topic());
       String denial =
           gateway.access.denial(client.service(), new Permission(Right.PUBLISH, stream.topic));
       String condition = conditionIn(headers);
@@ -222,7 +215,6 @@ final class Publications {
         fail(client, message, inbox, ApiError.denied(denial));
       } else if (condition != null) {
         fail(client, message, inbox, ApiError.unsupported("the header " + condition));
-        onRefused.run();
       } else if ((long) message.headers().size() + message.payload().size()
           > stream.limit("max_msg_size")) {
         fail(
@@ -230,15 +222,14 @@ final class Publications {
             message,
             inbox,
             new ApiError(400, 10_054, "message size exceeds maximum allowed"));
-        onRefused.run();
       } else {
-        store(client, message, headers, stream.topic, stream.name, inbox, onRefused);
+        store(client, message, headers, stream.topic, stream.name, inbox);
       }
       inbox = "";
     }
-    if (!isInOwnStream && route.topic.isKept()) {
-      store(client, message, headers, route.address.topic(), "", "", () -> {});
-    } else if (!isInOwnStream) {
+    if (!isStoredInTopic && route.topic.isKept()) {
+      store(client, message, headers, route.address.topic(), "", "");
+    } else if (!isStoredInTopic) {
       publishLive(client, message, headers, route);
     }
   }
@@ -353,8 +344,7 @@ final class Publications {
       HeaderBlock headers,
       String topic,
       String stream,
-      String inbox,
-      Runnable onRefused) {
+      String inbox) {
     Meta meta =
         metaOf(client, HeaderMapping.of(headers), gateway.names.storedIn(topic, message.subject()));
     client.track(
@@ -363,11 +353,6 @@ final class Publications {
         (stored, failure) -> {
           if (failure != null) {
             fail(client, message, inbox, ApiError.of(failure));
-            if (failure instanceof DurableException refused
-                && !refused.isDenied()
-                && !(refused instanceof DurableException.OutcomeUnknown)) {
-              onRefused.run();
-            }
           } else if (!inbox.isEmpty()) {
             ObjectNode response = Json.object().put("stream", stream).put("seq", stored.offset());
             reply(client, message, stored.duplicate() ? response.put("duplicate", true) : response);
@@ -395,6 +380,10 @@ final class Publications {
           && !(gateway.names.topicsOf(expected).contains(stream.topic)
               && stream.isCalled(expected))) {
         throw new ApiError(400, 10_060, "expected stream does not match");
+      }
+      String condition = conditionIn(headers);
+      if (condition != null) {
+        throw ApiError.unsupported("the header " + condition);
       }
       distribute(client, message, headers, route);
     } catch (ApiError | KaikuException e) {

@@ -22,7 +22,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -297,10 +296,7 @@ final class RequestRouter {
     }
     CallOptions options = CallOptions.defaults().withTimeout(TIMEOUT);
     options = target == null ? options : options.withTarget(target.toString());
-    Map<String, String> headers = new LinkedHashMap<>(mapping.headers());
-    // Only replacing keeps the call within its limits.
-    open.contextOf(request).forEach(headers::replace);
-    for (Map.Entry<String, String> header : headers.entrySet()) {
+    for (Map.Entry<String, String> header : mapping.headers().entrySet()) {
       options = options.withHeader(header.getKey(), header.getValue());
     }
     if (gateway.access.isOther(client.service())) {
@@ -310,7 +306,7 @@ final class RequestRouter {
         gateway
             .bus
             .requests(subject, Codec.bytes(), Codec.bytes())
-            .unobserved()
+            .unobserved(open.contextOf(request))
             .request(request.payload(), options),
         CALL_WEIGHT + request.size(),
         (response, failure) -> {

@@ -84,7 +84,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
    * The first delivery of each message that is not settled for good, in their order. Unlike {@link
    * #unacknowledged}, it keeps those whose deadline has passed.
    */
-  private final SequencedMap<MessageId, Long> open = new LinkedHashMap<>();
+  final SequencedMap<MessageId, Long> open = new LinkedHashMap<>();
 
   private final SequencedSet<MessageId> settled = new LinkedHashSet<>();
   private final Map<MessageId, Late> late = new HashMap<>();
@@ -129,7 +129,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
       long deadlineMs) {}
 
   /** Names an event, so that the late acknowledgement of one attempt settles the next. */
-  private record MessageId(long sequence, long timeNanos) {
+  record MessageId(long sequence, long timeNanos) {
     /**
      * Returns the ID of an event that has an offset. Without an offset, the ID matches no delivery.
      */
@@ -201,7 +201,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     } else if (hasEnded() || hasLeft || isPaused) {
       message.release();
     } else if (!config.accepts(ConvertedEvent.subjectOf(message))
-        || config.startsAfter(message.offset())) {
+        || (generation.changes() == 1 && config.startsAfter(message.offset()))) {
       message.acknowledge();
     } else {
       held.add(new Held(message, Gateway.nowMs()));
@@ -299,8 +299,12 @@ final class SubscribedConsumer extends JetStreamConsumer {
   boolean settle(AckSubject subject, String body) {
     var id = MessageId.of(subject);
     long nowMs = Gateway.nowMs();
-    if (config.acknowledgesEarlier() && isPositive(body) && open.containsKey(id)) {
-      settleEarlier(id, subject.consumerSequence(), body, nowMs);
+    Long first = open.get(id);
+    if (config.acknowledgesEarlier() && isPositive(body) && first != null) {
+      // The subject may have the number that another gateway has given to the message.
+      Sent latest = unacknowledged.get(id);
+      long here = latest == null ? first : latest.consumerSequence;
+      settleEarlier(id, Math.min(subject.consumerSequence(), here), body, nowMs);
     }
     return settle(id, body, nowMs);
   }

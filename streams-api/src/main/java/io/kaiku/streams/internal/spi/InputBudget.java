@@ -52,7 +52,8 @@ public final class InputBudget {
       Share worst =
           Collections.max(
               holding,
-              Comparator.comparingDouble(one -> one.bytes * (nowNanos - one.changedNanos + 1.0)));
+              Comparator.comparingDouble(
+                  one -> one.bytes * Math.max(1.0, (double) (nowNanos - one.changedNanos))));
       record(worst, 0);
       worst.isEvicted = true;
       evicted.add(worst);
@@ -74,11 +75,18 @@ public final class InputBudget {
   public final class Share {
     private final Runnable onEvicted;
     private volatile long bytes;
-    private long changedNanos;
+    private volatile long changedNanos;
     private boolean isEvicted;
 
     private Share(Runnable onEvicted) {
       this.onEvicted = onEvicted;
+    }
+
+    /** Records that its client is not stalled, although its size is the same. */
+    public void touch() {
+      if (bytes > 0) {
+        changedNanos = nanoClock.getAsLong();
+      }
     }
 
     /** Records its present size, which must be 0 in the end. That may evict any share. */

@@ -162,6 +162,7 @@ final class OpenLetters {
 
   /** Returns false if this keeper has yet to copy the event of an open letter. */
   private boolean addAll(KeptBatch record) {
+    Map<String, Oldest> found = new HashMap<>();
     for (int index = 0; index < record.count(); index++) {
       DeadLetterRecord letter = letterIn(record, index);
       if (letter == null) {
@@ -177,10 +178,11 @@ final class OpenLetters {
         if (eventMs < 0) {
           return false;
         }
-        oldest.merge(
+        found.merge(
             letter.subscription(), new Oldest(record.timeMs(), eventMs, event, 1), Oldest::min);
       }
     }
+    found.forEach((name, letters) -> oldest.merge(name, letters, Oldest::min));
     return true;
   }
 }
