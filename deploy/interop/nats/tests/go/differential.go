@@ -85,7 +85,7 @@ func randomStep(random *rand.Rand, number int) step {
 	named := func(run func(*side) string, parts ...any) step {
 		return step{fmt.Sprint(parts, " at ", at), run}
 	}
-	switch choice := random.IntN(100); {
+	switch choice := random.IntN(108); {
 	case number == 0 || choice < 8:
 		subjects := pick(random, []string{"a.>"}, []string{"a.*", "b.x"}, []string{"a.x", "c"})
 		updates := number > 0 && random.IntN(4) > 0
@@ -116,7 +116,17 @@ func randomStep(random *rand.Rand, number int) step {
 		return named(func(s *side) string { return s.respond(at, "r."+pattern, queue) }, "respond", pattern, queue)
 	case choice < 95:
 		return named(func(s *side) string { return s.request(at, "r."+subject, number) }, "request", subject)
-	default:
+	case choice < 100:
 		return named(func(s *side) string { return s.reconnect(at) }, "reconnect")
+	case choice < 102:
+		updateAt, limit := random.IntN(2), pick(random, 0, 10)
+		return named(func(s *side) string { return s.updateWithOpenDeliveries(at, updateAt, limit) }, "update", updateAt, limit)
+	case choice < 104:
+		return named(func(s *side) string { return s.acknowledgeLate(at) }, "late")
+	case choice < 106:
+		ids := pick(random, []string{"a", "b", "c", "c", "c"}, []string{"a", "a", "b", "a", "c", "b"})
+		return named(func(s *side) string { return s.lookUpAfterDuplicates(at, ids) }, "duplicates", ids)
+	default:
+		return named(func(s *side) string { return s.replyToInbox(at) }, "inbox")
 	}
 }

@@ -95,6 +95,12 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** Whether it delivers nothing more, so that a member with new limits can follow. */
   private boolean isDraining;
 
+  /**
+   * Whether the stream has yet to reach a start that was beyond its end. The member follows a reset
+   * before a report shows it, so this never becomes true again.
+   */
+  private boolean isBeforeStart;
+
   private long revision;
   private long lastOffset;
   private Duplicates duplicates;
@@ -161,6 +167,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
     super(gateway, key, stream, found.config());
     this.api = api;
     this.initial = config;
+    this.isBeforeStart =
+        found.definition().generation().changes() == 1 && config.startsAfter(found.floor() + 1);
     this.revision = found.definition().options().revision();
     this.generation = found.definition().generation();
     this.isSelective = config.isSelectiveIn(found.stream());
@@ -193,6 +201,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   private void onMessage(AcknowledgeableMessage<Bytes> message) {
     lastOffset = Math.max(lastOffset, message.offset());
+    isBeforeStart &= config.startsAfter(message.offset());
     outlook = null;
     unacknowledged.remove(MessageId.of(message)); // Its earlier attempt has timed out.
     Late acknowledgement = late.isEmpty() ? null : late.remove(MessageId.of(message));
@@ -200,8 +209,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
       var unused = apply(MessageId.of(message), message, acknowledgement.body);
     } else if (hasEnded() || hasLeft || isPaused) {
       message.release();
-    } else if (!config.accepts(ConvertedEvent.subjectOf(message))
-        || (generation.changes() == 1 && config.startsAfter(message.offset()))) {
+    } else if (!config.accepts(ConvertedEvent.subjectOf(message)) || isBeforeStart) {
       message.acknowledge();
     } else {
       held.add(new Held(message, Gateway.nowMs()));
@@ -550,6 +558,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   void onReport(ConsumerApi.Durable found) {
     lastOffset = Math.max(lastOffset, found.sequences().last());
     duplicates = found.sequences().duplicates();
+    isBeforeStart &= config.startsAfter(found.floor() + 1);
     lag = found.lag();
     lagMs = Gateway.nowMs();
     wake();
