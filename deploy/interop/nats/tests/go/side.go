@@ -256,7 +256,8 @@ func (s *side) reconnect(at int) string {
 func (s *side) state() string {
 	stream := must(s.js(0).Stream(ctx, s.stream()))
 	info := stream.CachedInfo()
-	text := fmt.Sprint(info.Config.Subjects, info.Config.MaxMsgSize, info.State.Msgs, info.State.FirstSeq, info.State.LastSeq, info.State.Consumers)
+	first := max(1, info.State.FirstSeq) // nats-server changes 0 to 1 when it purges a stream that has never had a message.
+	text := fmt.Sprint(info.Config.Subjects, info.Config.MaxMsgSize, info.State.Msgs, first, info.State.LastSeq, info.State.Consumers)
 	for _, name := range []string{"one", "two"} {
 		if consumer, err := stream.Consumer(ctx, name); err != nil {
 			text += "; " + outcome(err)
