@@ -78,7 +78,7 @@ class ConfigReloadTest {
       assertThat(reload(node)).contains("did you mean kaiku.ping.timeout?");
 
       Files.writeString(file, "kaiku.durable.topic.max-age = 30");
-      assertThat(reload(node)).contains("max-age must be at least 1h");
+      assertThat(reload(node)).contains("max-age must be auto or at least 1h");
       Files.writeString(file, "kaiku.options.topic = ['orders']");
       assertThat(reload(node)).contains("the quotes in kaiku.options.topic", "kaiku.conf: 1");
 

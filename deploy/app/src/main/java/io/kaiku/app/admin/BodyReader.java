@@ -1,7 +1,9 @@
 package io.kaiku.app.admin;
 
 import io.kaiku.streams.internal.spi.InputBudget;
-import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.eclipse.jetty.io.Content;
@@ -10,11 +12,18 @@ import org.eclipse.jetty.util.BufferUtil;
 
 /** Reads the body of one request within its own limit, and within the {@link InputBudget}. */
 final class BodyReader {
+  private static final int PART_OVERHEAD_BYTES = 32;
+
   private final Request request;
   private final int maxBytes;
-  private final ByteArrayOutputStream received = new ByteArrayOutputStream();
+
+  /** An array that grows would take up to twice the size that the budget counts. */
+  private final List<byte[]> parts = new ArrayList<>();
+
   private final CompletableFuture<byte[]> body = new CompletableFuture<>();
   private final InputBudget.Share share = InputBudget.SHARED.newShare(this::onEvicted);
+
+  private int size;
 
   private BodyReader(Request request, int maxBytes) {
     this.request = request;
@@ -35,7 +44,7 @@ final class BodyReader {
     while (!body.isDone()) {
       Content.Chunk chunk = request.read();
       if (chunk == null) {
-        share.set(received.size());
+        share.set(size + (long) PART_OVERHEAD_BYTES * parts.size());
         request.demand(this::readAvailable);
         return;
       }
@@ -50,13 +59,16 @@ final class BodyReader {
           chunk.getFailure() instanceof HttpCall.Rejected evicted
               ? evicted
               : new IllegalArgumentException("the request body is incomplete", chunk.getFailure()));
-    } else if (received.size() + chunk.remaining() > maxBytes) {
+    } else if (size + chunk.remaining() > maxBytes) {
       fail(tooLarge());
     } else {
-      received.writeBytes(BufferUtil.toArray(chunk.getByteBuffer()));
+      size += chunk.remaining();
+      parts.add(BufferUtil.toArray(chunk.getByteBuffer()));
       if (chunk.isLast()) {
-        share.set(0);
-        body.complete(received.toByteArray());
+        ByteBuffer whole = ByteBuffer.allocate(size);
+        parts.forEach(whole::put);
+        release();
+        body.complete(whole.array());
       }
     }
   }
@@ -71,7 +83,13 @@ final class BodyReader {
   }
 
   private void fail(RuntimeException cause) {
-    share.set(0);
+    release();
     body.completeExceptionally(cause);
+  }
+
+  /** The connection can refer to this reader until it closes. */
+  private void release() {
+    parts.clear();
+    share.set(0);
   }
 }

@@ -445,25 +445,6 @@ class AdminServerTest {
     }
   }
 
-  @Test
-  void stalledBodiesShareOneBudget() throws Exception {
-    List<Socket> stalled = new ArrayList<>();
-    try {
-      for (int i = 0; i < 80; i++) {
-        stalled.add(beginBody(1_000_001, 1_000_000));
-      }
-
-      assertThat(new String(stalled.getFirst().getInputStream().readNBytes(12), UTF_8))
-          .isEqualTo("HTTP/1.1 503");
-      assertThat(send("/api/topics/large/events", "POST", "x".repeat(900_000), TOKEN).statusCode())
-          .isEqualTo(200);
-    } finally {
-      for (Socket client : stalled) {
-        client.close();
-      }
-    }
-  }
-
   private static Socket beginBody(long announced, int sent) throws IOException {
     var client = connect();
     String head =

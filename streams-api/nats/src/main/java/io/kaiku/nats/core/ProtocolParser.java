@@ -68,10 +68,15 @@ public final class ProtocolParser {
   /** Releases the memory if all input is parsed. */
   public void trim() {
     if (start == end) {
-      buffer = EMPTY;
-      start = 0;
-      end = 0;
+      discard();
     }
+  }
+
+  /** Releases the memory, with any input that is not parsed. */
+  void discard() {
+    buffer = EMPTY;
+    start = 0;
+    end = 0;
   }
 
   /**

@@ -241,6 +241,7 @@ public final class Session {
   public void close() {
     if (state != State.CLOSED) {
       state = State.CLOSED;
+      parser.discard(); // The socket can refer to this session for seconds.
       List.copyOf(interests.values()).forEach(this::end);
       host.close();
     }
