@@ -172,9 +172,7 @@ final class DurableCase extends FaultCase {
     DurableFault.POWER_LOSS.inject(trial);
     trial.awaitAllKeepers();
     trial.pause();
-    for (DurableNode keeper : cluster.keepers) {
-      trial.awaitUnavailable(keeper);
-    }
+    trial.awaitLogged(cluster.keepers, "acknowledged events");
     Lab.require(
         replayAtEachKeeperAlone(cluster).stream().allMatch(verdict -> verdict.lost() > 0),
         "the checker found no lost event, although the syncs were skipped");

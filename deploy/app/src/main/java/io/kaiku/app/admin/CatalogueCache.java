@@ -107,6 +107,11 @@ final class CatalogueCache {
                 .toCompletableFuture());
   }
 
+  /** Returns whether the latest list or this node's settings have a topic. */
+  boolean listsOrConfigures(String name) {
+    return topics().containsKey(name) || groups.isConfigured(name);
+  }
+
   synchronized void invalidate() {
     loading = null;
   }

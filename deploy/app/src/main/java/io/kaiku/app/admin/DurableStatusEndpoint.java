@@ -114,10 +114,7 @@ final class DurableStatusEndpoint {
   }
 
   private CompletionStage<Boolean> isDeleted(String name) {
-    boolean mayBeDeleted =
-        !catalogue.topics().containsKey(name)
-            && bus.peer().runtime().durableModule().configuredTopics().noneMatch(name::equals);
-    return mayBeDeleted
+    return !catalogue.listsOrConfigures(name)
         ? bus.catalogue().find(name).handle((found, failure) -> failure == null && found.isEmpty())
         : CompletableFuture.completedStage(false);
   }

@@ -11,7 +11,7 @@ import com.typesafe.config.ConfigValue;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.text.TextReader;
-import io.kaiku.streams.internal.TypedSettings;
+import io.kaiku.streams.internal.spi.TypedSettings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -86,7 +86,7 @@ class RequestInputTest {
           PUT  | subscriptions/s                 | {"from":"now"}{}          | JSON
           PUT  | subscriptions/s                 | {"from":"now","from":"0"} | JSON
           PUT  | subscriptions/s                 | {"from":"now",}           | line 1, column 15
-          PUT  | subscriptions/s                 | [{"from":"now"}]          | unknown parameter
+          PUT  | subscriptions/s                 | [{"from":"now"}]          | neither a form
           PUT  | subscriptions/s?from=now        | from=beginning            | only one from
           PUT  | subscriptions/s?from=1798553257 | ''                        | milliseconds
           PUT  | subscriptions/s?from=1M         | ''                        | ambiguous
@@ -297,8 +297,8 @@ class RequestInputTest {
         "`\n{\"a\": 1,\n}` | line 3, column 1: Unexpected character",
         "{'a': 1} | line 1, column 2: Unexpected character",
         "{\"a\": [1 | end-of-input",
-        "[{\"a\": 1}] | unknown parameter",
-        "'{a: 1}' | unknown parameter",
+        "[{\"a\": 1}] | neither a form nor a JSON object",
+        "'{a: 1}' | neither a form nor a JSON object",
         "{\0}\0x | UTF-16"
       })
   void everyRouteNamesTheFaultOfABody(String body, String cause) {

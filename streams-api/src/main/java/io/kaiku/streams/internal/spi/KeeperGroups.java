@@ -68,6 +68,11 @@ public final class KeeperGroups {
     return catalogue.knowsUnannouncedTopics();
   }
 
+  /** Returns whether this peer's settings name a topic. */
+  public boolean isConfigured(String topic) {
+    return peer.runtime().durableModule().configuredTopics().anyMatch(topic::equals);
+  }
+
   /** Returns the view of one keeper, or for an empty string all groups of the network. */
   public List<GroupReport> status(String via) {
     return via.isEmpty()

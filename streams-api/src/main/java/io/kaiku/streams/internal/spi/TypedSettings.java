@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal;
+package io.kaiku.streams.internal.spi;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigList;
