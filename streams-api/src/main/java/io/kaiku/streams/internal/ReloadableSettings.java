@@ -11,7 +11,6 @@ import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.CertificateModule;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.spi.TypedSettings;
 import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
 import java.util.List;

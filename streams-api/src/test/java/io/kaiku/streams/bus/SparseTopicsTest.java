@@ -60,7 +60,7 @@ class SparseTopicsTest {
   void theResultOfAShortLivedPublisherWaitsForADistantSubscriber() {
     EventBus subscriber = SERVICES.get(14);
     Queue<String> received = subscribe(subscriber, "audit");
-    EventBus job = BUSES.start("us", FEW_CONNECTIONS, SERVICES.get(1));
+    EventBus job = BUSES.start("us", FEW_CONNECTIONS + TestBuses.ACKNOWLEDGEMENTS, SERVICES.get(1));
     var offers = job.peer().runtime().protocols().directory().index();
     Wait.until(
         "the job knows the subscription",

@@ -11,7 +11,7 @@ import com.typesafe.config.ConfigValue;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.text.TextReader;
-import io.kaiku.streams.internal.spi.TypedSettings;
+import io.kaiku.streams.internal.spi.CommandSettings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -51,7 +51,7 @@ public final class ConfigFile {
     try {
       var unused = parse(file);
       ConfigLoader.install(file);
-      var all = TypedSettings.clean(ConfigFactory.load(), ConfigFactory.defaultReference());
+      var all = CommandSettings.load();
       // Config.resolveWith fails where a substitution overrides an earlier value of the file.
       var nested = ConfigFactory.defaultApplication().atKey(FILE).withFallback(all);
       rejectUnknown(nested.resolve().getConfig(FILE), names);

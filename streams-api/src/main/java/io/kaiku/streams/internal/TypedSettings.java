@@ -1,4 +1,4 @@
-package io.kaiku.streams.internal.spi;
+package io.kaiku.streams.internal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigList;
