@@ -9,6 +9,7 @@ import io.kaiku.app.cli.ArgumentFiles;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.CommandProvider;
 import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.ListOptions;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.TypedText;
@@ -148,6 +149,16 @@ public final class Kaiku {
 
   /** Returns the arguments with argument files expanded. */
   static String[] expand(String... typed) {
+    // A converter will not do, because picocli reports its failure in a list as an unmatched
+    // argument.
+    for (int i = 0; i < typed.length; i++) {
+      try {
+        var unused = TypedText.checked(typed[i]);
+      } catch (CommandLine.TypeConversionException e) {
+        throw new CommandException(
+            ExitCode.USAGE, "argument " + (i + 1) + ": " + e.getMessage(), e);
+      }
+    }
     return ArgumentFiles.expand(typed, Kaiku::parser);
   }
 
@@ -160,15 +171,13 @@ public final class Kaiku {
     var commandLine = parser(arguments);
     var defaults = new OptionDefaults(System.getenv(), Kaiku::isOptionVariable);
     defaults.install(commandLine);
-    commandLine
-        .registerConverter(String.class, TypedText::checked)
-        .setExecutionStrategy(
-            parsed -> {
-              ListOptions.rejectUnknownOptions(parsed);
-              ProxyMode.prepare(parsed);
-              defaults.checkEffects();
-              return new CommandLine.RunLast().execute(parsed);
-            });
+    commandLine.setExecutionStrategy(
+        parsed -> {
+          ListOptions.rejectUnknownOptions(parsed);
+          ProxyMode.prepare(parsed);
+          defaults.checkEffects();
+          return new CommandLine.RunLast().execute(parsed);
+        });
     ErrorReporter.install(commandLine, arguments);
     return commandLine;
   }

@@ -1,6 +1,5 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.TypedText;
 import io.kaiku.kernel.bytes.Bytes;
 import picocli.CommandLine.ITypeConverter;
 
@@ -8,6 +7,6 @@ import picocli.CommandLine.ITypeConverter;
 final class AsTyped implements ITypeConverter<Bytes> {
   @Override
   public Bytes convert(String argument) {
-    return Bytes.utf8(TypedText.checked(argument));
+    return Bytes.utf8(argument);
   }
 }

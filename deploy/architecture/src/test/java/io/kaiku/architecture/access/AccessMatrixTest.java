@@ -46,34 +46,27 @@ class AccessMatrixTest {
   @TestFactory
   @Tag("system")
   Stream<DynamicContainer> onlyListedPeersAreAdmitted(@TempDir Path directory) {
-    return matrix("publisher", List.of(Route.values()), directory);
-  }
-
-  @TestFactory
-  @Tag("long")
-  Stream<DynamicContainer> orderedTopicsAdmitOnlyListedPeers(@TempDir Path directory) {
-    return matrix("topic", Stream.of(Route.values()).filter(Route::isKept).toList(), directory);
+    return matrix(directory);
   }
 
   /** The sites run concurrently, because most of their time is spent waiting for timers. */
-  private static Stream<DynamicContainer> matrix(String order, List<Route> routes, Path directory) {
+  private static Stream<DynamicContainer> matrix(Path directory) {
     List<CompletableFuture<DynamicContainer>> rows =
         Stream.of(ListSource.values())
             .map(
                 source ->
                     CompletableFuture.supplyAsync(
-                        () -> rowOf(source, order, routes, directory.resolve(source.name())),
+                        () -> rowOf(source, directory.resolve(source.name())),
                         task -> Thread.ofPlatform().start(task)))
             .toList();
     return rows.stream().map(CompletableFuture::join);
   }
 
-  private static DynamicContainer rowOf(
-      ListSource source, String order, List<Route> routes, Path directory) {
+  private static DynamicContainer rowOf(ListSource source, Path directory) {
     try {
-      var site = new Site(source, order, Files.createDirectory(directory), system, kafka);
+      var site = new Site(source, Files.createDirectory(directory), system, kafka);
       List<DynamicTest> cells = new ArrayList<>();
-      for (Route route : routes) {
+      for (Route route : Route.values()) {
         var cell = new FutureTask<>(() -> admitsOutsider(site, route));
 
         cell.run();

@@ -50,8 +50,7 @@ final class Site {
   private final ActorSystem<?> system;
   private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
 
-  Site(ListSource source, String order, Path directory, ActorSystem<?> system, Broker kafka)
-      throws IOException {
+  Site(ListSource source, Path directory, ActorSystem<?> system, Broker kafka) throws IOException {
     this.source = source;
     this.directory = directory;
     this.system = system;
@@ -74,7 +73,7 @@ final class Site {
                     .identity(identity)
                     .listen(CommandPeer.LOOPBACK)
                     .uplinkRelay(true)
-                    .config("kaiku.durable.topic { forward-live = on, order = " + order + " }")
+                    .config("kaiku.durable.topic.forward-live = on")
                     .config(ACKNOWLEDGEMENTS)
                     .config(
                         "kaiku.durable.directory = "

@@ -66,10 +66,14 @@ record RetentionSample(Path directory) implements Samples.Sample {
   }
 
   @Override
-  public void read() {
+  public void read() throws Exception {
     try (EventBus keeper = start()) {
+      // A lone keeper converts publisher order soon after its start, but release 1.2 never does.
+      long giveUpNanos = System.nanoTime() + Duration.ofSeconds(30).toNanos();
       for (String name : TOPICS) {
         DurableTopic<String> topic = keeper.topic(name, Codec.utf8()).durable();
+        Probes.awaitUntil(
+            () -> await(topic.status()).ordered() || System.nanoTime() - giveUpNanos > 0);
         found(name, "events", replay(topic).stream().map(Message::value).toList());
         LogStatus status = await(topic.status());
         found(name, "ordered", status.ordered());
