@@ -110,13 +110,19 @@ class IdleSitesSimTest {
     us.kill();
     us.tamper =
         message ->
-            message instanceof Supply supply && supply.inventory() instanceof Shipment.Inventory own
+            message instanceof Supply supply && supply.inventory() != null
                 ? new Supply(
                     supply.request(),
                     supply.number(),
                     supply.shipment(),
                     new Shipment.Inventory(
-                        own.held(), own.leader(), own.definition(), List.of(), null, false, 0),
+                        supply.inventory().held(),
+                        supply.inventory().leader(),
+                        supply.inventory().definition(),
+                        List.of(),
+                        null,
+                        false,
+                        0),
                     null)
                 : message;
     us.start();

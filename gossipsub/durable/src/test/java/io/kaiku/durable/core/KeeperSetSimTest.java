@@ -4,33 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
-import java.util.List;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Damage to keepers, and changes of their set. */
 class KeeperSetSimTest {
-
-  private static Manifest manifest(long version, List<SimKeeper> keepers, SimKeeper... retired) {
-    int copies = Math.min(2, keepers.size());
-    return new Manifest(
-        version,
-        DurableWorld.placesOf(keepers),
-        Stream.of(retired).map(keeper -> keeper.id).toList(),
-        copies,
-        1,
-        DurableWorld.WEEK,
-        Manifest.Access.OPEN);
-  }
-
-  private static SimKeeper addKeeper(DurableWorld world) {
-    var keeper = new SimKeeper(world, "us");
-    world.keepers.add(keeper);
-    return keeper;
-  }
 
   @Test
   void aDamagedMinorityIsRepairedAndDeletesNothing() {

@@ -46,7 +46,9 @@ class ReadOrderPropertyTest {
       world.run(PAUSE_MS);
     }
 
-    /** Upgrades the keepers, and starts a consumer whose one handler has the order of its reader. */
+    /**
+     * Upgrades the keepers, and starts a consumer whose one handler has the order of its reader.
+     */
     SimMember consumer() {
       EarlierKeeper.stop(world, keepers, List.of());
       world.keepers.forEach(SimKeeper::start);

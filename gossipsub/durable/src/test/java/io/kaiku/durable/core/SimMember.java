@@ -1,6 +1,5 @@
 package io.kaiku.durable.core;
 
-import org.jspecify.annotations.Nullable;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.Tick;
@@ -31,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /** A member of a subscription, whose handlers take time and can fail. */
 final class SimMember extends SimProcess<SubscriptionMember.Command, Tick, MemberEvent> {

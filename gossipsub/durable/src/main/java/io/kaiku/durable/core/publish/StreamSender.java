@@ -211,8 +211,9 @@ final class StreamSender {
   }
 
   private void advance(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    while (!pending.isEmpty() && pending.getFirst().receipt instanceof Receipt receipt) {
+    while (!pending.isEmpty() && pending.getFirst().receipt != null) {
       Pending done = pending.remove();
+      Receipt receipt = Objects.requireNonNull(done.receipt);
       stable = done.batch.last();
       latency.add(Math.min(nowMs - done.sealedMs, SendWindow.PROMPT_MS), nowMs);
       bytes -= done.batch.message().encodedSize();
