@@ -9,9 +9,6 @@ import io.kaiku.durable.core.publish.DurablePublisher;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StartPoint;
-import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
-import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -192,19 +189,6 @@ class PublishingSimTest {
     assertThat(world.run(1_000).replay(SubscriptionChange.BEGINNING))
         .extracting(Event::number)
         .containsExactly(2L);
-  }
-
-  private Bytes otherBranch(Bytes epoch) {
-    Bytes author = publisher.id.bytes();
-    long timeMs = DurableWorld.EPOCH_MS;
-    return new MessageAuthor(author, Bytes.EMPTY, signed -> DurableWorld.sign(author, signed), 1)
-        .createBatch(
-            DurableWorld.TOPIC,
-            new Batch.Header(epoch, 1, timeMs, timeMs, timeMs, Bytes.EMPTY),
-            List.of(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("clone"))),
-            SignaturePolicy.STRICT_SIGN,
-            false)
-        .encoded();
   }
 
   static Bytes corrupted(Bytes batch) {
