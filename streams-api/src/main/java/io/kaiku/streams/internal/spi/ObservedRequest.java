@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The request of a gateway's client as one observed operation, whoever responds to it. */
+/** One observed operation for the request of a gateway's client, to a NATS or a Java responder. */
 public final class ObservedRequest {
   private final RunningOperation operation;
 

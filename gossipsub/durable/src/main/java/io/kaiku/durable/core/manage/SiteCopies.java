@@ -30,8 +30,8 @@ final class SiteCopies {
   }
 
   /**
-   * Reads the entry of each group. A peer that has just connected must first hear of the sites that
-   * the operation needs, and of those that the entries name.
+   * Reads the entry of each group. A peer that has just connected must first discover the sites
+   * that the operation needs, and those that the entries name.
    */
   static void read(CatalogueSession<?> session, List<String> needed, Consumer<SiteCopies> next) {
     session.survey.include(needed);

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * The operations on a replicated topic, which has an entry in the catalogue of each site. Each
  * first reads all entries, and fails without a change if a site that it needs does not respond. It
  * then makes one change after the other, so it can be repeated after any failure. It leaves other
- * topics of the same name alone, unless it is told to join them.
+ * topics of the same name alone, unless the caller forces it to join them.
  */
 public final class SiteOperations {
   private SiteOperations() {}

@@ -22,7 +22,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Who may use the streams of a postbox. */
+/** Tests which peers may use the streams of a postbox. */
 class MailboxAccessTest {
   @Test
   void aMailboxServesItsOwnerAndTakesOnlyItsDeadLetters() {
