@@ -6,6 +6,7 @@ import static io.kaiku.streams.internal.spi.ConsumerDefaults.MAX_DURATION;
 import io.kaiku.consumer.DeclinedException;
 import io.kaiku.consumer.OutageException;
 import io.kaiku.consumer.PermanentException;
+import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.streams.KaikuException;
 import java.time.Duration;
@@ -21,7 +22,7 @@ import java.util.stream.Stream;
  */
 final class ConsumerOptions {
   private List<String> subjects = List.of();
-  private List<SubjectPattern> patterns = List.of();
+  private Predicate<String> filter = SubjectPattern.filterOf(subjects);
   private int concurrency = 1;
   private int maxAttempts;
   private long backoffMs;
@@ -44,7 +45,7 @@ final class ConsumerOptions {
   ConsumerOptions copy() {
     var copy = new ConsumerOptions(maxAttempts, backoffMs, timeoutMs);
     copy.subjects = subjects;
-    copy.patterns = patterns;
+    copy.filter = filter;
     copy.concurrency = concurrency;
     copy.isPermanent = isPermanent;
     copy.onMissed = onMissed;
@@ -52,8 +53,9 @@ final class ConsumerOptions {
   }
 
   void addSubject(String pattern) {
-    patterns = Stream.concat(patterns.stream(), Stream.of(SubjectPattern.of(pattern))).toList();
+    SubjectPattern.check(pattern);
     subjects = Stream.concat(subjects.stream(), Stream.of(pattern)).distinct().toList();
+    filter = new SubjectFilter(subjects);
   }
 
   void setConcurrency(int handlers) {
@@ -91,7 +93,7 @@ final class ConsumerOptions {
   }
 
   boolean matches(String subject) {
-    return SubjectPattern.matchesAny(patterns, subject);
+    return filter.test(subject);
   }
 
   /** Returns whether a plain loop over the events cannot provide these options. */

@@ -307,7 +307,7 @@ public class EventLog<T> {
 
   /** Checks the patterns of a subscription, and returns them in the form that is stored. */
   static List<String> checkSubjects(List<String> patterns) {
-    patterns.forEach(SubjectPattern::of);
+    patterns.forEach(SubjectPattern::check);
     List<String> distinct = patterns.stream().distinct().sorted().toList();
     if (distinct.size() > Definition.MAX_SUBJECTS) {
       throw new KaikuException.Misconfigured(

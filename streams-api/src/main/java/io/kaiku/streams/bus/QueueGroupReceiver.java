@@ -123,8 +123,7 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
   /** Compiles the patterns of a member. If one is malformed, that member is given no events. */
   private static Predicate<String> compile(List<String> patterns) {
     try {
-      List<SubjectPattern> parsed = patterns.stream().map(SubjectPattern::of).toList();
-      return subject -> SubjectPattern.matchesAny(parsed, subject);
+      return SubjectPattern.filterOf(patterns);
     } catch (KaikuException.Misconfigured malformed) {
       return subject -> false;
     }

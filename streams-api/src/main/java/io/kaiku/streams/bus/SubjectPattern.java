@@ -1,28 +1,20 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.spi.ConsumerDefaults;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
 
-/**
- * A filter for subjects, which are tokens separated by dots. As in NATS, {@code *} matches one
- * token, and a final {@code >} matches one or more.
- */
+/** Checks subjects, and the patterns of a {@link SubjectFilter}. */
 final class SubjectPattern {
+  private SubjectPattern() {}
 
-  private final String[] tokens;
-
-  private SubjectPattern(String[] tokens) {
-    this.tokens = tokens;
-  }
-
-  /** Parses a pattern. */
-  static SubjectPattern of(String pattern) {
-    String[] tokens = pattern.equals(ConsumerDefaults.NO_SUBJECT) ? new String[0] : split(pattern);
+  /** Rejects a malformed pattern. */
+  static void check(String pattern) {
+    String[] tokens = pattern.equals(SubjectFilter.NO_SUBJECT) ? new String[0] : split(pattern);
     for (int i = 0; i < tokens.length; i++) {
       boolean valid =
           tokens[i].equals("*")
@@ -35,7 +27,6 @@ final class SubjectPattern {
             "use * as a whole token, and > only as the last token");
       }
     }
-    return new SubjectPattern(tokens);
   }
 
   /** Rejects a subject that an event cannot have. */
@@ -48,39 +39,8 @@ final class SubjectPattern {
 
   /** Returns the filter that consists of some patterns. */
   static Predicate<String> filterOf(List<String> patterns) {
-    List<SubjectPattern> filter = patterns.stream().map(SubjectPattern::of).toList();
-    return subject -> matchesAny(filter, subject);
-  }
-
-  /** Returns whether a subject passes a filter. An empty filter passes all. */
-  static boolean matchesAny(List<SubjectPattern> filter, String subject) {
-    for (SubjectPattern pattern : filter) {
-      if (pattern.matches(subject)) {
-        return true;
-      }
-    }
-    return filter.isEmpty();
-  }
-
-  /** Returns whether a subject matches. An event without a subject matches no pattern. */
-  boolean matches(String subject) {
-    int start = 0;
-    for (String token : tokens) {
-      if (start >= subject.length()) {
-        return false;
-      }
-      if (token.equals(">")) {
-        return true;
-      }
-      int dot = subject.indexOf('.', start);
-      int end = dot < 0 ? subject.length() : dot;
-      if (!token.equals("*")
-          && !(end - start == token.length() && subject.startsWith(token, start))) {
-        return false;
-      }
-      start = end + 1;
-    }
-    return tokens.length == 0 ? subject.isEmpty() : start > subject.length();
+    patterns.forEach(SubjectPattern::check);
+    return new SubjectFilter(patterns);
   }
 
   private static String[] split(String text) {

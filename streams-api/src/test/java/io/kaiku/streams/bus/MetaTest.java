@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.streams.KaikuException;
+import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
@@ -46,8 +47,8 @@ class MetaTest {
     assertRejected(() -> Meta.none().header("a b", ""), "not a valid header name");
     assertRejected(() -> Meta.none().headers(many), "65 headers");
     assertRejected(() -> Meta.none().header("a", "v".repeat(16 << 10)), "the limit is 16384");
-    assertRejected(() -> SubjectPattern.of("a.>.b"), "misplaced wildcard");
-    assertRejected(() -> SubjectPattern.of("a*"), "misplaced wildcard");
+    assertRejected(() -> SubjectPattern.check("a.>.b"), "misplaced wildcard");
+    assertRejected(() -> SubjectPattern.check("a*"), "misplaced wildcard");
   }
 
   @Test
@@ -72,7 +73,7 @@ class MetaTest {
       boolean expected =
           subject.matches(pattern.replace(".", "\\.").replace("*", "[^.]+").replace(">", ".+"));
 
-      assertThat(SubjectPattern.of(pattern).matches(subject))
+      assertThat(SubjectPattern.filterOf(List.of(pattern)).test(subject))
           .as("%s on %s", pattern, subject)
           .isEqualTo(expected);
       matches += expected ? 1 : 0;

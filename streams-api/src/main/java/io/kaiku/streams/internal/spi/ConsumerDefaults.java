@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.spi;
 
+import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import java.time.Duration;
 
 /**
@@ -19,7 +20,7 @@ public final class ConsumerDefaults {
   public static final Duration MAX_DURATION = Duration.ofDays(1);
 
   /** The filter for the events without a subject. */
-  public static final String NO_SUBJECT = "..";
+  public static final String NO_SUBJECT = SubjectFilter.NO_SUBJECT;
 
   private ConsumerDefaults() {}
 }
