@@ -34,28 +34,29 @@ func differential(urls string, seeds []string) {
 		turns <- true
 		running.Go(func() {
 			defer func() { <-turns }()
-			if report := compareSides(servers, uint64(must(strconv.Atoi(seed)))); report != "" {
+			number := uint64(must(strconv.Atoi(seed)))
+			if report := compareSides(servers, "s", number, randomStep) + compareSides(servers, "t", number, retentionSteps(number)); report != "" {
 				failed.Add(1)
 				log.Printf("seed %s:\n%s", seed, report)
 			}
 		})
 	}
 	running.Wait()
-	fmt.Printf("%d of %d seeds with %d operations each agree\n", len(seeds)-int(failed.Load()), len(seeds), operationsPerSeed)
+	fmt.Printf("%d of %d seeds with %d operations each agree\n", len(seeds)-int(failed.Load()), len(seeds), 2*operationsPerSeed)
 	if failed.Load() > 0 {
 		os.Exit(1)
 	}
 }
 
-func compareSides(servers []string, seed uint64) string {
-	prefix := fmt.Sprintf("s%dp%d", seed, os.Getpid())
+func compareSides(servers []string, kind string, seed uint64, nextStep func(*rand.Rand, int) step) string {
+	prefix := fmt.Sprintf("%s%dp%d", kind, seed, os.Getpid())
 	expected, actual := newSide(prefix, servers[0], servers[0]), newSide(prefix, servers[1], servers[2])
 	defer expected.close()
 	defer actual.close()
 	random := rand.New(rand.NewPCG(seed, 0))
 	var history []string
 	for number := range operationsPerSeed {
-		next := randomStep(random, number)
+		next := nextStep(random, number)
 		want, got := next.run(expected), next.run(actual)
 		history = append(history, next.name+": "+want)
 		if want == got {

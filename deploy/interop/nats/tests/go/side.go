@@ -22,6 +22,7 @@ type side struct {
 	prefix  string
 	urls    [2]string
 	clients [2]*nats.Conn
+	used    map[string]bool // the consumers from which take has pulled
 
 	lock    sync.Mutex
 	pushed  map[string]bool
@@ -30,7 +31,7 @@ type side struct {
 }
 
 func newSide(prefix string, urls ...string) *side {
-	s := &side{prefix: prefix, urls: [2]string(urls), pushed: map[string]bool{}, pushAt: -1}
+	s := &side{prefix: prefix, urls: [2]string(urls), used: map[string]bool{}, pushed: map[string]bool{}, pushAt: -1}
 	s.connect(0)
 	s.connect(1)
 	return s
@@ -89,7 +90,7 @@ func (s *side) store(at int, subject string, number, count, padding int) string 
 	return fmt.Sprint(results)
 }
 
-// declareConsumer keeps the filter of an existing consumer, which the gateway does not let change.
+// declareConsumer keeps the filter of an existing consumer; see filter.
 func (s *side) declareConsumer(at int, name, filter string, limit int, start string) string {
 	config := jetstream.ConsumerConfig{Durable: name, MaxAckPending: limit, AckWait: ackWait, MaxDeliver: 3}
 	if existing, err := s.js(at).Consumer(ctx, s.stream(), name); err == nil {

@@ -147,6 +147,8 @@ final class KafkaTopics implements ExternalBackend {
             case OPEN -> subscription.create(request.subjects(), request.start());
             case JOIN -> subscription.join(request.subjects(), request.start());
             case REMOVE_SUBJECTS -> subscription.removeSubjects(request.subjects());
+            case REFILTER, RECREATE ->
+                throw new IllegalArgumentException("a topic on Kafka has no NATS consumers");
             case FIND -> subscription.require();
             case RESET -> subscription.reset(request.start());
             case DELETE -> subscription.delete();

@@ -22,7 +22,6 @@ import io.nats.client.api.DeliverPolicy;
 import io.nats.client.api.KeyValueConfiguration;
 import io.nats.client.api.OrderedConsumerConfiguration;
 import io.nats.client.api.PublishAck;
-import io.nats.client.api.RetentionPolicy;
 import io.nats.client.api.StreamConfiguration;
 import io.nats.client.impl.Headers;
 import java.time.Duration;
@@ -263,11 +262,8 @@ class JetStreamTest extends StreamFixture {
         .hasMessageContaining("key-value stores");
     assertThatThrownBy(() -> client.objectStoreManagement().getStatus("files"))
         .hasMessageContaining("object stores");
-    assertThatThrownBy(
-            () -> manager.addStream(stream().retentionPolicy(RetentionPolicy.WorkQueue).build()))
-        .hasMessageContaining("workqueue");
-    assertThatThrownBy(() -> manager.addStream(stream().maxMessages(5).build()))
-        .hasMessageContaining("max_msgs");
+    assertThatThrownBy(() -> manager.addStream(stream().maxMessagesPerSubject(5).build()))
+        .hasMessageContaining("max_msgs_per_subject");
     assertThatThrownBy(() -> manager.addStream(stream().replicas(3).build()))
         .hasMessageContaining("num_replicas");
     assertThatThrownBy(() -> manager.addStream(stream().subjects("*.placed").build()))

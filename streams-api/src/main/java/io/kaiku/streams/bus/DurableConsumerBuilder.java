@@ -13,7 +13,7 @@ import io.kaiku.streams.internal.jdbc.EffectLog;
 import io.kaiku.streams.internal.jdbc.EventIdentity;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import io.kaiku.streams.internal.spi.ConsumerDefaults;
-import io.kaiku.streams.internal.spi.CountsFailed;
+import io.kaiku.streams.internal.spi.GatewayHandler;
 import io.kaiku.streams.internal.spi.HandlerRole;
 import java.time.Duration;
 import java.util.List;
@@ -254,7 +254,7 @@ public final class DurableConsumerBuilder<T> {
     ConsumerOptions fixed = currentOptions();
     fixed.setConcurrency(1); // The signals of a stream are serial.
     SubscriptionMember.Options member =
-        memberOptions(fixed, fixed.policy(1, unacknowledgedLimit()), "");
+        memberOptions(fixed, fixed.policy(1, unacknowledgedLimit()), "", false);
     return subscriber -> {
       var target = new DemandTarget<T>(subscriber, observerOf(subscriber));
       target.subscribe(() -> join(member, fixed, target));
@@ -285,7 +285,7 @@ public final class DurableConsumerBuilder<T> {
   }
 
   private SubscriptionMember.Options memberOptions(
-      ConsumerOptions fixed, QueuePolicy policy, String role) {
+      ConsumerOptions fixed, QueuePolicy policy, String role, boolean follows) {
     return new SubscriptionMember.Options(
         name,
         EventLog.checkSubjects(fixed.subjects()),
@@ -294,7 +294,8 @@ public final class DurableConsumerBuilder<T> {
         start.point,
         policy,
         role,
-        origins);
+        origins,
+        follows);
   }
 
   private DurableConsumer join(
@@ -303,8 +304,9 @@ public final class DurableConsumerBuilder<T> {
     return join(
         memberOptions(
             fixed,
-            fixed.policy(maxBatch, unacknowledged, handler instanceof CountsFailed),
-            HandlerRole.of(handler)),
+            fixed.policy(maxBatch, unacknowledged, handler instanceof GatewayHandler),
+            HandlerRole.of(handler),
+            handler instanceof GatewayHandler),
         fixed,
         target);
   }

@@ -93,7 +93,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
     while (message == null && batch != null && index < batch.count()) {
       int at = index++;
       EventAttributes attributes = EventAttributes.decode(batch.entry(at).attributes());
-      if (!batch.isDuplicate(at) && options.matches(attributes.subject())) {
+      if (!batch.isSkipped(at) && options.matches(attributes.subject())) {
         message =
             decoder.decode(
                 StoredEvent.of(StoredEvent.Origin.of(batch), batch, at),

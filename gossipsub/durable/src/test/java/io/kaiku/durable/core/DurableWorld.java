@@ -463,7 +463,7 @@ final class DurableWorld {
     for (Replay.Event event : replay) {
       if (event instanceof Replay.Events(KeptBatch batch, int from)) {
         IntStream.range(from, batch.count())
-            .filter(index -> !batch.isDuplicate(index))
+            .filter(index -> !batch.isSkipped(index))
             .forEach(index -> replayed.add(SimPublisher.eventAt(batch.signed(), index)));
       }
     }

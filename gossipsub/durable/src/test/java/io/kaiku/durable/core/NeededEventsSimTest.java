@@ -217,8 +217,7 @@ class NeededEventsSimTest {
   }
 
   /** Stores the dead letter of the event that a member has given up, and returns its retry. */
-  private static FailureState.Retry storeLetter(
-      DurableWorld world, SimMember member, String subscription) {
+  static FailureState.Retry storeLetter(DurableWorld world, SimMember member, String subscription) {
     MemberJob job = member.givenUp.getFirst();
     StoredEvent event = job.event();
     var letter =

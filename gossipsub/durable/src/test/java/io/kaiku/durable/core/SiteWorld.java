@@ -216,7 +216,8 @@ final class SiteWorld {
             DurableWorld.BEGINNING,
             member.options.policy(),
             "",
-            origins);
+            origins,
+            false);
     world.members.add(member);
     member.start();
     return member;

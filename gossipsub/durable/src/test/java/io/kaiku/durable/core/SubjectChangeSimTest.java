@@ -116,6 +116,7 @@ class SubjectChangeSimTest {
                     DurableWorld.BEGINNING,
                     new QueuePolicy(4, 1, 100),
                     "",
-                    OriginFilter.UNSTATED));
+                    OriginFilter.UNSTATED,
+                    false));
   }
 }

@@ -63,6 +63,13 @@ public final class StreamWriter {
     bytes += entry.encodedSize();
   }
 
+  /** Gives the numbers of the last batch to the next, because no peer has kept that batch. */
+  public void takeBack(Batch last) {
+    next = last.first();
+    previousTimeMs = last.header().previousTimeMs();
+    previousLink = last.header().previousLink();
+  }
+
   /** Numbers and signs the open batch, which must not be empty, and opens the next. */
   public GossipMessage seal(SignaturePolicy policy, boolean traced, long nowMs) {
     long timeMs = Math.max(nowMs, previousTimeMs);

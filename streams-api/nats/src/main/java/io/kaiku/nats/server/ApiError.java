@@ -2,6 +2,7 @@ package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -72,6 +73,8 @@ final class ApiError extends RuntimeException {
       case ApiError known -> known;
       case DurableException.NoTopic absent -> noStream();
       case DurableException.NoSubscription absent -> noConsumer();
+      case DurableException.NotStored full when text.contains(Refusal.EVENT_LIMIT.text()) ->
+          new ApiError(503, 10_077, "maximum messages exceeded");
       case DurableException.OutcomeUnknown unknown -> new ApiError(500, 10_077, text);
       case DurableException refused when refused.isDenied() -> denied(text);
       case DurableException.Refused refused -> invalid(text);

@@ -18,12 +18,12 @@ record ApiFields(String kind, List<String> honoured, List<String> advisory, List
   static final ApiFields STREAM =
       of(
           "stream",
-          "name subjects retention max_age max_bytes max_msg_size max_consumers discard"
+          "name subjects retention max_age max_bytes max_msgs max_msg_size max_consumers discard"
               + " duplicate_window num_replicas deny_delete deny_purge allow_direct"
               + " description metadata",
           "storage compression persist_mode mirror_direct discard_new_per_subject pedantic"
               + " allow_atomic allow_batched",
-          "no_ack max_msgs max_msgs_per_subject first_seq mirror sources republish"
+          "no_ack max_msgs_per_subject first_seq mirror sources republish"
               + " subject_transform placement sealed allow_rollup_hdrs allow_msg_ttl"
               + " allow_msg_counter allow_msg_schedules consumer_limits template_owner"
               + " subject_delete_marker_ttl");

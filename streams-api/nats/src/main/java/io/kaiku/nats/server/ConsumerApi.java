@@ -11,6 +11,7 @@ import io.kaiku.durable.core.manage.Inspection;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.OriginFilter;
 import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
@@ -23,7 +24,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -34,9 +34,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConsumerApi {
   private static final int MAX_NAME_CHARS = 128;
-
-  /** How long a request for information waits until the latest acknowledgements are stored. */
-  private static final long COMMIT_MS = 1_000;
 
   /** The names that both NATS and subscriptions allow. */
   private static final Pattern NAME = Pattern.compile("[\\p{L}\\p{N}_:-]{1,128}");
@@ -83,7 +80,8 @@ final class ConsumerApi {
     }
     StreamConfig found = streams.find(stream);
     String topic = found.topic;
-    ConsumerConfig config = ConsumerConfig.of(topic, name, given);
+    ConsumerConfig config =
+        ConsumerConfig.of(topic, name, given, found.trimming().removesFinished());
     config.checkFor(found);
     config.checkStart();
     if (config.isStored()) {
@@ -118,7 +116,6 @@ final class ConsumerApi {
   private ObjectNode createStored(
       String name, StreamConfig stream, ConsumerConfig config, String action) {
     String topic = stream.topic;
-    List<String> subjects = config.subjectsIn(gateway.names);
     Inspection.Reports status = streams.inspect(topic);
     Definition existing = findIfAny(topic, config.subscription());
     if (existing == null && SubscriptionState.of(status).size() >= stream.limit("max_consumers")) {
@@ -126,8 +123,12 @@ final class ConsumerApi {
     }
     if (existing == null && action.equals("update")) {
       throw new ApiError(400, 10_149, "consumer does not exist");
-    } else if (existing != null && !config.hasFiltersOf(ConsumerConfig.of(topic, existing))) {
-      throw cannotChange("filter");
+    }
+    boolean keepsFilter =
+        existing != null && config.hasFiltersOf(ConsumerConfig.of(topic, existing));
+    if (existing != null && !keepsFilter && existing.options().text().isEmpty()) {
+      throw ApiError.unsupported(
+          "a change of the filter of a subscription that no gateway has configured");
     } else if (existing != null && !existing.options().text().isEmpty()) {
       ConsumerConfig current = ConsumerConfig.of(topic, existing);
       if (action.equals("create") && !current.equals(config)) {
@@ -144,12 +145,32 @@ final class ConsumerApi {
         throw new ApiError(400, 10_013, "consumer name already in use");
       }
     }
+    if (stream.trimming().isWorkQueue()) {
+      config.checkForWorkQueue(
+          keepsFilter ? List.of() : othersThan(config, topic, status), gateway.names);
+    }
+    List<String> subjects =
+        keepsFilter ? existing.subjects() : config.subjectsIn(stream, gateway.names);
+    // The position in a work queue is valid only for its filter, and handled messages are gone.
+    SubscriptionChange.Kind kind =
+        existing == null || subjects.equals(existing.subjects())
+            ? SubscriptionChange.Kind.OPEN
+            : stream.trimming().isWorkQueue()
+                ? SubscriptionChange.Kind.RECREATE
+                : SubscriptionChange.Kind.REFILTER;
     // An ephemeral consumer only looks at the stream, as an ordered one does.
     OriginFilter origins =
         config.isDurable() || config.origins().isStated() ? config.origins() : OriginFilter.ALL;
     checkOrigins(origins, existing, status);
+    // A group of keepers takes a second to remove the messages that no consumer wants.
+    boolean isEmpty =
+        stream.trimming().policy() == Trimming.Policy.INTEREST
+            && SubscriptionState.of(status).isEmpty();
     long offset =
-        Math.min(config.firstOffset(status.lastOffset(), stream.purged()), status.lastOffset() + 1);
+        Math.min(
+            config.firstOffset(
+                status.lastOffset(), isEmpty ? status.lastOffset() : stream.purged()),
+            status.lastOffset() + 1);
     StartPoint start =
         offset > 0 && existing == null
             ? StartPoint.atOffset(offset)
@@ -159,12 +180,7 @@ final class ConsumerApi {
             module.change(
                 topic,
                 new SubscriptionChange.Request(
-                    SubscriptionChange.Kind.OPEN,
-                    config.subscription(),
-                    subjects,
-                    start,
-                    config.toString(),
-                    origins)));
+                    kind, config.subscription(), subjects, start, config.toString(), origins)));
     // A gateway could not tell this start from one that a reset has replaced.
     if (existing == null && config.startsAfter(offset) && opened.generation().changes() > 1) {
       delete(Consumers.Key.durable(topic, config.subscription()));
@@ -172,7 +188,11 @@ final class ConsumerApi {
           "an opt_start_seq beyond the end, for a name that has been used before");
     }
     if (!opened.subjects().equals(subjects)) {
-      throw cannotChange("filter");
+      throw ApiError.unavailable("another client has just changed the filter of the consumer");
+    }
+    if (kind != SubscriptionChange.Kind.OPEN) {
+      gateway.jetStream.consumers.commit(
+          Consumers.Key.durable(topic, config.subscription())::equals);
     }
     if (existing == null
         ? config.isPush() && config.isDurable()
@@ -180,6 +200,14 @@ final class ConsumerApi {
       gateway.links.announce(topic, config.subscription());
     }
     return describe(name, durableOf(stream, opened, streams.inspect(topic)));
+  }
+
+  private List<ConsumerConfig> othersThan(
+      ConsumerConfig config, String topic, Inspection.Reports status) {
+    return SubscriptionState.of(status).keySet().stream()
+        .filter(name -> !name.equals(config.subscription()))
+        .flatMap(name -> Stream.ofNullable(configOf(Consumers.Key.durable(topic, name))))
+        .toList();
   }
 
   /** Returns whether a push consumer has a subscriber, which would miss a change of its subject. */
@@ -231,14 +259,7 @@ final class ConsumerApi {
     if (running.orElse(null) instanceof OrderedConsumer ordered) {
       return gateway.call(ordered::describe);
     }
-    running.ifPresent(
-        consumer ->
-            Gateway.await(
-                gateway
-                    .call(consumer::commit)
-                    .handle((done, failure) -> true)
-                    .toCompletableFuture()
-                    .completeOnTimeout(false, COMMIT_MS, TimeUnit.MILLISECONDS)));
+    running.ifPresent(consumer -> gateway.jetStream.consumers.commit(consumer.key::equals));
     return describe(stream, load(client, stream, name));
   }
 
@@ -359,7 +380,10 @@ final class ConsumerApi {
         state == null
             ? 0
             : Math.min(
-                state.lag(), stream.purged() == 0 ? Long.MAX_VALUE : sequences.countAfter(0)),
+                state.lag(),
+                stream.purged() == 0 && stream.trimming().maxEvents() == 0
+                    ? Long.MAX_VALUE
+                    : sequences.countAfter(0)),
         Math.max(stream.purged(), state == null ? 0 : state.floor()));
   }
 

@@ -54,7 +54,9 @@ final class ConsumerConfig {
   private final ObjectNode json;
   private final List<String> filters;
 
-  private ConsumerConfig(String topic, ObjectNode json) {
+  private final boolean isStored;
+
+  private ConsumerConfig(String topic, ObjectNode json, boolean mustBeStored) {
     this.topic = topic;
     this.json = json;
     this.filters =
@@ -63,6 +65,7 @@ final class ConsumerConfig {
             .map(filter -> filter.asText(""))
             .filter(filter -> !filter.isEmpty())
             .toList();
+    this.isStored = mustBeStored || isDurable() || isAcknowledged();
   }
 
   /** Returns the sites whose events it handles in a replicated topic, which its metadata states. */
@@ -81,8 +84,11 @@ final class ConsumerConfig {
    * Checks the configuration in a request, or throws {@link ApiError}. Values that exceed the
    * gateway's limits are stored unchanged, and are capped only on use, because clients compare the
    * stored configuration with their own at each start.
+   *
+   * @param mustBeStored whether it is a subscription even without a durable name or
+   *     acknowledgements
    */
-  static ConsumerConfig of(String topic, String name, JsonNode given) {
+  static ConsumerConfig of(String topic, String name, JsonNode given, boolean mustBeStored) {
     long ackWaitMs = Json.millis(given, "ack_wait");
     long maxDeliver = Json.positive(given, "max_deliver");
     long maxAckPending = Json.number(given, "max_ack_pending");
@@ -142,7 +148,7 @@ final class ConsumerConfig {
       json.put("max_waiting", maxWaiting == 0 ? PullQueue.MAX_WAITING : maxWaiting);
     }
     // Parsing normalises the numbers, because an IntNode never equals a LongNode.
-    return new ConsumerConfig(topic, Json.parse(Json.encode(json))).checked();
+    return new ConsumerConfig(topic, Json.parse(Json.encode(json)), mustBeStored).checked();
   }
 
   /** Returns the value of a field, whose default is the first of those that are supported. */
@@ -182,7 +188,7 @@ final class ConsumerConfig {
       ArrayNode filters = given.put("ack_policy", "explicit").putArray("filter_subjects");
       subscription.subjects().forEach(subject -> filters.add(TopicNames.subjectOf(topic, subject)));
     }
-    return of(topic, name, given);
+    return of(topic, name, given, true);
   }
 
   /** Returns the name of the consumer that a subscription is. */
@@ -208,15 +214,45 @@ final class ConsumerConfig {
     }
   }
 
-  /** Returns the filter of the subscription. */
-  List<String> subjectsIn(TopicNames names) {
+  /** Throws {@link ApiError} unless it may take messages of a work queue beside other consumers. */
+  void checkForWorkQueue(List<ConsumerConfig> others, TopicNames names) {
+    if (!json.path("ack_policy").asText().equals("explicit")) {
+      throw new ApiError(400, 10_098, "workqueue stream requires explicit ack");
+    } else if (!deliverPolicy().equals("all")) {
+      throw new ApiError(400, 10_101, "consumer must be deliver all on workqueue stream");
+    } else if (filters.isEmpty() && !others.isEmpty()) {
+      throw new ApiError(
+          400, 10_099, "multiple non-filtered consumers not allowed on workqueue stream");
+    } else if (others.stream().anyMatch(this::overlaps)) {
+      throw new ApiError(400, 10_100, "filtered consumer not unique on workqueue stream");
+    } else if (!filters.contains(">") && hasWildcardTopic(names)) {
+      throw ApiError.unsupported("* as the first token of a filter on a work queue");
+    }
+  }
+
+  private boolean overlaps(ConsumerConfig other) {
+    return other.filters.isEmpty()
+        || filters.stream()
+            .anyMatch(
+                own -> other.filters.stream().anyMatch(filter -> Subjects.overlap(own, filter)));
+  }
+
+  private boolean hasWildcardTopic(TopicNames names) {
+    return filters.stream()
+        .anyMatch(filter -> Subjects.hasWildcard(names.addressOf(filter).topic()));
+  }
+
+  /** Returns the filter of the subscription. Where that has none, only the gateway filters. */
+  List<String> subjectsIn(StreamConfig stream, TopicNames names) {
     List<String> stored = filters.stream().map(filter -> names.storedIn(topic, filter)).toList();
-    // No bus filter matches an event without a subject. To get those, only the gateway filters.
-    return stored.contains("")
-            || filters.stream()
-                .anyMatch(filter -> Subjects.hasWildcard(names.addressOf(filter).topic()))
+    // A gateway of release 1.2 expects no filter then, but keepers that trim need the exact one.
+    return (stored.contains("") && !stream.trimming().removesFinished()) || hasWildcardTopic(names)
         ? List.of()
-        : stored.stream().distinct().sorted().toList();
+        : stored.stream()
+            .map(subject -> subject.isEmpty() ? ConsumerDefaults.NO_SUBJECT : subject)
+            .distinct()
+            .sorted()
+            .toList();
   }
 
   boolean accepts(String subject) {
@@ -324,7 +360,7 @@ final class ConsumerConfig {
 
   /** Returns whether it is a subscription, instead of a replay. */
   boolean isStored() {
-    return isDurable() || isAcknowledged();
+    return isStored;
   }
 
   boolean sendsOnlyHeaders() {
@@ -398,7 +434,11 @@ final class ConsumerConfig {
     return limit == 0 ? Integer.MAX_VALUE : (int) Math.min(limit, Integer.MAX_VALUE);
   }
 
+  /** A NATS ordered consumer that is stored gets one message at a time, which keeps the order. */
   int maxAckPending() {
+    if (!isDurable() && !isAcknowledged()) {
+      return 1;
+    }
     long limit = Json.positive(json, "max_ack_pending");
     return limit == 0 ? MAX_ACK_PENDING : (int) Math.min(limit, MAX_ACK_PENDING);
   }

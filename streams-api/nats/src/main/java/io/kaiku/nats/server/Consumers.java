@@ -188,11 +188,14 @@ final class Consumers {
     }
   }
 
-  /** Reads a subscription that a client of another gateway has changed. */
+  /**
+   * Reads a subscription that a client of another gateway has changed. The response to the commit
+   * gives the member its subjects.
+   */
   CompletionStage<?> onChangedElsewhere(Key key) {
     survey.readSoon(key.topic);
     return running.get(key) instanceof SubscribedConsumer consumer
-        ? consumer.refresh(false)
+        ? consumer.refresh(false).thenComposeAsync(done -> consumer.commit(), gateway::execute)
         : CompletableFuture.completedFuture(true);
   }
 
@@ -241,16 +244,32 @@ final class Consumers {
                   }
                 }));
     try {
-      var unused =
-          Gateway.await(
-              CompletableFuture.allOf(leaving.values().toArray(CompletableFuture<?>[]::new))
-                  .handle((done, failure) -> true)
-                  .completeOnTimeout(false, RETRY_MS, TimeUnit.MILLISECONDS));
-      var unusedResult = Gateway.await(deletion.get());
+      awaitBriefly(leaving.values().toArray(CompletableFuture<?>[]::new));
+      var unused = Gateway.await(deletion.get());
       gateway.run(() -> onDeleted(isDeleted));
     } finally {
       gateway.run(() -> leaving.keySet().forEach(one -> one.end(JetStreamConsumer.PULL_AGAIN)));
     }
+  }
+
+  /** Waits briefly until the acknowledgements of some consumers are stored. It blocks. */
+  void commit(Predicate<Key> isConcerned) {
+    CompletableFuture<?>[] commits =
+        gateway.call(
+            () ->
+                running.values().stream()
+                    .filter(consumer -> isConcerned.test(consumer.key))
+                    .map(consumer -> consumer.commit().toCompletableFuture())
+                    .toArray(CompletableFuture<?>[]::new));
+    awaitBriefly(commits);
+  }
+
+  private static void awaitBriefly(CompletableFuture<?>... futures) {
+    var unused =
+        Gateway.await(
+            CompletableFuture.allOf(futures)
+                .handle((done, failure) -> true)
+                .completeOnTimeout(false, RETRY_MS, TimeUnit.MILLISECONDS));
   }
 
   /** Applies a report of the keepers on a subscription, and returns its progress here. */

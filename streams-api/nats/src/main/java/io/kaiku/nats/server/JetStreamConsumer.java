@@ -1,6 +1,7 @@
 package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.ClientMessage;
@@ -161,6 +162,11 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   final long purged() {
     StreamConfig known = gateway.topics.known(key.topic());
     return known == null ? 0 : known.purged();
+  }
+
+  final Trimming trimming() {
+    StreamConfig known = gateway.topics.known(key.topic());
+    return known == null ? Trimming.NONE : known.trimming();
   }
 
   /** Returns whether an event has been purged since it was read. */

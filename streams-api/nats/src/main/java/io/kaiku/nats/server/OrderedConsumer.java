@@ -162,8 +162,10 @@ final class OrderedConsumer extends JetStreamConsumer {
 
   @Override
   void maintain(long nowMs) {
-    if (nowMs - usedMs
-        >= Math.min(config.expiresMs(), isAbandoned() ? ABANDONED_MS : Long.MAX_VALUE)) {
+    // After a change to the policy "interest", its successor is one that the keepers know.
+    if (trimming().removesFinished()
+        || nowMs - usedMs
+            >= Math.min(config.expiresMs(), isAbandoned() ? ABANDONED_MS : Long.MAX_VALUE)) {
       end(DELETED);
     }
   }

@@ -15,7 +15,7 @@ import java.util.Comparator;
  * @param first the sequence of the oldest message, or one more than {@code last} if there is none
  * @param last the sequence of the last message that was stored, or 0
  * @param isComplete whether each other sequence between these two has a message
- * @param report that of the keeper with the most events
+ * @param report that of the keeper that is furthest in storing events, and then in removing them
  */
 record Sequences(
     long first, long last, Duplicates duplicates, boolean isComplete, Wire.Report report) {
@@ -28,7 +28,9 @@ record Sequences(
         status.reports().values().stream()
             .map(KeeperStatus::report)
             .max(
-                Comparator.comparingLong(Wire.Report::getHeld)
+                Comparator.comparingLong((Wire.Report one) -> -one.getBehind())
+                    .thenComparingLong(Wire.Report::getLastOffset)
+                    .thenComparingLong(one -> -one.getHeld())
                     .thenComparing(one -> one.getOffsets().getComplete()))
             .orElse(Wire.Report.getDefaultInstance());
     Duplicates duplicates;

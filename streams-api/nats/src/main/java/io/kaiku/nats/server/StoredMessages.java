@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
 /** Gets single messages of a stream by their sequence. Its methods block. */
@@ -83,12 +84,26 @@ final class StoredMessages {
       throw ApiError.invalid("bad request");
     }
     DurableTopic<Bytes> log = streams.durable(topic);
-    if (sequence <= found.purged() || sequence > Gateway.await(log.status()).lastOffset()) {
+    if (sequence <= found.purged() || sequence > streams.sequencesOf(found).last()) {
       throw absent();
     }
     return find(log, sequence, event -> true)
         .filter(event -> event.offset() == sequence)
         .orElseThrow(StoredMessages::absent);
+  }
+
+  /** Reads an inclusive range of sequences, and returns how many have a message. */
+  static long count(DurableTopic<Bytes> log, long first, long last) {
+    var seen = new AtomicLong();
+    var unused =
+        find(
+            log,
+            first,
+            event -> {
+              seen.addAndGet(event.offset() <= last ? 1 : 0);
+              return event.offset() >= last;
+            });
+    return seen.get();
   }
 
   /** Reads from a sequence on, and returns the first message that meets a condition. */

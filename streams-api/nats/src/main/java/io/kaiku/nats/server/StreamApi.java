@@ -168,8 +168,12 @@ final class StreamApi {
                 SubscriptionState.of(status).size()));
   }
 
-  /** Returns the reports of a topic's keepers. */
+  /** Returns the reports of a topic's keepers, which reflect this gateway's acknowledgements. */
   Inspection.Reports inspect(String topic) {
+    StreamConfig stream = gateway.topics.known(topic);
+    if (stream != null && stream.trimming().removesFinished()) {
+      gateway.jetStream.consumers.commit(key -> key.topic().equals(topic));
+    }
     try {
       return Gateway.await(
           gateway

@@ -107,6 +107,12 @@ final class StreamChanges {
             500, 10_052, "stream configuration update can not cancel " + field.replace('_', ' '));
       }
     }
+    if (stream.trimming().isWorkQueue() != options.trimming().isWorkQueue()) {
+      throw new ApiError(
+          500,
+          10_052,
+          "stream configuration update can not change retention policy to/from workqueue");
+    }
     boolean keepsLimits =
         StreamLimits.updated(config, stream.entry.spec()).equals(stream.entry.spec());
     if (!keepsLimits || !stream.has(options)) {
@@ -166,7 +172,13 @@ final class StreamChanges {
         kept > 0
             ? beforeLast(kept, stream, sequences)
             : Math.min(sequences.last(), before > 0 ? before - 1 : Long.MAX_VALUE);
-    long count = sequences.duplicates().eventsIn(sequences.first(), offset);
+    long count =
+        Math.min(
+            sequences.report().getHeld(),
+            sequences.duplicates().eventsIn(sequences.first(), offset));
+    if (count > 0 && offset < sequences.last() && stream.trimming().removesFinished()) {
+      count = StoredMessages.count(streams.durable(stream.topic), sequences.first(), offset);
+    }
     if (count > 0) {
       var options = new TopicSpec.Options("", List.of(), offset);
       UnaryOperator<TopicEntry> change =
@@ -192,16 +204,8 @@ final class StreamChanges {
     long from = Math.max(sequences.first(), unclear.first());
     long to = Math.min(sequences.last(), unclear.last());
     DurableTopic<Bytes> topic = streams.durable(stream.topic);
+    long surplus = StoredMessages.count(topic, from, to) + sequences.countAfter(to) - messages;
     var seen = new AtomicLong();
-    var unused =
-        StoredMessages.find(
-            topic,
-            from,
-            event -> {
-              seen.addAndGet(event.offset() <= to ? 1 : 0);
-              return event.offset() >= to;
-            });
-    long surplus = seen.getAndSet(0) + sequences.countAfter(to) - messages;
     return surplus <= 0
         ? from - 1
         : StoredMessages.find(topic, from, event -> seen.incrementAndGet() == surplus)
@@ -222,10 +226,7 @@ final class StreamChanges {
   }
 
   private void check(ObjectNode config) {
-    String retention = ApiFields.STREAM.check(config).path("retention").asText("limits");
-    if (!retention.equals("limits")) {
-      throw ApiError.unsupported("the retention policy " + retention);
-    }
+    var unused = StreamLimits.trimmingOf(ApiFields.STREAM.check(config));
   }
 
   private TopicSpec.Options optionsOf(String name, StreamConfig stream, ObjectNode config) {
@@ -263,6 +264,11 @@ final class StreamChanges {
 
   /** Returns the response to a creation or an update. */
   private ObjectNode confirm(Client client, String name, StreamConfig stream, ObjectNode config) {
+    if (!stream.trimming().equals(StreamLimits.trimmingOf(config))) {
+      throw ApiError.unsupported(
+          "max_msgs or this retention policy with a keeper of release 1.2; upgrade it, and delete"
+              + " the stream");
+    }
     ObjectNode response = streams.describe(client, name, stream);
     if (streams.seesState(client, stream.topic)) {
       requireReplicas(config, response);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
@@ -26,11 +27,13 @@ final class StreamConfig {
               Stream.of("description", "metadata", "deny_delete", "deny_purge", "allow_direct"))
           .toList();
 
-  private static final List<String> LIMITS = List.of("max_bytes", "max_msg_size", "max_consumers");
+  private static final List<String> LIMITS =
+      List.of("max_bytes", "max_msgs", "max_msg_size", "max_consumers");
 
   /** The fields that have an effect only if they are stored. */
   private static final List<String> RESTRICTIONS =
-      List.of("max_msg_size", "max_consumers", "deny_delete", "deny_purge");
+      List.of(
+          "retention", "max_msgs", "max_msg_size", "max_consumers", "deny_delete", "deny_purge");
 
   final TopicEntry entry;
   final String topic;
@@ -117,9 +120,13 @@ final class StreamConfig {
     LIMITS.stream()
         .filter(field -> Json.positive(request, field) > 0)
         .forEach(field -> json.put(field, Json.positive(request, field)));
+    Trimming trimming = StreamLimits.trimmingOf(request);
+    if (trimming.removesFinished()) {
+      json.put("retention", StreamLimits.nameOf(trimming.policy()));
+    }
     List<String> sources =
         topicsIn(request, names).stream().filter(other -> !other.equals(topic)).sorted().toList();
-    return new TopicSpec.Options(json.toString(), sources, 0);
+    return new TopicSpec.Options(json.toString(), sources, 0, trimming);
   }
 
   /** Returns whether a client has configured it. */
@@ -158,12 +165,19 @@ final class StreamConfig {
   TopicSpec.Options optionsWithoutAge() {
     TopicSpec.Options options = entry.spec().options();
     return new TopicSpec.Options(
-        stored.deepCopy().put("max_age", 0).toString(), options.sources(), options.purged());
+        stored.deepCopy().put("max_age", 0).toString(),
+        options.sources(),
+        options.purged(),
+        options.trimming());
   }
 
   /** Returns the sequence up to which it has been purged. */
   long purged() {
     return entry.site().isReplicated() ? 0 : entry.spec().options().purged();
+  }
+
+  Trimming trimming() {
+    return entry.spec().options().trimming();
   }
 
   String created() {
@@ -187,14 +201,15 @@ final class StreamConfig {
   ObjectNode describe(String requested, long replicas) {
     TopicSpec spec = entry.spec();
     long maxBytes = spec.retention().maxBytes();
-    ObjectNode config =
-        Json.object().put("name", requested).put("retention", "limits").put("storage", "file");
-    List.of("max_consumers", "max_msgs", "max_msgs_per_subject", "max_msg_size")
+    ObjectNode config = Json.object().put("name", requested).put("storage", "file");
+    List.of("max_consumers", "max_msgs_per_subject", "max_msg_size")
         .forEach(limit -> config.put(limit, -1));
     config.setAll(stored.deepCopy());
     config.remove(CREATED);
     subjects.forEach(config.putArray("subjects")::add);
     return config
+        .put("retention", StreamLimits.nameOf(trimming().policy()))
+        .put("max_msgs", trimming().maxEvents() == 0 ? -1 : trimming().maxEvents())
         .put("max_age", StreamLimits.describedAgeOf(spec.retention()))
         .put("max_bytes", maxBytes == Long.MAX_VALUE ? -1 : maxBytes)
         .put("discard", spec.retention().discardsOldest() ? "old" : "new")

@@ -3,7 +3,9 @@ package io.kaiku.nats.server;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.durable.core.rpc.Trimming;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** Applies the limits in the configuration of a stream to its topic. */
 final class StreamLimits {
@@ -26,8 +28,8 @@ final class StreamLimits {
   /**
    * Returns the specification of an existing topic with the limits of a configuration. As in NATS,
    * a size or an age that is absent or 0 means no limit. A value that repeats the topic's
-   * description changes nothing, and neither does the policy "old" without a size limit, which
-   * clients send unasked.
+   * description changes nothing, and neither does the policy "old" without a limit, which clients
+   * send unasked.
    */
   static TopicSpec updated(ObjectNode config, TopicSpec current) {
     Manifest.Retention old = current.retention();
@@ -35,8 +37,30 @@ final class StreamLimits {
         config,
         current,
         Json.positive(config, "max_age") == describedAgeOf(old) ? old.maxAgeMs() : ageOf(config),
-        discardsOld(config) && (old.discardsOldest() || Json.positive(config, "max_bytes") > 0),
+        discardsOld(config)
+            && (old.discardsOldest()
+                || Json.positive(config, "max_bytes") > 0
+                || Json.positive(config, "max_msgs") > 0),
         current.copies());
+  }
+
+  /** Returns the retention policy and the {@code max_msgs} of a configuration. */
+  static Trimming trimmingOf(ObjectNode config) {
+    String retention = config.path("retention").asText("");
+    Trimming.Policy policy =
+        Stream.of(Trimming.Policy.values())
+            .filter(one -> nameOf(one).equals(retention.isEmpty() ? "limits" : retention))
+            .findFirst()
+            .orElseThrow(() -> ApiError.invalid("retention must be limits, interest or workqueue"));
+    return new Trimming(policy, Json.positive(config, "max_msgs"));
+  }
+
+  static String nameOf(Trimming.Policy policy) {
+    return switch (policy) {
+      case LIMITS -> "limits";
+      case INTEREST -> "interest";
+      case WORK_QUEUE -> "workqueue";
+    };
   }
 
   /** Returns a specification whose events never expire. */

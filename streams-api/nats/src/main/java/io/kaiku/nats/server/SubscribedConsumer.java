@@ -1,18 +1,19 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.durable.core.consume.SubscriptionMember.Outlook;
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.AcknowledgingHandler;
 import io.kaiku.streams.bus.DurableConsumer;
-import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.internal.spi.ApiStages;
-import io.kaiku.streams.internal.spi.CountsFailed;
+import io.kaiku.streams.internal.spi.GatewayHandler;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -60,8 +61,11 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   private static final long COMMIT_TIMEOUT_MS = 10_000;
 
-  /** The settled messages whose repeated acknowledgement is still confirmed. */
-  private static final int MAX_SETTLED = 1_024;
+  /**
+   * The settled messages whose repeated acknowledgement is still confirmed. A work queue does not
+   * deliver them again either, although a change of the filter discards their acknowledgements.
+   */
+  private static final int MAX_SETTLED = 4_096;
 
   private static final int MAX_LATE = 4_096;
   private static final int MAX_OPEN = 2 * MAX_LATE;
@@ -69,9 +73,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** How long a late acknowledgement is kept. This outlasts the leases of a crashed gateway. */
   private static final long LATE_MS = 15_000;
 
-  final Generation generation;
   private final ConsumerApi api;
-  private final boolean isSelective;
   private final DurableConsumer member;
 
   /** The configuration whose limits the member has, which cannot change. */
@@ -88,6 +90,12 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   private final SequencedSet<MessageId> settled = new LinkedHashSet<>();
   private final Map<MessageId, Late> late = new HashMap<>();
+  Generation generation;
+
+  /** The subjects of the subscription in the report from which the configuration is. */
+  private SubjectFilter subjects;
+
+  private boolean isSelective;
   private long startMs = Gateway.nowMs();
   private boolean isPaused;
   private boolean hasLeft;
@@ -151,7 +159,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   }
 
   /** In NATS, a message counts towards {@code max_ack_pending} until it is settled for good. */
-  private final class Handler implements AcknowledgingHandler<Bytes>, CountsFailed {
+  private final class Handler implements AcknowledgingHandler<Bytes>, GatewayHandler {
     @Override
     public void on(AcknowledgeableMessage<Bytes> message) {
       gateway.execute(() -> onMessage(message));
@@ -171,19 +179,19 @@ final class SubscribedConsumer extends JetStreamConsumer {
         found.definition().generation().changes() == 1 && config.startsAfter(found.floor() + 1);
     this.revision = found.definition().options().revision();
     this.generation = found.definition().generation();
+    this.subjects = new SubjectFilter(found.definition().subjects());
     this.isSelective = config.isSelectiveIn(found.stream());
     this.lastOffset = found.sequences().last();
     this.duplicates = found.sequences().duplicates();
     this.lag = found.lag();
-    DurableConsumerBuilder<Bytes> builder =
+    this.member =
         found
             .topic()
             .consumer(key.name())
             .retry(config.maxAttempts(), Duration.ZERO)
             .maxUnacknowledged(config.maxAckPending())
-            .onMissed(count -> gateway.execute(() -> onMissed(count)));
-    found.definition().subjects().forEach(builder::subject);
-    this.member = builder.startAcknowledging(new Handler());
+            .onMissed(count -> gateway.execute(() -> onMissed(count)))
+            .startAcknowledging(new Handler());
     gateway.after(
         member.ended(),
         (done, failure) -> {
@@ -209,7 +217,17 @@ final class SubscribedConsumer extends JetStreamConsumer {
       var unused = apply(MessageId.of(message), message, acknowledgement.body);
     } else if (hasEnded() || hasLeft || isPaused) {
       message.release();
-    } else if (!config.accepts(ConvertedEvent.subjectOf(message)) || isBeforeStart) {
+    } else if (!subjects.test(message.subject())) {
+      // Either the member or the configuration has yet to follow a change of the filter.
+      gateway.schedule(RECENT_MS, message::release);
+      if (Gateway.nowMs() - reportedMs >= RECENT_MS) {
+        var unused = refresh(false);
+      }
+    } else if (!config.accepts(ConvertedEvent.subjectOf(message))
+        || isBeforeStart
+        || (settled.contains(MessageId.of(message))
+            && message.attempt() == 1
+            && trimming().isWorkQueue())) {
       message.acknowledge();
     } else {
       held.add(new Held(message, Gateway.nowMs()));
@@ -392,6 +410,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
     if (isDraining) {
       wake();
     }
+    if (trimming().removesFinished() && trimming().maxEvents() > 0) {
+      var unused = commit(); // A publisher may be waiting for the room.
+    }
     return isInTime;
   }
 
@@ -563,12 +584,27 @@ final class SubscribedConsumer extends JetStreamConsumer {
     lagMs = Gateway.nowMs();
     wake();
     open.keySet().removeIf(id -> id.sequence > 0 && id.sequence <= found.floor());
-    if (!found.definition().generation().equals(generation)) {
+    Definition definition = found.definition();
+    boolean hasNewFilter = !found.config().hasFiltersOf(config);
+    if (generation.replaces(definition.generation())
+        && definition.options().revision() < revision) {
+      return; // A later report has overtaken it.
+    } else if (!definition.generation().equals(generation)
+        && !(hasNewFilter && trimming().isWorkQueue())) {
       end(PULL_AGAIN);
-    } else if (found.definition().options().revision() >= revision
-        && !found.config().equals(config)) {
-      revision = found.definition().options().revision();
+      return;
+    } else if (definition.options().revision() < revision) {
+      return;
+    }
+    generation = definition.generation();
+    subjects = new SubjectFilter(definition.subjects());
+    if (hasNewFilter) {
+      releaseHeld();
+    }
+    if (!found.config().equals(config)) {
+      revision = definition.options().revision();
       config = found.config();
+      isSelective = config.isSelectiveIn(found.stream());
       if (config.isPush()) {
         pulls.endAll(
             PULL_AGAIN); // Its subscribers are bound again, with the new subject and heartbeat.

@@ -72,6 +72,10 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     JOIN,
     /** Removes the subjects from an existing subscription. It keeps its position. */
     REMOVE_SUBJECTS,
+    /** Gives an existing subscription the subjects and the options. It keeps its position. */
+    REFILTER,
+    /** Does the same, but moves it to a new start. */
+    RECREATE,
     /** Returns an existing subscription. */
     FIND,
     /** Moves an existing subscription to a new start. It keeps its subjects. */
@@ -286,6 +290,13 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
         return new RequestEvent.Failed<>(Outcome.REFUSED, String.valueOf(e.getMessage()));
       }
     }
+    if (given.kind == Kind.REFILTER && existing != null) {
+      changeSubjects(
+          existing.with(existing.subjects(), existing.options().with(given.options)),
+          given.subjects,
+          nowMs);
+      return null;
+    }
     if ((given.kind.creates() || given.kind == Kind.FIND) && existing != null) {
       Definition.Options known = existing.options();
       String objection = known.origins().objectionTo(given.origins, given.name);
@@ -305,14 +316,7 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
         return new RequestEvent.Done<>(existing);
       }
       if (phase == Phase.CHECK) {
-        definition =
-            existing.with(
-                existing.subjects(),
-                new Definition.Options(
-                    known.revision() + 1,
-                    given.options,
-                    known.origins(),
-                    known.subjectsChangedMs()));
+        definition = existing.with(existing.subjects(), known.with(given.options));
       }
       return null;
     }
@@ -351,7 +355,9 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
               given.name,
               generation,
               deleted,
-              existing == null ? given.subjects : existing.subjects(),
+              existing == null || given.kind == Kind.RECREATE
+                  ? given.subjects
+                  : existing.subjects(),
               deleted ? Collections.emptyMap() : start,
               deleted ? Bytes.EMPTY : view.config.mailboxKey().get(),
               optionsOf(given, existing));
@@ -376,6 +382,10 @@ public final class SubscriptionChange extends RequestLoop<SubscriptionChange.Req
     if (existing == null) {
       return new Definition.Options(0, given.options, given.origins, 0);
     }
-    return given.kind == Kind.DELETE ? Definition.Options.NONE : existing.options();
+    return switch (given.kind) {
+      case DELETE -> Definition.Options.NONE;
+      case RECREATE -> existing.options().with(given.options);
+      default -> existing.options();
+    };
   }
 }

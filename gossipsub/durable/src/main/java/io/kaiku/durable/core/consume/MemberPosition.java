@@ -238,7 +238,7 @@ final class MemberPosition {
       EventAttributes attributes = EventAttributes.decode(batch.entry(index).attributes());
       int bucket = BucketOffsets.bucketOf(attributes.key(), number);
       if (BucketOffsets.contains(counting, bucket)
-          && !batch.isDuplicate(index)
+          && !batch.isSkipped(index)
           && cursor.needs(bucket, number)
           && !known.isFinished(bucket, number)
           && filter.test(attributes.subject())) {

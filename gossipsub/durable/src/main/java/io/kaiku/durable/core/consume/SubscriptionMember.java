@@ -146,6 +146,8 @@ public final class SubscriptionMember
    *     SubscriptionChange.Request}
    * @param role see {@link Heartbeat}; a long one is cut
    * @param origins all members must state the same, or none
+   * @param follows whether it takes whatever subjects an existing subscription has, instead of its
+   *     own
    */
   public record Options(
       String name,
@@ -155,7 +157,8 @@ public final class SubscriptionMember
       StartPoint start,
       QueuePolicy policy,
       String role,
-      OriginFilter origins) {
+      OriginFilter origins,
+      boolean follows) {
     public Options {
       role = role.substring(0, Math.min(role.length(), Heartbeat.MAX_ROLE_CHARS));
     }
@@ -168,14 +171,14 @@ public final class SubscriptionMember
         StartPoint start,
         QueuePolicy policy,
         String role) {
-      this(name, subjects, filter, null, start, policy, role, OriginFilter.UNSTATED);
+      this(name, subjects, filter, null, start, policy, role, OriginFilter.UNSTATED, false);
     }
 
     /** Returns why this member cannot work on a subscription with some subjects, or null. */
     public @Nullable String objectionTo(List<String> stored) {
       boolean isRelated =
           Definition.isExtension(stored, subjects) || Definition.isExtension(subjects, stored);
-      return stored.equals(subjects) || (compiler != null && isRelated)
+      return stored.equals(subjects) || (compiler != null && (isRelated || follows))
           ? null
           : "the subscription "
               + name
@@ -517,7 +520,7 @@ public final class SubscriptionMember
       Outbox<DurableMessage, Tick, MemberEvent> out) {
     var request =
         new SubscriptionChange.Request(
-            SubscriptionChange.Kind.JOIN,
+            options.follows ? SubscriptionChange.Kind.FIND : SubscriptionChange.Kind.JOIN,
             options.name,
             options.subjects,
             options.start,

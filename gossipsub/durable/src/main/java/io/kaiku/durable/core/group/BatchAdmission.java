@@ -142,6 +142,10 @@ final class BatchAdmission {
     if (refusal != null) {
       return refusal;
     }
+    String topic = batch.stream().topic();
+    if (context.topics.hasMaxEvents(topic, () -> admittedTo(topic))) {
+      return Refusal.EVENT_LIMIT;
+    }
     if (batch.header().timeMs() > clockMs + DurableMessage.MAX_CLOCK_LEAD_MS) {
       return Refusal.FUTURE;
     }
@@ -172,6 +176,13 @@ final class BatchAdmission {
       return Refusal.LOG_LIMIT;
     }
     return proposer.hasRoom(batch.stream().topic()) ? null : Refusal.BUSY;
+  }
+
+  private long admittedTo(String topic) {
+    return admitted.entrySet().stream()
+        .filter(stream -> stream.getKey().topic().equals(topic))
+        .mapToLong(stream -> stream.getValue().events)
+        .sum();
   }
 
   private static boolean hasIds(Batch batch, TopicTables tables) {

@@ -11,6 +11,7 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -215,6 +216,10 @@ final class CatalogueRules {
       return Decision.refused(denial);
     }
     TopicSpec spec = entry.spec();
+    String objection = objectionToTrimming(entry, sequencer);
+    if (objection != null) {
+      return Decision.refused("the topic " + entry.name() + " " + objection);
+    }
     String shortfall =
         GroupPlan.shortfallOf(
             sequencer.roster().plan().keepers(), spec.copies(), spec.dataCentres());
@@ -238,6 +243,24 @@ final class CatalogueRules {
               + " entries together, and their options for gateways count as one for each 40 bytes");
     }
     return Decision.needs(new LogCommand.Put(expectedVersion, entry));
+  }
+
+  private static @Nullable String objectionToTrimming(TopicEntry entry, Sequencer sequencer) {
+    Trimming trimming = entry.spec().options().trimming();
+    TopicEntry old = sequencer.entries().get(entry.name());
+    if (old != null && old.spec().options().trimming().isWorkQueue() != trimming.isWorkQueue()) {
+      return "cannot become a work queue, or cease to be one";
+    } else if (trimming.equals(Trimming.NONE)) {
+      return null;
+    }
+    String feature = "cannot have a maximum number of events or remove those that are handled";
+    if (entry.site().isReplicated()) {
+      return feature
+          + ", and also be replicated, because each site has its own subscriptions and offsets";
+    }
+    return sequencer.hasLatestRules()
+        ? null
+        : feature + ", until all its keepers are upgraded to release 2.0";
   }
 
   private Decision change(TopicEntry entry, CatalogueRequest request, Sequencer sequencer) {

@@ -19,6 +19,7 @@ import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.sites.SiteMonitor;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.proto.Wire;
@@ -360,10 +361,12 @@ final class GroupContext implements GroupView {
   }
 
   @Override
-  public long purgedOf(String topic) {
+  public TopicSpec.Options optionsOf(String topic) {
     TopicEntry entry = catalogue.entries().get(topic);
     // Offsets differ between sites, and so a purge would.
-    return entry == null || entry.site().isReplicated() ? 0 : entry.spec().options().purged();
+    return entry == null || entry.site().isReplicated()
+        ? TopicSpec.Options.NONE
+        : entry.spec().options();
   }
 
   @Override

@@ -61,7 +61,7 @@ final class Appender {
     Manifest.Retention retention = context.manifest.retention();
     List<Limit.Usage> usage = new ArrayList<>(context.order.usage());
     if (!retention.discardsOldest() && retention.maxBytes() < Long.MAX_VALUE) {
-      usage.add(new Limit.Usage(Limit.SIZE, context.store.bytes(), retention.maxBytes()));
+      usage.add(new Limit.Usage(Limit.SIZE, streams.retainedBytes(), retention.maxBytes()));
     }
     if (quota() > 0) {
       usage.add(streams.highestUsage(quotaLimit, context.order::eventsOf, quota()));
@@ -165,7 +165,9 @@ final class Appender {
 
   boolean isOverSizeLimit() {
     Manifest.Retention retention = context.manifest.retention();
-    return !retention.discardsOldest() && context.store.bytes() >= retention.maxBytes();
+    return !retention.discardsOldest()
+        && retention.maxBytes() < Long.MAX_VALUE
+        && streams.retainedBytes() >= retention.maxBytes();
   }
 
   /** Returns the size limit, which leaves room for the dead letter of each event. */

@@ -55,7 +55,7 @@ final class Expiry {
     long byAge =
         Math.clamp(
             Math.min(clockMs, clock.timeMs()) - retention.maxAgeMs(), 0, holds.neededFromMs());
-    long excess = context.store.bytes() - retention.maxBytes();
+    long excess = streams.retainedBytes() - retention.maxBytes();
     return retention.discardsOldest() && excess > 0
         ? Math.max(byAge, Math.min(context.store.horizonToFree(excess), clockMs))
         : byAge;

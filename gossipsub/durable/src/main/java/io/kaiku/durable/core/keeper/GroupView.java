@@ -4,6 +4,7 @@ import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
@@ -51,8 +52,8 @@ public interface GroupView {
    */
   long deletableBeforeMs(long horizonMs);
 
-  /** Returns the offset up to which a topic has been purged, or 0. */
-  long purgedOf(String topic);
+  /** Returns the options of a topic that have an effect at the keepers. */
+  TopicSpec.Options optionsOf(String topic);
 
   /** Returns the usage of the limits that a topic shares with the others. */
   List<Limit.Usage> usageOf(String topic);

@@ -24,6 +24,7 @@ final class Holds {
   private final StreamIndex streams;
   private final SubscriptionTable subscriptions;
   private final Replicator replicator;
+  private final Trimmer trimmer;
   private final OpenLetters letters;
 
   private List<Hold> oldest = List.of();
@@ -33,6 +34,7 @@ final class Holds {
   private long unconfirmedMs;
 
   private boolean isKnown;
+  private long updatedMs;
   private long dueMs = Long.MIN_VALUE;
   private long surveyedGenerations;
 
@@ -40,7 +42,9 @@ final class Holds {
       KeeperContext context,
       StreamIndex streams,
       SubscriptionTable subscriptions,
-      Replicator replicator) {
+      Replicator replicator,
+      Trimmer trimmer) {
+    this.trimmer = trimmer;
     this.context = context;
     this.streams = streams;
     this.subscriptions = subscriptions;
@@ -50,10 +54,25 @@ final class Holds {
 
   /** Returns a time before which no event is needed. */
   long neededFromMs() {
-    if (!context.manifest.retention().keepsNeeded()) {
-      return Long.MAX_VALUE;
-    }
+    return context.manifest.retention().keepsNeeded() ? surveyedMs() : Long.MAX_VALUE;
+  }
+
+  private long surveyedMs() {
     return isKnown && surveyedGenerations == subscriptions.generations() ? neededFromMs : 0;
+  }
+
+  /**
+   * Returns a time before which trimmed events may be deleted. An open dead letter keeps its event
+   * for a retry, but only for a week, because NATS programs give messages up as a matter of course.
+   */
+  long releasableBeforeMs() {
+    return isSurveyed()
+        ? Math.max(surveyedMs(), updatedMs - Manifest.Retention.AUTO_AGE_MS)
+        : Long.MAX_VALUE;
+  }
+
+  private boolean isSurveyed() {
+    return context.manifest.retention().keepsNeeded() || context.order.trimming().removesFinished();
   }
 
   /** Returns the oldest holds that have lasted for half of the topic's age, the oldest first. */
@@ -72,7 +91,8 @@ final class Holds {
    */
   void update(long timeMs) {
     letters.scan();
-    if (!context.manifest.retention().keepsNeeded()) {
+    updatedMs = timeMs;
+    if (!isSurveyed()) {
       oldest = List.of();
       isKnown = false;
       neededFromMs = 0;
@@ -85,7 +105,9 @@ final class Holds {
     }
     dueMs = isDue ? context.nowMs + SURVEY_MS : dueMs;
     surveyedGenerations = subscriptions.generations();
-    long reportedBeforeMs = timeMs - context.manifest.retention().maxAgeMs() / 2;
+    long reportedBeforeMs =
+        timeMs
+            - Math.min(context.manifest.retention().maxAgeMs(), Manifest.Retention.AUTO_AGE_MS) / 2;
     List<Hold> holds = survey(timeMs, reportedBeforeMs);
     holds.sort(Comparator.comparingLong(Hold::sinceMs));
     oldest =
@@ -106,6 +128,10 @@ final class Holds {
 
   private List<Hold> survey(long timeMs, long reportedBeforeMs) {
     List<Hold> holds = new ArrayList<>();
+    long unclaimedMs = trimmer.unclaimedMs();
+    if (unclaimedMs > 0) {
+      holds.add(new Hold(Hold.Kind.UNCLAIMED, "", unclaimedMs));
+    }
     for (KeptSubscription subscription : subscriptions.live().toList()) {
       long sinceMs = subscription.neededFromMs();
       holds.add(new Hold(Hold.Kind.SUBSCRIPTION, subscription.definition.name(), sinceMs));

@@ -87,6 +87,7 @@ public final class Keeper {
   final SubscriptionTable subscriptions;
   private final RequestGuard requests;
   private final RetentionClock retentionClock;
+  final Trimmer trimmer;
   final Holds holds;
   private final Expiry expiry;
   private final WarningLog warnings;
@@ -98,6 +99,9 @@ public final class Keeper {
   private @Nullable KeeperStatus recentStatus;
   private long recentStatusMs;
   private boolean syncScheduled;
+
+  /** Whether the trimmer has left records for its next step. */
+  private boolean isTrimming;
 
   /** Why it refuses all requests, or null. */
   private @Nullable Refusal halt;
@@ -163,7 +167,7 @@ public final class Keeper {
     clock = config.clock;
     state = new StateSync(context);
     quiescent = host.quiescent;
-    streams.load(saved.streams);
+    streams.load(saved);
     lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams, config.maxDeadLetters);
 
@@ -171,7 +175,8 @@ public final class Keeper {
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
     requests = new RequestGuard(context, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
-    holds = new Holds(context, streams, subscriptions, replicator);
+    trimmer = new Trimmer(context, streams, subscriptions, replicator);
+    holds = new Holds(context, streams, subscriptions, replicator, trimmer);
     expiry = new Expiry(context, retentionClock, streams, subscriptions, holds);
     warnings = new WarningLog(context, this::health);
     reads =
@@ -316,8 +321,11 @@ public final class Keeper {
       case Intervene request -> state.respond(from, subscriptions.onIntervene(request));
       case Locate request -> state.respond(from, locate(from, request));
       case Define request -> {
-        subscriptions.define(request.definition());
-        state.respond(from, new Defined(request.client(), request.request(), version));
+        // A work queue first records what the subscription has handled. The client tries again.
+        if (trim() || !context.order.trimming().isWorkQueue()) {
+          define(request.definition());
+          state.respond(from, new Defined(request.client(), request.request(), version));
+        }
       }
       case Heartbeat request -> {
         DurableMessage response = subscriptions.onHeartbeat(from, request);
@@ -335,7 +343,23 @@ public final class Keeper {
     }
   }
 
+  /** Runs a step of the trimmer, and returns whether it has caught up. */
+  private boolean trim() {
+    isTrimming = !trimmer.step();
+    trimmer.enforceMaxEvents();
+    return !isTrimming;
+  }
+
+  /** Saves the removals first, because a new generation discards the position that they rest on. */
+  private void define(Definition definition) {
+    if (context.order.trimming().removesFinished()) {
+      streams.save();
+    }
+    subscriptions.define(definition);
+  }
+
   private Located locate(PeerId from, Locate request) {
+    trim();
     Definition found = subscriptions.definitionOf(request.name());
     return new Located(
         request.client(),
@@ -390,6 +414,7 @@ public final class Keeper {
     if (request.givesUp()) {
       beginGiveUp();
     }
+    trim();
     if (recentStatus == null
         || context.nowMs - recentStatusMs >= STATUS_MS
         || (1L + recentStatus.report().getSubscriptionsCount()) * streams.all().size()
@@ -422,7 +447,10 @@ public final class Keeper {
   private void copySubscriptions(ReplicaChanges changes) {
     long before = context.changes.latest();
     try {
-      changes.definitions().forEach(subscriptions::define);
+      if (!changes.definitions().isEmpty()) {
+        trim();
+        changes.definitions().forEach(this::define);
+      }
       changes.progress().forEach(subscriptions::merge);
     } finally {
       if (context.changes.latest() != before) {
@@ -437,12 +465,15 @@ public final class Keeper {
     if (!context.order.writeWaiting()) {
       givingUp.clear(); // Records that wait for space are still in the log.
     }
+    trimmer.tick();
     replicator.tick();
     completeGiveUp();
     if (context.nowMs >= expiryDueMs) {
       long rounds = Math.min(1 + (context.nowMs - expiryDueMs) / EXPIRY_MS, MAX_SCRUB_ROUNDS);
       expiryDueMs = context.nowMs + EXPIRY_MS;
+      trim();
       expiry.run();
+      trimmer.release(holds.releasableBeforeMs());
       streams.save();
       scrub(rounds);
     }
@@ -504,8 +535,12 @@ public final class Keeper {
       replicator.onDamaged(stream);
     }
     streams.onSynced();
-
-    if (!reads.onSynced()) {
+    if (isTrimming) {
+      trim();
+    } else {
+      trimmer.enforceMaxEvents();
+    }
+    if (!reads.onSynced() || isTrimming) {
       scheduleSync();
     }
   }

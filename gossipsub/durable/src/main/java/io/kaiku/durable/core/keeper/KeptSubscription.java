@@ -94,7 +94,8 @@ final class KeptSubscription {
     return Wire.SubscriptionReport.newBuilder()
         .setName(definition.name())
         .setMembers(leases.countRunning(context.nowMs))
-        .setLag(lag)
+        .setLag(
+            context.order.trimming().removesFinished() ? Math.min(lag, streams.retained()) : lag)
         .setOldestMs(oldestMs)
         .setStreams(offsets.size())
         .setDetails(details)
@@ -174,8 +175,12 @@ final class KeptSubscription {
   }
 
   private BucketOffsets positionIn(StreamId stream) {
+    StreamIndex.KeptStream kept = streams.get(stream);
     return offsets
         .getOrDefault(stream, BucketOffsets.NONE)
-        .atLeast(definition.start().getOrDefault(stream, 0L));
+        .atLeast(
+            Math.max(
+                definition.start().getOrDefault(stream, 0L),
+                kept == null ? 0 : kept.removed.settled));
   }
 }

@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
@@ -36,6 +37,20 @@ sealed interface Order permits SealedOrder, TopicOrder {
   /** Returns the offset of the topic's last event, or 0. */
   default long lastOffset() {
     return 0;
+  }
+
+  /** Marks the purged events as gone. */
+  default void applyPurge() {}
+
+  default Trimming trimming() {
+    return Trimming.NONE;
+  }
+
+  /**
+   * Returns whether the topic's settings are known to be current, so that it may delete by them.
+   */
+  default boolean knowsSettings() {
+    return false;
   }
 
   /** Returns the state of the other sites, if it leads a replicated topic. */

@@ -25,6 +25,7 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -217,6 +218,14 @@ public final class OrderedTopics {
       return Refusal.RECIPIENT_LIMIT;
     }
     return full.isEmpty() ? keeper.appender.refusalAfter(admitted, stream) : Refusal.DISK_FULL;
+  }
+
+  /** Returns whether a topic has its maximum number of events, with those on their way to it. */
+  public boolean hasMaxEvents(String topic, LongSupplier admitted) {
+    return group.optionsOf(topic).trimming().maxEvents() > 0
+        && host.begin(topic)
+            .trimmer
+            .isFull(admitted.getAsLong() + recordsOf(topic).undurableEvents());
   }
 
   /**

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.PageMeter;
@@ -270,7 +271,7 @@ final class ReadServer {
       Head head = heads.remove();
       StoredBatch batch = context.store.read(head.stream, head.number);
       if (batch != null) {
-        batches.add(batch.body());
+        batches.add(request.skipsRemoved() ? bodyForReader(batch) : batch.body());
         bytes += batch.size();
         meter.add(batch.size(), batch.count());
         addHead(heads, head.stream, batch.last() + 1, head.last);
@@ -370,9 +371,6 @@ final class ReadServer {
     return position;
   }
 
-  /**
-   * A binary search. An event that this keeper lacks counts as newer, so that nothing is skipped.
-   */
   private long lastBefore(StreamIndex.KeptStream stream, StartPoint start) {
     LogStream fields = LogStream.of(stream.id);
     if (start.needsEnd()) {
@@ -380,18 +378,18 @@ final class ReadServer {
           ? stream.stable
           : Math.clamp(start.offset() - 1 - fields.base(), 0, stream.stable);
     }
-    long timeMs = start.timeMs();
-    long low = Math.min(stream.gone.runEnd(1), stream.stable);
-    long high = timeMs == 0 ? low : stream.stable;
-    while (low < high) {
-      long middle = low + (high - low + 1) / 2;
-      long found = context.store.timeOf(stream.id, middle);
-      if (found >= 0 && found < timeMs) {
-        low = middle;
-      } else {
-        high = middle - 1;
-      }
-    }
-    return low;
+    return Math.max(
+        Math.min(stream.removed.settled, stream.stable),
+        stream.lastBefore(start.timeMs(), context.store));
+  }
+
+  /** Returns a record in which the events that have been trimmed are marked. */
+  private Bytes bodyForReader(StoredBatch batch) {
+    Bytes removed =
+        Objects.requireNonNull(streams.get(batch.stream()))
+            .removed
+            .bitsOf(batch.first(), batch.last());
+    KeptBatch record = removed.isEmpty() ? null : KeptBatch.of(batch);
+    return record == null || !record.isRecord() ? batch.body() : record.encodedWithout(removed);
   }
 }

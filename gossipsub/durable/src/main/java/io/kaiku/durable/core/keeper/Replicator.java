@@ -203,7 +203,20 @@ final class Replicator {
     return context.manifest.isMajority(Stream.concat(Stream.of(context.self), current).toList());
   }
 
-  /** Returns whether all of them have completely answered a poll that was sent after a time. */
+  /**
+   * Returns whether a majority, and every keeper that responds, has completely answered a poll that
+   * was sent after a time.
+   */
+  boolean isInformedSince(long timeMs) {
+    List<PeerId> present = others().stream().filter(context.order::mayRespond).toList();
+    return isUpToDateSince(timeMs, present::contains)
+        && context.manifest.isMajority(
+            Stream.concat(Stream.of(context.self), present.stream()).toList());
+  }
+
+  /**
+   * Returns whether all other keepers have completely answered a poll that was sent after a time.
+   */
   boolean isUpToDateSince(long timeMs) {
     return isUpToDateSince(timeMs, keeper -> true);
   }

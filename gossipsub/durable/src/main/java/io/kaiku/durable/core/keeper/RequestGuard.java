@@ -40,7 +40,21 @@ final class RequestGuard {
         && !manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }
-    return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
+    if (!(message instanceof Define request)) {
+      return null;
+    }
+    return changesWorkQueue(request.definition())
+        ? Refusal.SUBJECTS_FIXED
+        : subscriptions.refusalOf(request.definition());
+  }
+
+  /** The events that a position has passed would count as handled under the new subjects. */
+  private boolean changesWorkQueue(Definition next) {
+    Definition known = subscriptions.definitionOf(next.name());
+    return context.order.trimming().isWorkQueue()
+        && known != null
+        && known.generation().equals(next.generation())
+        && !known.subjects().equals(next.subjects());
   }
 
   /** Returns why the peer lacks permission for a request, or null. */

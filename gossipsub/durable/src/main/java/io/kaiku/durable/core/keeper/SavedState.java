@@ -41,6 +41,7 @@ final class SavedState {
   private static final byte FAILURES = 9;
   private static final byte ACCESS = 16;
   private static final byte ENTRY = 17;
+  private static final byte REMOVALS = 18;
 
   final List<StreamState> streams = new ArrayList<>();
   final List<Definition> definitions = new ArrayList<>();
@@ -48,6 +49,7 @@ final class SavedState {
   /** One entry for each stream of each subscription, and one without a stream. */
   final List<Progress> progress = new ArrayList<>();
 
+  final Map<StreamId, RemovedEvents> removals = new HashMap<>();
   final List<FailurePart> failures = new ArrayList<>();
   final Map<String, Bytes> leases = new HashMap<>();
 
@@ -100,6 +102,12 @@ final class SavedState {
       case FAILURES ->
           failures.add(
               new FailurePart(key.at(1), decoder.progress(Wire.Progress.parseFrom(encoded))));
+      case REMOVALS -> {
+        Wire.SavedRemovals part = Wire.SavedRemovals.parseFrom(encoded);
+        removals
+            .computeIfAbsent(decoder.stream(part.getStream()), id -> new RemovedEvents())
+            .load(part);
+      }
       case LEASES -> leases.put(key.slice(1).utf8(), value);
       case INCOMPLETE ->
           throw new StoreException.Failed(
@@ -133,6 +141,19 @@ final class SavedState {
 
   static void putStream(TopicStore store, StreamState state) {
     store.put(streamKey(state.stream()), ProtoBytes.encode(ValueEncoder.streamState(state)));
+  }
+
+  /** Writes a part of the {@link RemovedEvents} of a stream, or removes it. */
+  static void putRemovals(
+      TopicStore store, StreamId stream, long index, Wire.SavedRemovals.@Nullable Builder part) {
+    store.put(
+        key(
+            REMOVALS,
+            Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(index).array()),
+            streamKey(stream)),
+        part == null
+            ? null
+            : ProtoBytes.encode(part.setStream(ValueEncoder.stream(stream)).build()));
   }
 
   static void removeStream(TopicStore store, StreamId stream) {

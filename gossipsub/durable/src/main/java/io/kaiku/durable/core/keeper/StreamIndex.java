@@ -9,7 +9,9 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -45,8 +47,11 @@ final class StreamIndex {
   /** Release 1.2 rejects a report with more than 4 KiB of fields that it does not know. */
   private static final int MAX_REPORTED_RUNS = 160;
 
+  /** The size of the state beyond which removals are found again after a restart. */
+  private static final long MAX_REMOVALS_BYTES = 32 << 20;
+
   /** What reading a record costs besides its bytes. */
-  private static final int READ_BYTES = 1 << 10;
+  static final int READ_BYTES = 1 << 10;
 
   /** The changes that readers can see. */
   final ChangeLog<StreamId> readable = new ChangeLog<>();
@@ -69,6 +74,7 @@ final class StreamIndex {
     long stable;
     long lastMs;
     DuplicateIndex duplicates = DuplicateIndex.EMPTY;
+    RemovedEvents removed = new RemovedEvents();
 
     /**
      * The highest number that another keeper has reported as stable. A log may not have delivered
@@ -94,7 +100,38 @@ final class StreamIndex {
       return stateWith(
           synced.intersect(Ranges.of(1, stable)),
           DuplicateIndex.of(
-              duplicates.all().upTo(gone.highest()).limit(StreamState.MAX_INTERVALS)));
+              removed
+                  .unmissed(duplicates.all().upTo(gone.highest()), gone.runEnd(1))
+                  .limit(StreamState.MAX_INTERVALS)));
+    }
+
+    /** Returns how many events after a number, and up to another, are neither gone nor removed. */
+    long retainedIn(long after, long last) {
+      long removedEvents = last < stable ? removed.countUpTo(last) : removed.count();
+      return Math.max(
+          0,
+          duplicates.eventsIn(Ranges.of(after + 1, last).minus(gone))
+              - removedEvents
+              + removed.countUpTo(after));
+    }
+
+    /**
+     * Returns the last stable event that is gone or older than a time. An event that this keeper
+     * lacks counts as newer, so that nothing is skipped.
+     */
+    long lastBefore(long timeMs, TopicStore store) {
+      long low = Math.min(gone.runEnd(1), stable);
+      long high = timeMs == 0 ? low : stable;
+      while (low < high) {
+        long middle = low + (high - low + 1) / 2;
+        long found = store.timeOf(id, middle);
+        if (found >= 0 && found < timeMs) {
+          low = middle;
+        } else {
+          high = middle - 1;
+        }
+      }
+      return low;
     }
 
     /** Returns the number of stable events that a position has not finished. */
@@ -119,14 +156,21 @@ final class StreamIndex {
   }
 
   /** Reads the streams of the store. It must be the first call. */
-  void load(List<StreamState> saved) {
-    for (StreamState state : saved) {
+  void load(SavedState saved) {
+    for (StreamState state : saved.streams) {
       KeptStream stream = getOrAdd(state.stream());
       stream.gone = state.gone();
       stream.stable = state.stable();
       stream.lastMs = state.lastMs();
       stream.duplicates = state.duplicates();
     }
+    saved.removals.forEach(
+        (id, removed) -> {
+          KeptStream stream = getOrAdd(id);
+          stream.removed = removed;
+          removed.onGone(stream.gone.runEnd(1), stream.gone.runEnd(1));
+          removed.settled = removed.nextAbsent(stream.gone.runEnd(1) + 1) - 1;
+        });
     context.store.streams().forEach(this::getOrAdd);
     streams.values().forEach(this::refresh);
   }
@@ -209,7 +253,7 @@ final class StreamIndex {
   }
 
   /** Returns the streams of records, by descending terms. */
-  private List<KeptStream> newestFirst() {
+  List<KeptStream> newestFirst() {
     return streams.values().stream()
         .filter(stream -> LogStream.termOf(stream.id) > 0)
         .sorted(Comparator.comparingInt(stream -> -LogStream.termOf(stream.id)))
@@ -219,8 +263,33 @@ final class StreamIndex {
   /** Returns the number of events that this keeper holds. */
   long held() {
     return streams.values().stream()
-        .mapToLong(stream -> stream.duplicates.eventsIn(stream.synced.minus(stream.gone)))
+        .mapToLong(
+            stream ->
+                Math.max(
+                    0,
+                    stream.duplicates.eventsIn(stream.synced.minus(stream.gone))
+                        - stream.removed.count()))
         .sum();
+  }
+
+  /** Returns the number of events that the topic has, whether or not this keeper holds them. */
+  long retained() {
+    return streams.values().stream().mapToLong(stream -> stream.retainedIn(0, stream.stable)).sum();
+  }
+
+  /**
+   * Returns the size that counts against the topic's limit. Trimmed events stay in the store while
+   * an older one does, so their share is deducted.
+   */
+  long retainedBytes() {
+    if (context.order.trimming().equals(Trimming.NONE)) {
+      return context.store.bytes();
+    }
+    long stored =
+        streams.values().stream()
+            .mapToLong(stream -> stream.duplicates.eventsIn(stream.synced))
+            .sum();
+    return (long) ((double) context.store.bytes() * held() / Math.max(1, stored));
   }
 
   /** Returns the highest offset up to a given one that no duplicate has taken up. */
@@ -239,7 +308,7 @@ final class StreamIndex {
     Duplicates all = Duplicates.NONE;
     for (KeptStream stream : newestFirst()) {
       long base = LogStream.offsetOf(stream.id, 0);
-      Ranges retained = Ranges.of(1, stream.stable).minus(stream.gone);
+      Ranges retained = Ranges.of(stream.removed.settled + 1, stream.stable).minus(stream.gone);
       if (!retained.isEmpty()) {
         Duplicates own = stream.duplicates.all().upTo(stream.stable);
         long first = own.firstEventFrom(retained.first(0));
@@ -248,6 +317,7 @@ final class StreamIndex {
         report.setComplete(
             report.getComplete()
                 && retained.size() == 1
+                && stream.removed.count() == stream.removed.countUpTo(first)
                 && retained.highest() == stream.stable
                 && retained.minus(stream.duplicates.counted()).isEmpty());
       }
@@ -334,6 +404,7 @@ final class StreamIndex {
   void markGone(KeptStream stream, Ranges events) {
     Ranges gone = stream.gone.union(events).limit(StreamState.MAX_INTERVALS);
     if (!gone.equals(stream.gone)) {
+      stream.removed.onGone(stream.gone.runEnd(1), gone.runEnd(1));
       stream.gone = gone;
       onChanged(stream);
       concludeStable(stream);
@@ -414,7 +485,9 @@ final class StreamIndex {
     long oldestMs = Long.MAX_VALUE;
     for (KeptStream stream : streams.values()) {
       Ranges later =
-          Ranges.of(position.applyAsLong(stream.id) + 1, stream.stable)
+          Ranges.of(
+                  Math.max(position.applyAsLong(stream.id), stream.removed.settled) + 1,
+                  stream.stable)
               .intersect(stream.synced)
               .minus(stream.gone);
       long first = later.isEmpty() ? 0 : stream.duplicates.all().firstEventFrom(later.first(0));
@@ -430,13 +503,23 @@ final class StreamIndex {
     for (Iterator<KeptStream> pending = unsaved.iterator(); pending.hasNext(); pending.remove()) {
       KeptStream stream = pending.next();
       SavedState.putStream(context.store, stream.stateWith(Ranges.EMPTY, stream.duplicates));
+      stream.removed.save(
+          context.store, stream.id, context.store.stateBytes() < MAX_REMOVALS_BYTES);
     }
+  }
+
+  /** Removes a single event, which is no duplicate. */
+  void remove(KeptStream stream, long number) {
+    stream.removed.add(number);
+    unsaved.add(stream);
   }
 
   /** Forgets the streams that have expired long ago. */
   void forgetOld() {
     for (KeptStream stream : List.copyOf(streams.values())) {
       if (stream.lastMs < context.forgetBeforeMs() && context.store.held(stream.id).isEmpty()) {
+        stream.removed.clear();
+        stream.removed.save(context.store, stream.id, true);
         SavedState.removeStream(context.store, stream.id);
         streams.remove(stream.id);
         byAuthor.computeIfPresent(

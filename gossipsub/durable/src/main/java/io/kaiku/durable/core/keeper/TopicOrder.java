@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -43,6 +44,16 @@ final class TopicOrder implements Order {
   @Override
   public List<Wire.SiteReport> sites() {
     return group.sitesOf(context.topic);
+  }
+
+  @Override
+  public Trimming trimming() {
+    return group.optionsOf(context.topic).trimming();
+  }
+
+  @Override
+  public boolean knowsSettings() {
+    return group.agreedClockMs() > 0;
   }
 
   @Override
@@ -190,33 +201,43 @@ final class TopicOrder implements Order {
         streams.markGone(stream, Ranges.of(1, stream.stable));
       }
     }
-    return Math.max(group.deletableBeforeMs(context.horizonMs), purge());
+    return Math.max(group.deletableBeforeMs(context.horizonMs), goneBeforeMs());
+  }
+
+  @Override
+  public void applyPurge() {
+    long purged = group.optionsOf(context.topic).purged();
+    for (StreamIndex.KeptStream stream :
+        purged == 0 ? List.<StreamIndex.KeptStream>of() : streams.all()) {
+      streams.markGone(
+          stream, Ranges.of(1, Math.min(stream.stable, lastPurgedIn(stream.id, purged))));
+    }
   }
 
   /**
-   * Marks the purged events as gone, and returns a time before which the store has only those. The
-   * horizon stays, because a later event can have the same timestamp as a purged one.
+   * Returns a time before which the store has only events that are gone. The horizon stays, because
+   * a later event can have the same timestamp as those.
    */
-  private long purge() {
-    long purged = group.purgedOf(context.topic);
+  private long goneBeforeMs() {
     long newestMs = -1;
-    for (StreamIndex.KeptStream stream :
-        purged == 0 ? List.<StreamIndex.KeptStream>of() : streams.all()) {
-      Ranges events = Ranges.of(1, Math.min(stream.stable, lastPurgedIn(stream.id, purged)));
-      streams.markGone(stream, events);
-      Ranges held = context.store.held(stream.id).intersect(events);
+    for (StreamIndex.KeptStream stream : streams.all()) {
+      Ranges held = context.store.held(stream.id).intersect(Ranges.of(1, stream.gone.runEnd(1)));
       if (!held.isEmpty()) {
         newestMs = Math.max(newestMs, context.store.timeOf(stream.id, held.highest()));
       }
     }
     for (long beforeMs = newestMs + 1; beforeMs > 0 && beforeMs >= newestMs; beforeMs--) {
-      long deletableMs = group.deletableBeforeMs(beforeMs);
-      if (context.store.expiring(deletableMs).entrySet().stream()
-          .allMatch(last -> last.getValue() <= lastPurgedIn(last.getKey(), purged))) {
-        return deletableMs;
+      // A lone keeper's checkpoint is requested only if a file can go.
+      if (!context.store.expiring(beforeMs).isEmpty() && hasOnlyGoneBefore(beforeMs)) {
+        return group.deletableBeforeMs(beforeMs);
       }
     }
     return 0;
+  }
+
+  private boolean hasOnlyGoneBefore(long timeMs) {
+    return context.store.expiring(timeMs).entrySet().stream()
+        .allMatch(last -> last.getValue() <= streams.getOrAdd(last.getKey()).gone.runEnd(1));
   }
 
   private static long lastPurgedIn(StreamId stream, long purged) {

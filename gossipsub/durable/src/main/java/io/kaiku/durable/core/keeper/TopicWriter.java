@@ -35,6 +35,13 @@ final class TopicWriter {
     this.appender = appender;
   }
 
+  /** Returns the number of written events that are not stable yet. */
+  long undurableEvents() {
+    return undurable.entrySet().stream()
+        .mapToLong(last -> Math.max(0, last.getValue() - streams.getOrAdd(last.getKey()).stable))
+        .sum();
+  }
+
   long unwrittenBytes() {
     return unwrittenBytes;
   }

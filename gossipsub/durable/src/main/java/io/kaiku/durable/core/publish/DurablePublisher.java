@@ -22,6 +22,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -99,6 +100,12 @@ public final class DurablePublisher
   private boolean isQuietTimerSet;
   private long sealedMs;
   private boolean isPausing;
+
+  /**
+   * Until when it sends one batch at a time, because the topic has been full. A refusal then needs
+   * no new stream, each of which the keepers must remember.
+   */
+  private long singleUntilMs = Long.MIN_VALUE;
 
   /** An input from the application. */
   public sealed interface Command {}
@@ -211,8 +218,14 @@ public final class DurablePublisher
     }
     if (sender != null && sender.isAbandoned()) {
       config.memory().resize(0);
+      singleUntilMs = sender.isTopicFull() ? nowMs + IDLE_MS : singleUntilMs;
+      Batch unused = sender.unusedBatch();
+      if (unused == null) {
+        stream = null;
+      } else {
+        Objects.requireNonNull(stream).writer().takeBack(unused);
+      }
       sender = null;
-      stream = null;
     }
     seal(nowMs, out);
     if (sender != null) {
@@ -319,7 +332,7 @@ public final class DurablePublisher
 
   private boolean mayAddBatch(long nowMs) {
     return !queue.isEmpty()
-        && (sender == null || sender.hasRoom())
+        && (sender == null || (nowMs < singleUntilMs ? isAcknowledged() : sender.hasRoom()))
         && (sender == null
             || sender.batches() == 0
             || (sender.batches() < MAX_PARTIAL_BATCHES && nowMs >= pauseEndMs(sender))

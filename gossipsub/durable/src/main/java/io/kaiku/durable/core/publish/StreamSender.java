@@ -49,6 +49,8 @@ final class StreamSender {
   private @Nullable Refusal delay;
 
   private boolean resends;
+  private boolean isTopicFull;
+  private @Nullable Batch unusedBatch;
 
   private static final class Pending {
     final Batch batch;
@@ -61,6 +63,7 @@ final class StreamSender {
     List<Long> tokens;
 
     int borrowedBytes;
+    int sends;
     @Nullable Refusal refusal;
     @Nullable Receipt receipt;
     long receiptVersion;
@@ -112,6 +115,16 @@ final class StreamSender {
     return abandoned;
   }
 
+  /** Returns whether it was abandoned because the topic has its maximum number of events. */
+  boolean isTopicFull() {
+    return isTopicFull;
+  }
+
+  /** Returns the batch at which it was abandoned, if the stream can go on with the same numbers. */
+  @Nullable Batch unusedBatch() {
+    return unusedBatch;
+  }
+
   void add(Batch batch, List<Long> tokens, long nowMs, long[] deadlinesMs) {
     pending.add(new Pending(batch, tokens, nowMs, deadlinesMs));
     bytes += batch.message().encodedSize();
@@ -153,6 +166,7 @@ final class StreamSender {
         break;
       }
       if (next.batch.last() > window.sentUpTo && next.receipt == null) {
+        next.sends++;
         batches.add(next.batch.message().encoded());
         window.onSent(next.batch.last(), batches.getLast().size(), nowMs);
       }
@@ -227,8 +241,12 @@ final class StreamSender {
       return;
     }
     String cause = "keeper " + route.keeper() + " refuses, because " + refusal.text();
-    if (refusal == Refusal.SITE_REMOVED) {
-      // The site has said that it lacks the first batch, and it stores none any more.
+    isTopicFull = refusal == Refusal.EVENT_LIMIT;
+    // No other copy of the first batch is on its way, and no later batch is stored without it.
+    boolean isLost = isTopicFull && pending.getFirst().sends == 1;
+    unusedBatch = isLost && pending.size() == 1 ? pending.getFirst().batch : null;
+    // A removed site has said that it lacks the first batch, and it stores none any more.
+    if (isLost || refusal == Refusal.SITE_REMOVED) {
       pending.stream()
           .filter(next -> !next.tokens.isEmpty())
           .forEach(next -> out.emit(new NotStored(next.tokens, cause, false)));

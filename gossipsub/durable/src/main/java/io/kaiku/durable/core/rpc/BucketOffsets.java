@@ -142,6 +142,19 @@ public final class BucketOffsets {
     return nextUnfinished(bucket, number) > number;
   }
 
+  /** Returns the numbers at which some bucket is finished, but is not in an earlier position. */
+  public Ranges finishedBeyond(BucketOffsets earlier) {
+    Ranges added = Ranges.EMPTY;
+    for (int bucket = equals(earlier) ? BUCKETS : 0; bucket < BUCKETS; bucket++) {
+      added = added.union(finishedIn(bucket).minus(earlier.finishedIn(bucket)));
+    }
+    return added;
+  }
+
+  private Ranges finishedIn(int bucket) {
+    return Ranges.of(1, get(bucket)).union(ahead(bucket).finished);
+  }
+
   /**
    * Returns the number of unfinished events up to a number. Events that only some members have
    * counted are taken to be spread evenly over the buckets.

@@ -47,6 +47,11 @@ public record Definition(
   public record Options(long revision, String text, OriginFilter origins, long subjectsChangedMs) {
     public static final Options NONE = new Options(0, "", OriginFilter.UNSTATED, 0);
 
+    /** Returns the next revision. */
+    public Options with(String changed) {
+      return new Options(revision + 1, changed, origins, subjectsChangedMs);
+    }
+
     boolean replaces(Options other) {
       return revision == other.revision
           ? text.compareTo(other.text) > 0

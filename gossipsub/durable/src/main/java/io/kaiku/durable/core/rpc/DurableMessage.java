@@ -219,6 +219,8 @@ public sealed interface DurableMessage {
    *     stable
    * @param waitMs how long the keeper may wait until there is something to send
    * @param extraBytes how much larger than usual the page may be; see {@link PageMeter}
+   * @param skipsRemoved whether the page may have records {@linkplain KeptBatch#encodedWithout with
+   *     removed events}, whose hashes a reader of release 1.2 would take for a fork
    */
   record Read(
       long client,
@@ -228,10 +230,24 @@ public sealed interface DurableMessage {
       Cursor cursor,
       List<Want> wants,
       long waitMs,
-      int extraBytes)
+      int extraBytes,
+      boolean skipsRemoved)
       implements Request {
     /** The longest wait that a keeper allows. */
     public static final long MAX_WAIT_MS = 10_000;
+
+    /** Creates a request of this release. */
+    public Read(
+        long client,
+        long request,
+        long version,
+        boolean replica,
+        Cursor cursor,
+        List<Want> wants,
+        long waitMs,
+        int extraBytes) {
+      this(client, request, version, replica, cursor, wants, waitMs, extraBytes, !replica);
+    }
 
     /** Limits the extra bytes. */
     public Read {

@@ -222,7 +222,8 @@ public record Envelope(String topic, DurableMessage message) {
             new Cursor(body.getIncarnation(), number(body.getChange())),
             each(body.getWantsList(), values::want),
             number(body.getWaitMs()),
-            body.getExtraBytes());
+            body.getExtraBytes(),
+            body.getSkipsRemoved());
       }
       case PAGE ->
           new Page(

@@ -172,7 +172,8 @@ final class EnvelopeEncoder {
             .setIncarnation(request.cursor().incarnation())
             .setChange(request.cursor().change())
             .setWaitMs(request.waitMs())
-            .setExtraBytes(request.extraBytes());
+            .setExtraBytes(request.extraBytes())
+            .setSkipsRemoved(request.skipsRemoved());
     for (Want want : request.wants()) {
       body.addWants(
           Wire.Want.newBuilder()

@@ -27,6 +27,7 @@ public record Hold(Kind kind, String name, long sinceMs) {
   public enum Kind {
     SUBSCRIPTION("the subscription %s has not handled", "run its consumers, or delete it"),
     DEAD_LETTERS("the open dead letters of the subscription %s need", "retry or discard them"),
+    UNCLAIMED("no subscription of the work queue takes", "create one for its subject, or purge it"),
     SITE("the site %s has not imported", "restore its link, or remove it from the topic");
 
     private final String cause;

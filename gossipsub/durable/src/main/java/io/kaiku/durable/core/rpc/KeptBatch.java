@@ -37,6 +37,9 @@ public final class KeptBatch {
   /** The encoding of all that precedes the batch. */
   private final Bytes head;
 
+  /** A bit for each event that the keeper which has sent the record has trimmed. */
+  private final Bytes removed;
+
   /**
    * The header of a record.
    *
@@ -64,7 +67,8 @@ public final class KeptBatch {
       @Nullable Lineage lineage,
       long stampLeadMs) {}
 
-  private KeptBatch(Batch batch, @Nullable Header header, Bytes head) {
+  private KeptBatch(Batch batch, @Nullable Header header, Bytes head, Bytes removed) {
+    this.removed = removed;
     this.batch = batch;
     this.header = header;
     this.head = head;
@@ -72,11 +76,19 @@ public final class KeptBatch {
 
   /** Returns a batch in the stream of its publisher. */
   public static KeptBatch of(Batch batch) {
-    return new KeptBatch(batch, null, Bytes.EMPTY);
+    return new KeptBatch(batch, null, Bytes.EMPTY, Bytes.EMPTY);
   }
 
   /** Returns a record. */
   public static KeptBatch of(Header header, Batch batch) {
+    return new KeptBatch(batch, header, headOf(toWire(header)), Bytes.EMPTY);
+  }
+
+  private static Bytes headOf(Wire.RecordHeader.Builder header) {
+    return PREFIX.concat(ProtoBytes.encodeDelimited(header.build()));
+  }
+
+  private static Wire.RecordHeader.Builder toWire(Header header) {
     var wire =
         Wire.RecordHeader.newBuilder()
             .setStream(ValueEncoder.stream(header.stream))
@@ -89,7 +101,7 @@ public final class KeptBatch {
             .setPrevious(ProtoBytes.toByteString(header.previous))
             .setStampLeadMs(header.stampLeadMs);
     ValueEncoder.setOptional(header.lineage, Lineage::toWire, wire::setLineage);
-    return new KeptBatch(batch, header, PREFIX.concat(ProtoBytes.encodeDelimited(wire.build())));
+    return wire;
   }
 
   /** Returns the encoded batch within either form, without decoding it. */
@@ -142,18 +154,29 @@ public final class KeptBatch {
             ProtoBytes.fromByteString(wire.getPrevious()),
             wire.hasLineage() ? Lineage.fromWire(wire.getLineage()) : null,
             ValueDecoder.number(wire.getStampLeadMs()));
-    return new KeptBatch(batch, header, encoded.slice(0, headerEnd));
+    return new KeptBatch(
+        batch,
+        header,
+        wire.getRemoved().isEmpty()
+            ? encoded.slice(0, headerEnd)
+            : headOf(wire.toBuilder().clearRemoved()),
+        ProtoBytes.fromByteString(wire.getRemoved()).compact());
   }
 
   /** Returns the batch that contains an event, or null if a store has no intact one. */
   public static @Nullable KeptBatch read(TopicStore store, StreamId stream, long number) {
     StoredBatch stored = store.read(stream, number);
+    return stored == null ? null : of(stored);
+  }
+
+  /** Decodes a batch that a store has returned. */
+  public static KeptBatch of(StoredBatch stored) {
     try {
-      return stored == null ? null : decode(stored.body());
+      return decode(stored.body());
     } catch (MalformedException e) {
       throw new StoreException.Failed(
           "a batch of topic "
-              + stream.topic()
+              + stored.stream().topic()
               + " is intact but cannot be decoded: "
               + e.getMessage(),
           e);
@@ -182,6 +205,17 @@ public final class KeptBatch {
   /** Returns the encoding, for which a record copies its batch. */
   public Bytes encoded() {
     return toStored().body();
+  }
+
+  /**
+   * Returns the encoding of a record in which a reader skips some events. They stay in the batch,
+   * because its signature covers them.
+   *
+   * @param events a bit for each of those events, the lowest first
+   */
+  public Bytes encodedWithout(Bytes events) {
+    return headOf(toWire(header()).setRemoved(ProtoBytes.toByteString(events)))
+        .concat(batch.message().encoded());
   }
 
   /** Returns the size of the encoding. */
@@ -230,7 +264,12 @@ public final class KeptBatch {
     return batch.entry(index);
   }
 
-  /** Returns whether readers skip an event, because an earlier one has its ID. */
+  /** Returns whether readers skip an event, because it is a duplicate or has been trimmed. */
+  public boolean isSkipped(int index) {
+    return isDuplicate(index) || Receipt.hasBit(removed, index);
+  }
+
+  /** Returns whether an earlier event has the ID of this one. */
   public boolean isDuplicate(int index) {
     return header != null && Receipt.hasBit(header.duplicates, index);
   }

@@ -68,7 +68,12 @@ public enum Refusal {
       49, "the subscription has changed its subjects, which this consumer's release cannot follow"),
   OTHER_SITE(44, "it keeps the topic for another site"),
   OTHER_TOPIC(50, "it has another topic of the same name"),
-  UNCONVERTED(51, "the topic still has publisher order; run kaiku topics convert");
+  UNCONVERTED(51, "the topic still has publisher order; run kaiku topics convert"),
+  EVENT_LIMIT(52, "the topic has its maximum number of events"),
+  SUBJECTS_FIXED(
+      53,
+      "the topic is a work queue, whose subscriptions keep their subjects; delete the subscription"
+          + " and create it again, which loses no event");
 
   private final int code;
   private final String text;
@@ -113,6 +118,7 @@ public enum Refusal {
           NO_RIGHT_TO_KEEP ->
           DENIED;
       case DEAD_LETTER_QUOTA -> QUOTA;
+      case EVENT_LIMIT -> SIZE_LIMIT;
       case OTHER_TOPIC -> NOT_KEPT;
       case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
       case NO_LEADER,
@@ -126,6 +132,7 @@ public enum Refusal {
           SITE_REMOVED,
           SITE_RECOVERING,
           UNCONVERTED,
+          SUBJECTS_FIXED,
           OTHER_SITE ->
           UNKNOWN;
       default -> this;
@@ -151,7 +158,12 @@ public enum Refusal {
 
   /** Returns whether sending the same batch again cannot help. */
   public boolean isFinal() {
-    return this == INVALID || this == EXPIRED || this == FUTURE || this == FORK || this == TOO_LATE;
+    return this == INVALID
+        || this == EXPIRED
+        || this == FUTURE
+        || this == FORK
+        || this == TOO_LATE
+        || this == EVENT_LIMIT;
   }
 
   /**

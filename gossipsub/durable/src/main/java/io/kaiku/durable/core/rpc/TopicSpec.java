@@ -50,11 +50,18 @@ public record TopicSpec(
    * @param sources the other topics whose events gateways also store in it. Only a manager of those
    *     may name them.
    * @param purged the offset up to which keepers treat its events as expired
+   * @param trimming changes only together with the text, so that a client that does not know it
+   *     cannot remove it
    */
-  public record Options(String text, List<String> sources, long purged) {
+  public record Options(String text, List<String> sources, long purged, Trimming trimming) {
     public static final Options NONE = new Options("", List.of(), 0);
     public static final int MAX_BYTES = 16 << 10;
     public static final int MAX_SOURCES = 256;
+
+    /** Creates the options of a topic that is not trimmed. */
+    public Options(String text, List<String> sources, long purged) {
+      this(text, sources, purged, Trimming.NONE);
+    }
 
     /** Checks the limits. */
     public Options {
@@ -133,7 +140,11 @@ public record TopicSpec(
   public TopicSpec replacing(TopicSpec present) {
     Options next = options.text.isEmpty() ? present.options : options;
     return with(
-        new Options(next.text, next.sources, Math.max(options.purged, present.options.purged)));
+        new Options(
+            next.text,
+            next.sources,
+            Math.max(options.purged, present.options.purged),
+            next.text.equals(present.options.text) ? present.options.trimming : next.trimming));
   }
 
   /** Returns the number of entries in its access lists, plus as many as its options would fill. */
@@ -155,6 +166,9 @@ public record TopicSpec(
         .setOptions(options.text)
         .addAllSources(options.sources)
         .setPurged(options.purged)
+        .setTrimmingPolicy(
+            options.trimming.removesFinished() ? options.trimming.policy().name() : "")
+        .setMaxEvents(options.trimming.maxEvents())
         .build();
   }
 
@@ -169,7 +183,13 @@ public record TopicSpec(
           wire.getDeduplicationMs(),
           ValueDecoder.number(rules.getVersion()),
           new Options(
-              wire.getOptions(), wire.getSourcesList(), ValueDecoder.number(wire.getPurged())));
+              wire.getOptions(),
+              wire.getSourcesList(),
+              ValueDecoder.number(wire.getPurged()),
+              new Trimming(
+                  ValueDecoder.constant(Trimming.Policy.class, wire.getTrimmingPolicy())
+                      .orElse(Trimming.Policy.LIMITS),
+                  wire.getMaxEvents())));
     } catch (IllegalArgumentException e) {
       throw new MalformedException("the settings of a topic are invalid: " + e.getMessage(), e);
     }
