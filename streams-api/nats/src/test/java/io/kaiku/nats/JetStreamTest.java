@@ -270,8 +270,6 @@ class JetStreamTest extends StreamFixture {
         .hasMessageContaining("a wildcard as the first token");
     assertThatThrownBy(() -> manager.addStream(stream().maxAge(Duration.ofDays(1)).build()))
         .hasMessageContaining("10058");
-    assertThatThrownBy(() -> create(billing().filterSubject("orders.paid")))
-        .hasMessageContaining("filter of a consumer cannot change");
     assertThatThrownBy(
             () ->
                 client

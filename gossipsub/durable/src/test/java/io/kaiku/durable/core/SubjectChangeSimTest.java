@@ -2,7 +2,9 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.consume.SubscriptionMember;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
@@ -72,6 +74,35 @@ class SubjectChangeSimTest {
 
     assertThat(added.failure).contains("upgrade them");
     assertThat(first.failure).isEmpty();
+  }
+
+  @Test
+  void aFollowerDoesNotBringItsSubscriptionIntoANewTopicOfTheSameName() {
+    var world = DurableWorld.ordered(1, 1);
+    world.change(SubscriptionChange.Kind.OPEN, DurableWorld.BEGINNING);
+    SimMember follower =
+        world.addMember(
+            member ->
+                member.options =
+                    new SubscriptionMember.Options(
+                        "billing",
+                        List.of(),
+                        subject -> true,
+                        stored -> subject -> true,
+                        DurableWorld.BEGINNING,
+                        new QueuePolicy(4, 1, 100),
+                        "",
+                        OriginFilter.UNSTATED,
+                        true));
+    world.runUntil("it is ready", () -> follower.ready);
+
+    long version = world.operator().find(DurableWorld.TOPIC).version();
+    world.operator().perform(CatalogueRequest.delete(DurableWorld.TOPIC, version));
+    world.operator().declare(DurableWorld.TOPIC, DurableWorld.SPEC);
+    world.run(30_000);
+
+    assertThat(world.keeper(0).status().report().getSubscriptionsList()).isEmpty();
+    assertThat(follower.failure).contains("has been deleted");
   }
 
   private static void deploy(long seed) {

@@ -102,6 +102,9 @@ public final class SubscriptionMember
   /** Null until it has opened the subscription. */
   private @Nullable Definition definition;
 
+  /** The ID of the topic in which it has opened the subscription. */
+  private long topicId;
+
   /** The owned buckets that are given up as soon as their handler has returned. */
   private long leaving;
 
@@ -146,8 +149,7 @@ public final class SubscriptionMember
    *     SubscriptionChange.Request}
    * @param role see {@link Heartbeat}; a long one is cut
    * @param origins all members must state the same, or none
-   * @param follows whether it takes whatever subjects an existing subscription has, instead of its
-   *     own
+   * @param follows whether it only serves an existing subscription, with whatever subjects that has
    */
   public record Options(
       String name,
@@ -534,6 +536,7 @@ public final class SubscriptionMember
       end(new MemberEvent.Failed(cause, outcome == Outcome.DENIED), out);
     } else if (result instanceof RequestEvent.Done(Definition opened)) {
       confirmedMs = nowMs;
+      topicId = Objects.requireNonNull(view.manifest()).topicId();
       adopt(opened, out);
       if (phase != MemberPhase.ENDED) {
         long sinceChangeMs = view.clockMs(nowMs) - opened.options().subjectsChangedMs();
@@ -628,6 +631,14 @@ public final class SubscriptionMember
     Long requestMs = sentMs.get(grant.request());
     Manifest manifest = view.manifest();
     if (definition == null || manifest == null || requestMs == null) {
+      return;
+    }
+    if (options.follows && manifest.topicId() != topicId) {
+      // It would otherwise restore its subscription, which replaces a new one of the same name.
+      end(
+          new MemberEvent.Failed(
+              "the topic of the subscription " + options.name + " has been deleted"),
+          out);
       return;
     }
     if (grant.otherRole() != null) {
