@@ -262,7 +262,8 @@ func (s *side) state() string {
 	for _, name := range []string{"one", "two"} {
 		if consumer, err := stream.Consumer(ctx, name); err != nil {
 			text += "; " + outcome(err)
-		} else if known := consumer.CachedInfo(); known.Config.FilterSubject == "" { // With a filter, the count is an upper bound.
+		} else {
+			known := consumer.CachedInfo()
 			text += fmt.Sprint("; ", known.Config.MaxAckPending, known.NumPending, known.NumAckPending)
 		}
 	}

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.Start;
+import io.nats.client.Connection;
 import io.nats.client.ConsumerContext;
 import io.nats.client.Message;
+import io.nats.client.Subscription;
 import io.nats.client.api.AckPolicy;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.DeliverPolicy;
@@ -42,6 +44,39 @@ class OpenDeliveriesTest extends StreamFixture {
       }
     }
     return messages;
+  }
+
+  @Test
+  void gatewaysDivideMaxAckPending() throws Exception {
+    declare(durable().maxAckPending(8));
+    List<Connection> workers = List.of(client, connect(gateway("b")));
+    List<Subscription> inboxes = new ArrayList<>();
+    for (Connection worker : workers) {
+      inboxes.add(subscribe(worker, worker.createInbox()));
+      worker.publish("$JS.API.CONSUMER.MSG.NEXT.t.c", inboxes.getLast().getSubject(), bytes(100));
+    }
+    Wait.until(
+        "both have half of the keys",
+        () ->
+            Wait.value(topic("a", "t").durable().status())
+                    .subscriptions()
+                    .getFirst()
+                    .members()
+                    .stream()
+                    .filter(member -> member.buckets() == 32)
+                    .count()
+                == 2);
+    publish("t.a", 128);
+
+    for (int at = 0; at < 2; at++) {
+      for (int i = 0; i < 3; i++) {
+        assertThat(inboxes.get(at).nextMessage(TIMEOUT)).isNotNull();
+      }
+      inboxes.get(at).nextMessage(TIMEOUT).ackSync(TIMEOUT);
+      assertThat(inboxes.get(at).nextMessage(TIMEOUT)).isNotNull();
+      assertThat(workers.get(at).jetStreamManagement().getConsumerInfo("t", "c").getNumAckPending())
+          .isEqualTo(4);
+    }
   }
 
   @ParameterizedTest

@@ -83,7 +83,7 @@ class RetentionPoliciesTest extends StreamFixture {
     assertThat(createStream("'retention': 'workqueue'").at("/config/retention").asText())
         .isEqualTo("workqueue");
     store("jobs.a", "jobs", "mail.x", "jobs", "mail.x");
-    declare("plain", "jobs", "");
+    assertThat(declare("plain", "jobs", "").get("num_pending").asInt()).isEqualTo(2);
 
     assertThat(take("plain", 2)).containsExactly(2L, 4L);
     assertThat(state().get("messages").asInt()).isEqualTo(3);
@@ -93,6 +93,20 @@ class RetentionPoliciesTest extends StreamFixture {
     assertThat(take("all", 3)).containsExactly(1L, 3L, 5L);
     assertThat(state().get("messages").asInt()).isZero();
     assertThat(state().get("first_seq").asInt()).isEqualTo(6);
+  }
+
+  @Test
+  void theMessagesOutsideAFilterAreNotPending() throws Exception {
+    createStream("'retention': 'limits'");
+    store("jobs.a", "jobs.b", "jobs.a", "mail.x");
+
+    assertThat(declare("one", "jobs.a", "").get("num_pending").asInt()).isEqualTo(2);
+    assertThat(declare("none", "jobs.c", "").get("num_pending").asInt()).isZero();
+    assertThat(
+            call("CONSUMER.CREATE.jobs.view", "{'config': {'filter_subject': 'mail.*'}}")
+                .get("num_pending")
+                .asInt())
+        .isEqualTo(1);
   }
 
   @Test

@@ -35,6 +35,11 @@ import org.jspecify.annotations.Nullable;
 final class ConsumerApi {
   private static final int MAX_NAME_CHARS = 128;
 
+  /** The most that it reads to count the pending messages of a consumer with a filter. */
+  private static final long MAX_COUNTED = 100_000;
+
+  private static final long MAX_COUNTED_BYTES = 32 << 20;
+
   /** The names that both NATS and subscriptions allow. */
   private static final Pattern NAME = Pattern.compile("[\\p{L}\\p{N}_:-]{1,128}");
 
@@ -100,13 +105,18 @@ final class ConsumerApi {
     var unusedCheck = config.firstTimeMs();
     DurableTopic<Bytes> log = streams.durable(topic);
     Sequences sequences = streams.sequencesOf(found);
-    return gateway.call(
-        () ->
-            gateway
-                .jetStream
-                .consumers
-                .addOrdered(client, stream, log, config, sequences)
-                .describe());
+    // It is counted first, because a push consumer delivers as soon as it exists.
+    long after = config.firstOffset(sequences.last(), found.purged()) - 1;
+    long pending = matching(found, config, sequences, after, sequences.countAfter(after));
+    ObjectNode info =
+        gateway.call(
+            () ->
+                gateway
+                    .jetStream
+                    .consumers
+                    .addOrdered(client, stream, log, config, sequences)
+                    .describe());
+    return info.put("num_pending", Math.min(pending, info.path("num_pending").asLong()));
   }
 
   private void requireOwner(Client client, String topic, String name) {
@@ -257,7 +267,7 @@ final class ConsumerApi {
         gateway.call(
             () -> Optional.ofNullable(gateway.jetStream.consumers.find(client, stream, name)));
     if (running.orElse(null) instanceof OrderedConsumer ordered) {
-      return gateway.call(ordered::describe);
+      return describe(streams.known(stream), ordered);
     }
     running.ifPresent(consumer -> gateway.jetStream.consumers.commit(consumer.key::equals));
     return describe(stream, load(client, stream, name));
@@ -420,17 +430,57 @@ final class ConsumerApi {
     module.pause(key.topic(), key.name(), isPaused);
   }
 
+  /**
+   * Lowers an upper bound for the messages of a consumer after a sequence. Keepers count those of
+   * all subjects, so it reads them, unless they are too many.
+   */
+  private long matching(
+      StreamConfig stream, ConsumerConfig config, Sequences sequences, long after, long bound) {
+    long messages = sequences.countAfter(after);
+    long averageBytes = sequences.report().getBytes() / Math.max(1, sequences.report().getHeld());
+    if (bound == 0
+        || !config.isSelectiveIn(stream)
+        || messages > MAX_COUNTED
+        || messages * averageBytes > MAX_COUNTED_BYTES
+        || sequences.report().getHeld() > sequences.countAfter(0)) {
+      return bound;
+    }
+    return Math.min(
+        bound,
+        StoredMessages.count(
+            streams.durable(stream.topic),
+            Math.min(Math.max(after + 1, sequences.first()), sequences.last() + 1),
+            sequences.last(),
+            config::accepts));
+  }
+
+  private ObjectNode describe(StreamConfig stream, OrderedConsumer consumer) {
+    ObjectNode info = gateway.call(consumer::describe);
+    long bound = info.path("num_pending").asLong();
+    return consumer.config.isSelectiveIn(stream) && bound > 0
+        ? info.put(
+            "num_pending",
+            matching(
+                stream,
+                consumer.config,
+                streams.sequencesOf(stream),
+                gateway.call(consumer::position),
+                bound))
+        : info;
+  }
+
   private ObjectNode describe(String stream, Durable found) {
     JetStreamConsumer.Progress local =
         gateway.call(() -> gateway.jetStream.consumers.progressOf(found));
+    long lag = matching(found.stream, found.config, found.sequences, found.floor, found.lag);
     return new JetStreamConsumer.Progress(
             local.delivered(),
             Math.max(found.floor, local.streamSequence()),
-            found.lag == 0 ? local.delivered() : local.ackFloor(),
+            lag == 0 ? local.delivered() : local.ackFloor(),
             local.unacknowledged(),
             local.redelivered(),
             local.waiting(),
-            Math.max(0, found.lag - local.unacknowledged()))
+            Math.max(0, lag - local.unacknowledged()))
         .describe(
             stream,
             found.config,

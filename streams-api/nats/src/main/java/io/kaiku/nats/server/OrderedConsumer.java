@@ -180,11 +180,15 @@ final class OrderedConsumer extends JetStreamConsumer {
     return CompletableFuture.completedFuture(true);
   }
 
+  /** Returns the sequence after which it continues. */
+  long position() {
+    return Math.max(Math.max(streamSequence(), purged()), firstOffset - 1);
+  }
+
   @Override
   Progress progress() {
-    long position = Math.max(Math.max(streamSequence(), purged()), firstOffset - 1);
     return progress(
-        Long.MAX_VALUE, 0, 0, isFollowing ? buffer.size() : sequences.countAfter(position));
+        Long.MAX_VALUE, 0, 0, isFollowing ? buffer.size() : sequences.countAfter(position()));
   }
 
   ObjectNode describe() {

@@ -92,15 +92,16 @@ final class StoredMessages {
         .orElseThrow(StoredMessages::absent);
   }
 
-  /** Reads an inclusive range of sequences, and returns how many have a message. */
-  static long count(DurableTopic<Bytes> log, long first, long last) {
+  /** Reads an inclusive range of sequences, and counts the messages with some subjects. */
+  static long count(DurableTopic<Bytes> log, long first, long last, Predicate<String> subjects) {
     var seen = new AtomicLong();
     var unused =
         find(
             log,
             first,
             event -> {
-              seen.addAndGet(event.offset() <= last ? 1 : 0);
+              seen.addAndGet(
+                  event.offset() <= last && subjects.test(ConvertedEvent.subjectOf(event)) ? 1 : 0);
               return event.offset() >= last;
             });
     return seen.get();

@@ -1,6 +1,7 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.durable.core.consume.SubscriptionMember.Outlook;
+import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.Generation;
@@ -99,6 +100,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private long startMs = Gateway.nowMs();
   private boolean isPaused;
   private boolean hasLeft;
+
+  /** Whether its share of {@code max_ack_pending} is used up. */
+  private boolean isLimited;
 
   /** Whether it delivers nothing more, so that a member with new limits can follow. */
   private boolean isDraining;
@@ -252,7 +256,16 @@ final class SubscribedConsumer extends JetStreamConsumer {
       return null;
     }
     Outlook known = outlook();
-    if (undelivered <= 1
+    // The member applies the whole limit, of which each gateway has only its share.
+    isLimited =
+        !known.ownsAll()
+            && held.getFirst().message.attempt() == 1
+            && unacknowledged.size() + known.failed()
+                >= Math.max(
+                    1, (long) config.maxAckPending() * known.buckets() / BucketOffsets.BUCKETS);
+    if (isLimited) {
+      return null;
+    } else if (undelivered <= 1
         && known.ownsAll()
         && !known.hasReadAll()
         && Gateway.nowMs() - held.getFirst().sinceMs < END_MS) {
@@ -407,7 +420,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     } else if (!isInTime && isPositive(body) && late.size() < MAX_LATE) {
       late.put(id, new Late(body, Gateway.nowMs())); // Its deadline has only just passed.
     }
-    if (isDraining) {
+    if (isDraining || isLimited) {
       wake();
     }
     if (trimming().removesFinished() && trimming().maxEvents() > 0) {

@@ -7,6 +7,7 @@ import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.Tick;
+import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
@@ -203,11 +204,16 @@ public final class SubscriptionMember
    * @param waiting those in its queue that have not been started
    * @param running those whose attempt has no result yet
    * @param failed those that wait for another attempt
-   * @param ownsAll whether no other member can have any
+   * @param buckets how many buckets it owns
    * @param hasReadAll whether the keepers have announced no further ones
    */
-  public record Outlook(int waiting, int running, int failed, boolean ownsAll, boolean hasReadAll) {
-    public static final Outlook UNKNOWN = new Outlook(0, 0, 0, false, false);
+  public record Outlook(int waiting, int running, int failed, int buckets, boolean hasReadAll) {
+    public static final Outlook UNKNOWN = new Outlook(0, 0, 0, 0, false);
+
+    /** Returns whether no other member can have any. */
+    public boolean ownsAll() {
+      return buckets == BucketOffsets.BUCKETS;
+    }
   }
 
   /** An input from the application. */
@@ -442,7 +448,7 @@ public final class SubscriptionMember
         queue.size() - queue.running() - queue.failed(),
         queue.running(),
         queue.failed(),
-        leases.owned() == -1,
+        Long.bitCount(leases.owned()),
         leases.owned() != 0
             && dispatcher.window.reading() == leases.owned()
             && dispatcher.position.deferring() == 0
