@@ -80,11 +80,11 @@ final class Consumers {
     }
   }
 
-  /** What a later member at this gateway continues. See {@link SubscribedConsumer#open}. */
+  /** What a later member at this gateway continues. See {@link SentMessages#open}. */
   private record Ended(
       Generation generation,
       JetStreamConsumer.Progress progress,
-      Map<SubscribedConsumer.MessageId, Long> open) {}
+      Map<SentMessages.MessageId, Long> open) {}
 
   Consumers(Gateway gateway, ConsumerApi api) {
     this.pushes = new Pushes(gateway, this);
@@ -206,9 +206,10 @@ final class Consumers {
       return;
     }
     ended.putLast(
-        consumer.key, new Ended(subscribed.generation, consumer.progress(), subscribed.open));
-    if (!subscribed.open.isEmpty()) {
-      lastOpen.add(subscribed.open);
+        consumer.key,
+        new Ended(subscribed.generation, consumer.progress(), subscribed.deliveries.open));
+    if (!subscribed.deliveries.open.isEmpty()) {
+      lastOpen.add(subscribed.deliveries.open);
       if (lastOpen.size() > MAX_ENDED_OPEN) {
         lastOpen.remove().clear();
       }
@@ -373,8 +374,8 @@ final class Consumers {
       var started = new SubscribedConsumer(gateway, api, found.key(), stream, found);
       Ended earlier = ended.get(found.key());
       if (earlier != null && earlier.generation.equals(started.generation)) {
-        started.open.putAll(earlier.open);
-        started.open.keySet().removeIf(id -> id.sequence() <= found.floor());
+        started.deliveries.open.putAll(earlier.open);
+        started.deliveries.open.keySet().removeIf(id -> id.sequence() <= found.floor());
       }
       consumer = started;
       consumer.continueAfter(earlierOf(found));

@@ -9,6 +9,7 @@ import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.PullQueue;
+import io.kaiku.nats.server.SentMessages.MessageId;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.AcknowledgingHandler;
 import io.kaiku.streams.bus.DurableConsumer;
@@ -18,18 +19,10 @@ import io.kaiku.streams.internal.spi.GatewayHandler;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.Iterator;
-import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Map;
-import java.util.SequencedMap;
-import java.util.SequencedSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,20 +53,6 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** How soon it follows a configuration that was changed at another gateway. */
   private static final long REPORT_MS = 10_000;
 
-  private static final long COMMIT_TIMEOUT_MS = 10_000;
-
-  /**
-   * The settled messages whose repeated acknowledgement is still confirmed. A work queue does not
-   * deliver them again either, although a change of the filter discards their acknowledgements.
-   */
-  private static final int MAX_SETTLED = 4_096;
-
-  private static final int MAX_LATE = 4_096;
-  private static final int MAX_OPEN = 2 * MAX_LATE;
-
-  /** How long a late acknowledgement is kept. This outlasts the leases of a crashed gateway. */
-  private static final long LATE_MS = 15_000;
-
   private final ConsumerApi api;
   private final DurableConsumer member;
 
@@ -81,16 +60,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private final ConsumerConfig initial;
 
   private final Deque<Held> held = new ArrayDeque<>();
-  private final Map<MessageId, Sent> unacknowledged = new HashMap<>();
-
-  /**
-   * The first delivery of each message that is not settled for good, in their order. Unlike {@link
-   * #unacknowledged}, it keeps those whose deadline has passed.
-   */
-  final SequencedMap<MessageId, Long> open = new LinkedHashMap<>();
-
-  private final SequencedSet<MessageId> settled = new LinkedHashSet<>();
-  private final Map<MessageId, Late> late = new HashMap<>();
+  final SentMessages deliveries = new SentMessages(this::takeHeld);
+  private final Commits commits;
   Generation generation;
 
   /** The subjects of the subscription in the report from which the configuration is. */
@@ -130,37 +101,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   private long undelivered;
 
-  /** The commit that is under way, and the one that follows it for later acknowledgements. */
-  private @Nullable CompletableFuture<Void> commit;
-
-  private @Nullable CompletableFuture<Void> nextCommit;
-
   private record Held(AcknowledgeableMessage<Bytes> message, long sinceMs) {}
-
-  /** An acknowledgement that waits for its event to arrive again. */
-  private record Late(String body, long sinceMs) {}
-
-  private record Sent(
-      AcknowledgeableMessage<Bytes> message,
-      Client client,
-      long consumerSequence,
-      long deadlineMs) {}
-
-  /** Names an event, so that the late acknowledgement of one attempt settles the next. */
-  record MessageId(long sequence, long timeNanos) {
-    /**
-     * Returns the ID of an event that has an offset. Without an offset, the ID matches no delivery.
-     */
-    static MessageId of(Message<?> event) {
-      return new MessageId(event.offset(), timeNanosOf(event));
-    }
-
-    static MessageId of(AckSubject subject) {
-      return new MessageId(
-          subject.streamSequence() > 0 ? subject.streamSequence() : -subject.consumerSequence(),
-          subject.timeNanos());
-    }
-  }
 
   /** In NATS, a message counts towards {@code max_ack_pending} until it is settled for good. */
   private final class Handler implements AcknowledgingHandler<Bytes>, GatewayHandler {
@@ -178,6 +119,13 @@ final class SubscribedConsumer extends JetStreamConsumer {
       ConsumerApi.Durable found) {
     super(gateway, key, stream, found.config());
     this.api = api;
+    this.commits =
+        new Commits(
+            gateway,
+            () ->
+                hasEnded()
+                    ? CompletableFuture.failedFuture(new CancellationException())
+                    : api.commit(key));
     this.initial = config;
     this.isBeforeStart =
         found.definition().generation().changes() == 1 && config.startsAfter(found.floor() + 1);
@@ -215,11 +163,10 @@ final class SubscribedConsumer extends JetStreamConsumer {
     lastOffset = Math.max(lastOffset, message.offset());
     isBeforeStart &= config.startsAfter(message.offset());
     outlook = null;
-    unacknowledged.remove(MessageId.of(message)); // Its earlier attempt has timed out.
-    Late acknowledgement = late.isEmpty() ? null : late.remove(MessageId.of(message));
-    if (acknowledgement != null) {
-      var unused = apply(MessageId.of(message), message, acknowledgement.body);
-    } else if (hasEnded() || hasLeft || isPaused) {
+    if (deliveries.onArrived(message)) {
+      return;
+    }
+    if (hasEnded() || hasLeft || isPaused) {
       message.release();
     } else if (!subjects.test(message.subject())) {
       // Either the member or the configuration has yet to follow a change of the filter.
@@ -229,9 +176,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
       }
     } else if (!config.accepts(ConvertedEvent.subjectOf(message))
         || isBeforeStart
-        || (settled.contains(MessageId.of(message))
-            && message.attempt() == 1
-            && trimming().isWorkQueue())) {
+        || (deliveries.isSettled(message) && message.attempt() == 1 && trimming().isWorkQueue())) {
       message.acknowledge();
     } else {
       held.add(new Held(message, Gateway.nowMs()));
@@ -249,8 +194,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
     isDraining |=
         config.maxAttempts() != initial.maxAttempts()
             || (isOutdated()
-                && (unacknowledged.isEmpty()
-                    || unacknowledged.size() + outlook().failed()
+                && (deliveries.size() == 0
+                    || deliveries.size() + outlook().failed()
                         >= Math.min(config.maxAckPending(), initial.maxAckPending())));
     if (held.isEmpty() || isDraining) {
       return null;
@@ -260,7 +205,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     isLimited =
         !known.ownsAll()
             && held.getFirst().message.attempt() == 1
-            && unacknowledged.size() + known.failed()
+            && deliveries.size() + known.failed()
                 >= Math.max(
                     1, (long) config.maxAckPending() * known.buckets() / BucketOffsets.BUCKETS);
     if (isLimited) {
@@ -284,7 +229,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     if (outlook == null) {
       outlook = api.outlookOf(key);
       undelivered =
-          Math.max(held.size(), outlook.waiting() + outlook.running() - unacknowledged.size());
+          Math.max(held.size(), outlook.waiting() + outlook.running() - deliveries.size());
     }
     return outlook;
   }
@@ -306,177 +251,44 @@ final class SubscribedConsumer extends JetStreamConsumer {
     AcknowledgeableMessage<Bytes> message = held.remove().message;
     undelivered--;
     return config.isAcknowledged()
-        ? startDeadline(
+        ? deliveries.startDeadline(
             MessageId.of(subject),
             subject.consumerSequence(),
             message,
             receiver.subscriber().client,
-            nowMs)
+            config)
         : message.acknowledge();
-  }
-
-  private boolean startDeadline(
-      MessageId id,
-      long delivery,
-      AcknowledgeableMessage<Bytes> message,
-      Client client,
-      long nowMs) {
-    long waitMs = config.ackWaitMs(message.attempt());
-    boolean isOpen = message.extendDeadline(Duration.ofMillis(waitMs));
-    if (isOpen) {
-      settled.remove(id);
-      open.putIfAbsent(id, delivery);
-      if (open.size() > MAX_OPEN) {
-        open.pollFirstEntry();
-      }
-      unacknowledged.put(id, new Sent(message, client, delivery, nowMs + waitMs));
-    }
-    return isOpen;
   }
 
   @Override
   boolean settle(AckSubject subject, String body) {
-    var id = MessageId.of(subject);
-    long nowMs = Gateway.nowMs();
-    Long first = open.get(id);
-    if (config.acknowledgesEarlier() && isPositive(body) && first != null) {
-      // The subject may have the number that another gateway has given to the message.
-      Sent latest = unacknowledged.get(id);
-      long here = latest == null ? first : latest.consumerSequence;
-      settleEarlier(id, Math.min(subject.consumerSequence(), here), body, nowMs);
+    boolean isApplied = deliveries.settle(subject, body, config);
+    if (deliveries.hasLate() && !isApplied) {
+      usedMs = Gateway.nowMs(); // The acknowledgement waits for its event.
     }
-    return settle(id, body, nowMs);
-  }
-
-  /** Messages of different keys can overtake each other, so "earlier" refers to the deliveries. */
-  private void settleEarlier(MessageId id, long delivery, String body, long nowMs) {
-    List<MessageId> earlier =
-        open.entrySet().stream()
-            .takeWhile(first -> first.getValue() < delivery)
-            .map(Map.Entry::getKey)
-            .filter(other -> !other.equals(id))
-            .toList();
-    earlier.forEach(other -> settle(other, body, nowMs));
-  }
-
-  private boolean settle(MessageId id, String body, long nowMs) {
-    Sent sent = unacknowledged.get(id);
-    if (sent == null || nowMs > sent.deadlineMs) {
-      unacknowledged.remove(id);
-      return !config.isAcknowledged() || settled.contains(id) || settleLate(id, body, nowMs);
-    } else if (body.equals("+WPI")) {
-      return startDeadline(id, sent.consumerSequence, sent.message, sent.client, nowMs);
-    }
-    return apply(id, sent.message, body);
-  }
-
-  /**
-   * Applies the acknowledgement of an attempt that has timed out, or was made elsewhere, to the
-   * next one. Otherwise a handler that always takes too long would never finish its event.
-   */
-  private boolean settleLate(MessageId id, String body, long nowMs) {
-    if (!isPositive(body) && !body.startsWith("+TERM")) {
-      return false;
-    }
-    for (Iterator<Held> all = held.iterator(); all.hasNext(); ) {
-      AcknowledgeableMessage<Bytes> message = all.next().message;
-      if (MessageId.of(message).equals(id)) {
-        all.remove();
-        return apply(id, message, body);
-      }
-    }
-    if (late.size() < MAX_LATE) {
-      late.put(id, new Late(body, nowMs));
-    }
-    usedMs = nowMs;
-    wake();
-    return false;
-  }
-
-  private static boolean isPositive(String body) {
-    return body.isEmpty() || body.equals("+ACK") || body.equals("+OK");
-  }
-
-  private boolean apply(MessageId id, AcknowledgeableMessage<Bytes> message, String body) {
-    boolean isInTime;
-    if (isPositive(body)) {
-      isInTime = message.acknowledge();
-    } else if (body.startsWith("-NAK")) {
-      isInTime =
-          message.retryAfter(
-              delayOf(body.substring("-NAK".length())), "a NATS client has rejected it");
-    } else if (body.startsWith("+TERM")) {
-      String reason = body.substring("+TERM".length()).strip();
-      isInTime = message.giveUp(reason.isEmpty() ? "a NATS client has terminated it" : reason);
-    } else {
-      return false;
-    }
-    unacknowledged.remove(id);
-    if (isInTime && !body.startsWith("-NAK")) {
-      open.remove(id);
-      if (settled.add(id) && settled.size() > MAX_SETTLED) {
-        settled.removeFirst();
-      }
-    } else if (!isInTime && isPositive(body) && late.size() < MAX_LATE) {
-      late.put(id, new Late(body, Gateway.nowMs())); // Its deadline has only just passed.
-    }
-    if (isDraining || isLimited) {
+    if (!isApplied || isDraining || isLimited) {
       wake();
     }
     if (trimming().removesFinished() && trimming().maxEvents() > 0) {
       var unused = commit(); // A publisher may be waiting for the room.
     }
-    return isInTime;
+    return isApplied;
   }
 
-  /**
-   * Returns the delay of a negative acknowledgement. Like nats-server, it ignores a malformed one.
-   */
-  private static Duration delayOf(String options) {
-    try {
-      return Duration.ofMillis(
-          Math.min(
-              Json.millis(Json.parse(Bytes.utf8(options)), "delay"),
-              Duration.ofDays(1).toMillis()));
-    } catch (ApiError e) {
-      return Duration.ZERO;
+  private @Nullable AcknowledgeableMessage<Bytes> takeHeld(MessageId id) {
+    for (Iterator<Held> all = held.iterator(); all.hasNext(); ) {
+      AcknowledgeableMessage<Bytes> message = all.next().message;
+      if (MessageId.of(message).equals(id)) {
+        all.remove();
+        return message;
+      }
     }
+    return null;
   }
 
   @Override
   CompletionStage<?> commit() {
-    if (commit == null) {
-      return startCommit();
-    }
-    if (nextCommit == null) {
-      nextCommit = new CompletableFuture<>();
-    }
-    return nextCommit;
-  }
-
-  private CompletableFuture<Void> startCommit() {
-    CompletableFuture<Void> started =
-        hasEnded()
-            ? CompletableFuture.failedFuture(new CancellationException())
-            : api.commit(key).orTimeout(COMMIT_TIMEOUT_MS, TimeUnit.MILLISECONDS);
-    commit = started;
-    gateway.after(
-        started,
-        (done, failure) -> {
-          CompletableFuture<Void> waiting = nextCommit;
-          commit = null;
-          nextCommit = null;
-          if (waiting != null) {
-            var unused =
-                startCommit()
-                    .handle(
-                        (none, cause) ->
-                            cause == null
-                                ? waiting.complete(null)
-                                : waiting.completeExceptionally(cause));
-          }
-        });
-    return started;
+    return commits.request();
   }
 
   @Override
@@ -488,15 +300,13 @@ final class SubscribedConsumer extends JetStreamConsumer {
       return PullQueue.Supply.DRAINED;
     }
     Outlook known = api.outlookOf(key);
-    if (known.running() > unacknowledged.size()
-        || (!known.ownsAll() && nowMs - startMs < START_MS)) {
+    if (known.running() > deliveries.size() || (!known.ownsAll() && nowMs - startMs < START_MS)) {
       return PullQueue.Supply.EXPECTED;
     } else if (known.waiting() > 0) {
       return known.running() + known.failed() > 0
           ? PullQueue.Supply.BLOCKED
           : PullQueue.Supply.EXPECTED;
-    } else if (unacknowledged.values().stream().anyMatch(sent -> !sent.message.key().isEmpty())
-        && !pulls.asksForEnd()) {
+    } else if (deliveries.hasKeys() && !pulls.asksForEnd()) {
       return PullQueue.Supply.BLOCKED; // The next event of such a key could not join the batch.
     } else if (known.ownsAll() || !pulls.asksForEnd()) {
       return known.hasReadAll() ? PullQueue.Supply.DRAINED : PullQueue.Supply.EXPECTED;
@@ -524,26 +334,14 @@ final class SubscribedConsumer extends JetStreamConsumer {
     if (!held.isEmpty() && nowMs - held.getFirst().sinceMs >= MAX_HOLD_MS) {
       releaseHeld();
     }
-    unacknowledged
-        .values()
-        .removeIf(
-            sent ->
-                nowMs > sent.deadlineMs || (isPurged(sent.message) && sent.message.acknowledge()));
+    deliveries.sweep(nowMs, this::isPurged);
     long idleMs = config.expiresMs() > 0 ? Math.min(IDLE_MS, config.expiresMs()) : IDLE_MS;
     if ((nowMs - usedMs >= idleMs || isDraining || isOutdated())
-        && commit == null
-        && unacknowledged.values().stream().allMatch(sent -> sent.client.session.isClosed())) {
-      // The attempts count, because a message may have crashed its client.
-      unacknowledged
-          .values()
-          .forEach(
-              sent ->
-                  sent.message.retryAfter(
-                      Duration.ofMillis(sent.deadlineMs - nowMs), "its NATS client has gone"));
+        && !commits.isRunning()
+        && deliveries.abandon(nowMs)) {
       end(PULL_AGAIN);
       return;
     }
-    late.values().removeIf(acknowledgement -> nowMs - acknowledgement.sinceMs >= LATE_MS);
     if (isPaused != (nowMs - usedMs >= IDLE_MS)) {
       isPaused = !isPaused;
       startMs = nowMs;
@@ -596,7 +394,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     lag = found.lag();
     lagMs = Gateway.nowMs();
     wake();
-    open.keySet().removeIf(id -> id.sequence > 0 && id.sequence <= found.floor());
+    deliveries.open.keySet().removeIf(id -> id.sequence() > 0 && id.sequence() <= found.floor());
     Definition definition = found.definition();
     boolean hasNewFilter = !found.config().hasFiltersOf(config);
     if (generation.replaces(definition.generation())
@@ -631,9 +429,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
     // A message that waits for its next attempt is still unacknowledged.
     int waiting = (int) held.stream().filter(one -> one.message.attempt() > 1).count();
     return progress(
-        open.isEmpty() ? Long.MAX_VALUE : open.firstEntry().getValue(),
-        unacknowledged.size() + waiting + api.outlookOf(key).failed(),
-        (int) unacknowledged.values().stream().filter(sent -> sent.message.attempt() > 1).count(),
+        deliveries.open.isEmpty() ? Long.MAX_VALUE : deliveries.open.firstEntry().getValue(),
+        deliveries.size() + waiting + api.outlookOf(key).failed(),
+        deliveries.redelivered(),
         held.size());
   }
 
@@ -646,8 +444,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   CompletionStage<?> onEnd() {
     CompletionStage<?> left = member.stop();
     releaseHeld();
-    unacknowledged.values().forEach(sent -> sent.message.release());
-    unacknowledged.clear();
+    deliveries.releaseAll();
     return left;
   }
 }
