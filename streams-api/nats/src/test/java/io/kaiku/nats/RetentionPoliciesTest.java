@@ -4,10 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.DeadLetter;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.testkit.Inbox;
 import io.nats.client.Connection;
 import io.nats.client.JetStreamApiException;
 import io.nats.client.JetStreamSubscription;
 import io.nats.client.Message;
+import io.nats.client.PublishOptions;
 import io.nats.client.PullSubscribeOptions;
 import io.nats.client.PushSubscribeOptions;
 import java.io.IOException;
@@ -107,6 +112,35 @@ class RetentionPoliciesTest extends StreamFixture {
                 .get("num_pending")
                 .asInt())
         .isEqualTo(1);
+  }
+
+  @Test
+  void aTerminatedMessageCanBeRetried() throws Exception {
+    createStream("'retention': 'workqueue'");
+    declare("one", "", "");
+    store("jobs.a");
+    fetch(client, "one", 1).getFirst().term();
+    var log = topic("a", "jobs").durable();
+    Wait.until(
+        "it is a dead letter",
+        () -> Wait.value(log.status()).keepers().getFirst().openDeadLetters().orElse(0) == 1);
+
+    var letters = new Inbox<DeadLetter>();
+    Wait.value(log.deadLetters().replay(Start.beginning()).forEach(letters));
+    Wait.value(log.retryDeadLetters(List.of(letters.take())));
+    assertThat(take("one", 1)).containsExactly(1L);
+  }
+
+  @Test
+  void aFullStreamStillTakesWhatItWouldNotKeep() throws Exception {
+    createStream("'retention': 'interest', 'max_msgs': 1, 'discard': 'new'");
+    declare("one", "jobs.a", "");
+    PublishOptions first = PublishOptions.builder().messageId("first").build();
+    client.jetStream().publish("jobs.a", bytes(1), first);
+
+    assertThat(client.jetStream().publish("jobs.a", bytes(1), first).isDuplicate()).isTrue();
+    store("jobs.b");
+    assertThatThrownBy(() -> store("jobs.a")).hasMessageContaining("10077");
   }
 
   @Test

@@ -90,6 +90,25 @@ class TrimmingSimTest {
                 .allMatch(keeper -> keeper.status().report().getHeld() == events));
   }
 
+  /** Returns a follower that applies the log, but whose polls are lost. */
+  private static SimKeeper isolateFromPolls(DurableWorld world) {
+    SimKeeper uninformed = world.followers().getFirst();
+    uninformed.tamper =
+        message ->
+            message instanceof DurableMessage.Read ? new DurableMessage.Defined(0, 0, 0) : message;
+    return uninformed;
+  }
+
+  private static void openWithout(DurableWorld world, SimKeeper uninformed) {
+    var creation =
+        new SimClient<>(
+            world,
+            SubscriptionChange::new,
+            new SubscriptionChange.Request(Kind.OPEN, "a", List.of("a"), BEGINNING));
+    creation.mutedTo = uninformed.id::equals;
+    world.runUntil("it is created", () -> !creation.events.isEmpty());
+  }
+
   private static List<Long> numbersOf(List<Event> events) {
     return events.stream().map(Event::number).sorted().toList();
   }
@@ -199,17 +218,8 @@ class TrimmingSimTest {
   @Test
   void aKeeperThatHasMissedASubscriptionDoesNotRemoveItsEvents() {
     DurableWorld world = worldOf(5, 3, Policy.INTEREST, 0, true);
-    SimKeeper uninformed = world.followers().getFirst();
-    uninformed.tamper =
-        message ->
-            message instanceof DurableMessage.Read ? new DurableMessage.Defined(0, 0, 0) : message;
-    var creation =
-        new SimClient<>(
-            world,
-            SubscriptionChange::new,
-            new SubscriptionChange.Request(Kind.OPEN, "a", List.of("a"), BEGINNING));
-    creation.mutedTo = uninformed.id::equals;
-    world.runUntil("it is created", () -> !creation.events.isEmpty());
+    SimKeeper uninformed = isolateFromPolls(world);
+    openWithout(world, uninformed);
     alternate(world.addPublisher(), 10);
     world.run(30_000);
     assertThat(uninformed.status().report().getSubscriptionsList()).isEmpty();
@@ -236,6 +246,67 @@ class TrimmingSimTest {
     world.runUntil("it has handled all", () -> member.handled.size() == 3 && member.missed > 0);
     assertThat(numbersOf(member.handled)).containsExactly(5L, 7L, 9L);
     assertThat(member.missed).isEqualTo(2);
+  }
+
+  @Test
+  void aKeeperThatHasMissedASubscriptionDoesNotActOnTheDeletionOfAnother() {
+    DurableWorld world = worldOf(13, 3, Policy.INTEREST, 0, true);
+    change(world, Kind.OPEN, "old", "a");
+    alternate(world.addPublisher(), 10);
+    awaitHeld(world, 10);
+    SimKeeper uninformed = isolateFromPolls(world.run(5_000));
+    openWithout(world, uninformed);
+    change(world, Kind.DELETE, "old");
+    world.run(30_000);
+    uninformed.tamper = message -> message;
+
+    SimMember member = addMember(world.run(60_000), "a");
+    world.runUntil("it has handled all", () -> member.handled.size() == 10);
+  }
+
+  @Test
+  void aNewKeeperKnowsWhatADeletedSubscriptionHasHandled() {
+    var limits = new Manifest.Retention(YEAR_MS, 20_000, true);
+    DurableWorld world =
+        new DurableWorld(14).startOrdered(3, specOf(Policy.WORK_QUEUE, 100, true).with(limits));
+    SimPublisher publisher = world.addPublisher(it -> it.paddingBytes = 100);
+    publisher.publish("", "rare");
+    SimMember member = addMember(world, "b");
+    for (int round = 1; round <= 10; round++) {
+      range(1, 50).forEach(number -> publisher.publish("", "b"));
+      int expected = 50 * round;
+      world.runUntil("it has handled them", () -> member.handled.size() == expected);
+      awaitHeld(world, 1);
+    }
+    member.stop();
+    change(world, Kind.DELETE, "b");
+
+    SimKeeper replaced = world.followers().getFirst();
+    replaced.wipe();
+    replaced.start();
+    world.run(90_000);
+    awaitHeld(world, 1);
+    assertThat(numbersOf(world.replayAt(replaced, TOPIC))).containsExactly(1L);
+  }
+
+  @Test
+  void theSizeLimitCountsTheRetainedEventsByTheirOwnSize() {
+    var limits = new Manifest.Retention(YEAR_MS, 10_000, true);
+    DurableWorld world =
+        new DurableWorld(15).startOrdered(1, specOf(Policy.WORK_QUEUE, 0, true).with(limits));
+    SimPublisher publisher = world.addPublisher();
+    range(1, 50).forEach(number -> publisher.publish("", "a"));
+    addMember(world, "b");
+    publisher.paddingBytes = 1_000;
+    for (int i = 0; i < 50; i++) {
+      publisher.publish("", "b");
+      world.run(1_000);
+    }
+    awaitHeld(world.run(10_000), 50);
+
+    range(1, 20).forEach(number -> publisher.publish("", "a"));
+    awaitHeld(world, 9);
+    assertThat(numbersOf(world.replayToEnd(TOPIC, BEGINNING))).isEqualTo(range(112, 120));
   }
 
   @Test

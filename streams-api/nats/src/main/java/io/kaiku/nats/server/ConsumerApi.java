@@ -107,7 +107,7 @@ final class ConsumerApi {
     Sequences sequences = streams.sequencesOf(found);
     // It is counted first, because a push consumer delivers as soon as it exists.
     long after = config.firstOffset(sequences.last(), found.purged()) - 1;
-    long pending = matching(found, config, sequences, after, sequences.countAfter(after));
+    long pending = matching(found, config, sequences, after, sequences.countAfter(after), 1);
     ObjectNode info =
         gateway.call(
             () ->
@@ -160,7 +160,9 @@ final class ConsumerApi {
           keepsFilter ? List.of() : othersThan(config, topic, status), gateway.names);
     }
     List<String> subjects =
-        keepsFilter ? existing.subjects() : config.subjectsIn(stream, gateway.names);
+        keepsFilter && !stream.trimming().isWorkQueue()
+            ? existing.subjects()
+            : config.subjectsIn(stream, gateway.names);
     // The position in a work queue is valid only for its filter, and handled messages are gone.
     SubscriptionChange.Kind kind =
         existing == null || subjects.equals(existing.subjects())
@@ -209,7 +211,7 @@ final class ConsumerApi {
         : !existing.options().equals(opened.options())) {
       gateway.links.announce(topic, config.subscription());
     }
-    return describe(name, durableOf(stream, opened, streams.inspect(topic)));
+    return describe(name, durableOf(stream, opened, streams.inspect(topic)), 1);
   }
 
   private List<ConsumerConfig> othersThan(
@@ -262,15 +264,19 @@ final class ConsumerApi {
   }
 
   ObjectNode info(Client client, String stream, String name) {
+    return info(client, stream, name, 1);
+  }
+
+  private ObjectNode info(Client client, String stream, String name, int shares) {
     streams.requireReader(client, streams.known(stream).topic);
     Optional<JetStreamConsumer> running =
         gateway.call(
             () -> Optional.ofNullable(gateway.jetStream.consumers.find(client, stream, name)));
     if (running.orElse(null) instanceof OrderedConsumer ordered) {
-      return describe(streams.known(stream), ordered);
+      return describe(streams.known(stream), ordered, shares);
     }
     running.ifPresent(consumer -> gateway.jetStream.consumers.commit(consumer.key::equals));
-    return describe(stream, load(client, stream, name));
+    return describe(stream, load(client, stream, name), shares);
   }
 
   ObjectNode delete(Client client, String stream, String name) {
@@ -309,8 +315,9 @@ final class ConsumerApi {
   }
 
   ObjectNode list(Client client, String stream, JsonNode request) {
+    List<String> names = namesOf(client, stream, request);
     return StreamApi.page(
-        "consumers", namesOf(client, stream, request), request, name -> info(client, stream, name));
+        "consumers", names, request, name -> info(client, stream, name, names.size()));
   }
 
   private List<String> namesOf(Client client, String stream, JsonNode request) {
@@ -433,28 +440,34 @@ final class ConsumerApi {
   /**
    * Lowers an upper bound for the messages of a consumer after a sequence. Keepers count those of
    * all subjects, so it reads them, unless they are too many.
+   *
+   * @param shares the number of consumers that share the limits of one request
    */
   private long matching(
-      StreamConfig stream, ConsumerConfig config, Sequences sequences, long after, long bound) {
-    long messages = sequences.countAfter(after);
-    long averageBytes = sequences.report().getBytes() / Math.max(1, sequences.report().getHeld());
+      StreamConfig stream,
+      ConsumerConfig config,
+      Sequences sequences,
+      long after,
+      long bound,
+      int shares) {
     if (bound == 0
         || !config.isSelectiveIn(stream)
-        || messages > MAX_COUNTED
-        || messages * averageBytes > MAX_COUNTED_BYTES
+        || sequences.countAfter(after) > MAX_COUNTED / shares
         || sequences.report().getHeld() > sequences.countAfter(0)) {
       return bound;
     }
+    long first = Math.clamp(after + 1, sequences.first(), sequences.last() + 1);
     return Math.min(
         bound,
         StoredMessages.count(
             streams.durable(stream.topic),
-            Math.min(Math.max(after + 1, sequences.first()), sequences.last() + 1),
+            first,
             sequences.last(),
-            config::accepts));
+            config::accepts,
+            MAX_COUNTED_BYTES / shares));
   }
 
-  private ObjectNode describe(StreamConfig stream, OrderedConsumer consumer) {
+  private ObjectNode describe(StreamConfig stream, OrderedConsumer consumer, int shares) {
     ObjectNode info = gateway.call(consumer::describe);
     long bound = info.path("num_pending").asLong();
     return consumer.config.isSelectiveIn(stream) && bound > 0
@@ -465,14 +478,16 @@ final class ConsumerApi {
                 consumer.config,
                 streams.sequencesOf(stream),
                 gateway.call(consumer::position),
-                bound))
+                bound,
+                shares))
         : info;
   }
 
-  private ObjectNode describe(String stream, Durable found) {
+  private ObjectNode describe(String stream, Durable found, int shares) {
     JetStreamConsumer.Progress local =
         gateway.call(() -> gateway.jetStream.consumers.progressOf(found));
-    long lag = matching(found.stream, found.config, found.sequences, found.floor, found.lag);
+    long lag =
+        matching(found.stream, found.config, found.sequences, found.floor, found.lag, shares);
     return new JetStreamConsumer.Progress(
             local.delivered(),
             Math.max(found.floor, local.streamSequence()),

@@ -7,11 +7,9 @@ import io.kaiku.streams.bus.Message;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
-import java.util.SequencedSet;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +39,9 @@ final class SentMessages {
    */
   final SequencedMap<MessageId, Long> open = new LinkedHashMap<>();
 
-  private final SequencedSet<MessageId> settled = new LinkedHashSet<>();
+  /** Whether each has been acknowledged, and not terminated. */
+  private final SequencedMap<MessageId, Boolean> settled = new LinkedHashMap<>();
+
   private final Map<MessageId, Late> late = new HashMap<>();
 
   /** An acknowledgement that waits for its event to arrive again. */
@@ -91,8 +91,8 @@ final class SentMessages {
     return !late.isEmpty();
   }
 
-  boolean isSettled(Message<Bytes> event) {
-    return settled.contains(MessageId.of(event));
+  boolean isAcknowledged(Message<Bytes> event) {
+    return settled.getOrDefault(MessageId.of(event), false);
   }
 
   /**
@@ -190,7 +190,7 @@ final class SentMessages {
     Sent sent = unacknowledged.get(id);
     if (sent == null || nowMs > sent.deadlineMs) {
       unacknowledged.remove(id);
-      return !config.isAcknowledged() || settled.contains(id) || settleLate(id, body, nowMs);
+      return !config.isAcknowledged() || settled.containsKey(id) || settleLate(id, body, nowMs);
     } else if (body.equals("+WPI")) {
       return startDeadline(id, sent.consumerSequence, sent.message, sent.client, config);
     }
@@ -236,8 +236,8 @@ final class SentMessages {
     unacknowledged.remove(id);
     if (isInTime && !body.startsWith("-NAK")) {
       open.remove(id);
-      if (settled.add(id) && settled.size() > MAX_SETTLED) {
-        settled.removeFirst();
+      if (settled.put(id, isPositive(body)) == null && settled.size() > MAX_SETTLED) {
+        settled.pollFirstEntry();
       }
     } else if (!isInTime && isPositive(body) && late.size() < MAX_LATE) {
       late.put(id, new Late(body, Gateway.nowMs())); // Its deadline has only just passed.

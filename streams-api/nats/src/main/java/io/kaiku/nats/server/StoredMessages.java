@@ -92,19 +92,27 @@ final class StoredMessages {
         .orElseThrow(StoredMessages::absent);
   }
 
-  /** Reads an inclusive range of sequences, and counts the messages with some subjects. */
-  static long count(DurableTopic<Bytes> log, long first, long last, Predicate<String> subjects) {
+  /** Reads an inclusive range of sequences, and returns how many have a message. */
+  static long count(DurableTopic<Bytes> log, long first, long last) {
+    return count(log, first, last, subject -> true, Long.MAX_VALUE);
+  }
+
+  /** Counts only some subjects. Beyond {@code maxBytes}, each further sequence counts unread. */
+  static long count(
+      DurableTopic<Bytes> log, long first, long last, Predicate<String> subjects, long maxBytes) {
     var seen = new AtomicLong();
-    var unused =
+    var bytes = new AtomicLong();
+    Optional<Message<Bytes>> end =
         find(
             log,
             first,
             event -> {
-              seen.addAndGet(
-                  event.offset() <= last && subjects.test(ConvertedEvent.subjectOf(event)) ? 1 : 0);
-              return event.offset() >= last;
+              if (event.offset() <= last && subjects.test(ConvertedEvent.subjectOf(event))) {
+                seen.incrementAndGet();
+              }
+              return event.offset() >= last || bytes.addAndGet(event.value().size()) > maxBytes;
             });
-    return seen.get();
+    return seen.get() + end.map(event -> Math.max(0, last - event.offset())).orElse(0L);
   }
 
   /** Reads from a sequence on, and returns the first message that meets a condition. */

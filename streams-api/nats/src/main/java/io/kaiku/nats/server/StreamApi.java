@@ -202,7 +202,13 @@ final class StreamApi {
     long last = sequences.last();
     return Json.object()
         .put("messages", messages)
-        .put("bytes", messages == 0 ? 0 : report.getBytes())
+        .put(
+            "bytes",
+            messages == 0
+                ? 0
+                : report.getOffsets().hasRetainedBytes()
+                    ? report.getOffsets().getRetainedBytes()
+                    : report.getBytes())
         .put("first_seq", last == 0 ? 0 : sequences.first())
         .put(
             "first_ts",

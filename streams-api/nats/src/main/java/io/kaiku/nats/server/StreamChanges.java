@@ -177,9 +177,7 @@ final class StreamChanges {
             sequences.report().getHeld(),
             sequences.duplicates().eventsIn(sequences.first(), offset));
     if (count > 0 && offset < sequences.last() && stream.trimming().removesFinished()) {
-      count =
-          StoredMessages.count(
-              streams.durable(stream.topic), sequences.first(), offset, subject -> true);
+      count = StoredMessages.count(streams.durable(stream.topic), sequences.first(), offset);
     }
     if (count > 0) {
       var options = new TopicSpec.Options("", List.of(), offset);
@@ -206,10 +204,7 @@ final class StreamChanges {
     long from = Math.max(sequences.first(), unclear.first());
     long to = Math.min(sequences.last(), unclear.last());
     DurableTopic<Bytes> topic = streams.durable(stream.topic);
-    long surplus =
-        StoredMessages.count(topic, from, to, subject -> true)
-            + sequences.countAfter(to)
-            - messages;
+    long surplus = StoredMessages.count(topic, from, to) + sequences.countAfter(to) - messages;
     var seen = new AtomicLong();
     return surplus <= 0
         ? from - 1

@@ -118,6 +118,16 @@ final class SubscribedConsumer extends JetStreamConsumer {
       String stream,
       ConsumerApi.Durable found) {
     super(gateway, key, stream, found.config());
+    if (trimming().isWorkQueue()
+        && !found.definition().options().text().isEmpty()
+        && !found
+            .definition()
+            .subjects()
+            .equals(config.subjectsIn(found.stream(), gateway.names))) {
+      throw ApiError.invalid(
+          "a gateway of release 1.2 has created this consumer of a work queue; update the"
+              + " consumer");
+    }
     this.api = api;
     this.commits =
         new Commits(
@@ -176,7 +186,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
       }
     } else if (!config.accepts(ConvertedEvent.subjectOf(message))
         || isBeforeStart
-        || (deliveries.isSettled(message) && message.attempt() == 1 && trimming().isWorkQueue())) {
+        || (deliveries.isAcknowledged(message) && trimming().isWorkQueue())) {
       message.acknowledge();
     } else {
       held.add(new Held(message, Gateway.nowMs()));
@@ -401,7 +411,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
         && definition.options().revision() < revision) {
       return; // A later report has overtaken it.
     } else if (!definition.generation().equals(generation)
-        && !(hasNewFilter && trimming().isWorkQueue())) {
+        && !(hasNewFilter
+            && trimming().isWorkQueue()
+            && definition.options().revision() > revision)) {
       end(PULL_AGAIN);
       return;
     } else if (definition.options().revision() < revision) {

@@ -142,8 +142,7 @@ final class BatchAdmission {
     if (refusal != null) {
       return refusal;
     }
-    String topic = batch.stream().topic();
-    if (context.topics.hasMaxEvents(topic, () -> admittedTo(topic))) {
+    if (context.topics.exceedsMaxEvents(batch, tables, () -> admittedTo(batch.stream().topic()))) {
       return Refusal.EVENT_LIMIT;
     }
     if (batch.header().timeMs() > clockMs + DurableMessage.MAX_CLOCK_LEAD_MS) {

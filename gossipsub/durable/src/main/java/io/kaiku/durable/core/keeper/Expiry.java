@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.time.Instant;
@@ -55,8 +56,11 @@ final class Expiry {
     long byAge =
         Math.clamp(
             Math.min(clockMs, clock.timeMs()) - retention.maxAgeMs(), 0, holds.neededFromMs());
-    long excess = streams.retainedBytes() - retention.maxBytes();
-    return retention.discardsOldest() && excess > 0
+    long excess = context.store.bytes() - retention.maxBytes();
+    // In a trimmed topic, the store also has removed events, so Overflow applies the limit.
+    return retention.discardsOldest()
+            && excess > 0
+            && context.order.trimming().equals(Trimming.NONE)
         ? Math.max(byAge, Math.min(context.store.horizonToFree(excess), clockMs))
         : byAge;
   }

@@ -88,6 +88,7 @@ public final class Keeper {
   private final RequestGuard requests;
   private final RetentionClock retentionClock;
   final Trimmer trimmer;
+  final Overflow overflow;
   final Holds holds;
   private final Expiry expiry;
   private final WarningLog warnings;
@@ -100,7 +101,7 @@ public final class Keeper {
   private long recentStatusMs;
   private boolean syncScheduled;
 
-  /** Whether the trimmer has left records for its next step. */
+  /** Whether trimming has left records for its next step. */
   private boolean isTrimming;
 
   /** Why it refuses all requests, or null. */
@@ -176,6 +177,7 @@ public final class Keeper {
     requests = new RequestGuard(context, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
     trimmer = new Trimmer(context, streams, subscriptions, replicator);
+    overflow = new Overflow(context, streams, trimmer);
     holds = new Holds(context, streams, subscriptions, replicator, trimmer);
     expiry = new Expiry(context, retentionClock, streams, subscriptions, holds);
     warnings = new WarningLog(context, this::health);
@@ -345,9 +347,10 @@ public final class Keeper {
 
   /** Runs a step of the trimmer, and returns whether it has caught up. */
   private boolean trim() {
-    isTrimming = !trimmer.step();
-    trimmer.enforceMaxEvents();
-    return !isTrimming;
+    boolean hasCaughtUp = trimmer.step();
+    overflow.enforceMaxEvents();
+    isTrimming = !overflow.enforceMaxBytes() || !hasCaughtUp;
+    return hasCaughtUp;
   }
 
   /** Saves the removals first, because a new generation discards the position that they rest on. */
@@ -447,6 +450,7 @@ public final class Keeper {
   private void copySubscriptions(ReplicaChanges changes) {
     long before = context.changes.latest();
     try {
+      changes.removals().forEach(streams::merge);
       if (!changes.definitions().isEmpty()) {
         trim();
         changes.definitions().forEach(this::define);
@@ -538,7 +542,7 @@ public final class Keeper {
     if (isTrimming) {
       trim();
     } else {
-      trimmer.enforceMaxEvents();
+      overflow.enforceMaxEvents();
     }
     if (!reads.onSynced() || isTrimming) {
       scheduleSync();

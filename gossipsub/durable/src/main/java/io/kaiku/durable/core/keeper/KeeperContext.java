@@ -55,6 +55,9 @@ final class KeeperContext {
 
   record StreamChange(StreamId stream) implements Change {}
 
+  /** A change to a part of the {@link RemovedEvents} of a stream. */
+  record RemovalChange(StreamId stream, long part) implements Change {}
+
   record DefinitionChange(String name) implements Change {}
 
   /** A change to the offsets of a stream, or without one, to the time of use. */

@@ -14,6 +14,7 @@ import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
@@ -26,6 +27,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -220,12 +222,24 @@ public final class OrderedTopics {
     return full.isEmpty() ? keeper.appender.refusalAfter(admitted, stream) : Refusal.DISK_FULL;
   }
 
-  /** Returns whether a topic has its maximum number of events, with those on their way to it. */
-  public boolean hasMaxEvents(String topic, LongSupplier admitted) {
-    return group.optionsOf(topic).trimming().maxEvents() > 0
-        && host.begin(topic)
-            .trimmer
-            .isFull(admitted.getAsLong() + recordsOf(topic).undurableEvents());
+  /**
+   * Returns whether a batch would add an event to a topic that has its maximum number.
+   *
+   * @param admitted returns the number of the topic's events that are on their way through the log
+   */
+  public boolean exceedsMaxEvents(Batch batch, TopicTables tables, LongSupplier admitted) {
+    String topic = batch.stream().topic();
+    if (group.optionsOf(topic).trimming().maxEvents() == 0) {
+      return false;
+    }
+    Keeper keeper = host.begin(topic);
+    return keeper.overflow.isFull(admitted.getAsLong() + recordsOf(topic).undurableEvents())
+        && IntStream.range(0, batch.count())
+            .anyMatch(
+                index ->
+                    !tables.knowsId(batch, index)
+                        && keeper.trimmer.wouldRetain(
+                            EventAttributes.decode(batch.entry(index).attributes()).subject()));
   }
 
   /**

@@ -13,6 +13,7 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.PageMeter;
+import io.kaiku.durable.core.rpc.Removals;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.StoredBatch;
@@ -318,6 +319,7 @@ final class ReadServer {
     List<Progress> failures = new ArrayList<>();
     List<StreamState> states = new ArrayList<>();
     List<Definition> definitions = new ArrayList<>();
+    List<Removals> removals = new ArrayList<>();
     Map<String, Progress> progress = new LinkedHashMap<>();
     long last =
         context.changes.visit(
@@ -328,6 +330,10 @@ final class ReadServer {
                   case KeeperContext.StreamChange(StreamId id) -> {
                     states.add(Objects.requireNonNull(streams.get(id)).state());
                     yield states.getLast().maxEncodedSize();
+                  }
+                  case KeeperContext.RemovalChange(StreamId id, long part) -> {
+                    Objects.requireNonNull(streams.get(id)).removals(part).ifPresent(removals::add);
+                    yield Removals.EVENTS / Byte.SIZE + 128;
                   }
                   case KeeperContext.DefinitionChange(String name) -> {
                     definitions.add(Objects.requireNonNull(subscriptions.definitionOf(name)));
@@ -347,7 +353,8 @@ final class ReadServer {
             context.storeId,
             expiry.proposalMs(),
             definitions,
-            Stream.concat(progress.values().stream(), failures.stream()).toList());
+            Stream.concat(progress.values().stream(), failures.stream()).toList(),
+            removals);
     return new Changes(
         new Cursor(incarnation, last),
         !context.changes.hasChangesAfter(last),

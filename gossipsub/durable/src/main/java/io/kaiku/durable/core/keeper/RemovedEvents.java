@@ -1,16 +1,15 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Duplicates;
-import io.kaiku.durable.core.store.TopicStore;
-import io.kaiku.durable.proto.Wire;
+import io.kaiku.durable.core.rpc.Removals;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -20,14 +19,13 @@ import java.util.TreeSet;
  * has a bit.
  */
 final class RemovedEvents {
-  /** The numbers in a part, which is also the unit that is saved. It is part of the format. */
-  private static final int PART = 1 << 15;
+  /** The key of the summary among those of the parts, which are their first numbers. */
+  static final long SUMMARY = -1;
 
-  /** The key of the saved part that has {@link #unneededFrom}. */
-  private static final long SUMMARY = -1;
+  private static final int PART = Removals.EVENTS;
 
   private final NavigableMap<Long, BitSet> parts = new TreeMap<>();
-  private final NavigableSet<Long> unsaved = new TreeSet<>();
+  private final NavigableSet<Long> changed = new TreeSet<>();
   private long count;
 
   /** The number from which on no subscription has needed the events that are gone, or 0. */
@@ -36,14 +34,32 @@ final class RemovedEvents {
   /** The number up to which the stream is known to retain no event. It is not saved. */
   long settled;
 
-  void load(Wire.SavedRemovals saved) {
-    if (saved.getBits().isEmpty()) {
-      unneededFrom = saved.getUnneededFrom();
-    } else {
-      BitSet bits = BitSet.valueOf(saved.getBits().toByteArray());
-      parts.put(saved.getFirst(), bits);
-      count += bits.cardinality();
+  /** Adds a stored part, or one of another keeper. The stream is gone up to {@code lastGone}. */
+  void merge(Removals part, long lastGone) {
+    if (part.isSummary() && unneededFrom == 0 && lastGone <= part.number()) {
+      unneededFrom = part.unneededFrom();
+      changed.add(SUMMARY);
     }
+    BitSet.valueOf(part.bits().toArray()).stream()
+        .filter(bit -> part.number() + bit > lastGone)
+        .forEach(bit -> add(part.number() + bit));
+    settled = nextAbsent(Math.max(settled, lastGone) + 1) - 1;
+  }
+
+  /** Returns the part with a key, unless it is empty. */
+  Optional<Removals> part(StreamId stream, long key, long lastGone) {
+    if (key == SUMMARY && unneededFrom > 0) {
+      return Optional.of(new Removals(stream, lastGone, Bytes.EMPTY, unneededFrom));
+    }
+    return Optional.ofNullable(parts.get(key))
+        .map(bits -> new Removals(stream, key, Bytes.wrap(bits.toByteArray()), 0));
+  }
+
+  /**
+   * Returns the keys of the parts that have changed. The caller removes those that it has saved.
+   */
+  NavigableSet<Long> changed() {
+    return changed;
   }
 
   private static long startOf(long number) {
@@ -59,7 +75,7 @@ final class RemovedEvents {
     if (!bits.get((int) (number % PART))) {
       bits.set((int) (number % PART));
       count++;
-      unsaved.add(startOf(number));
+      changed.add(startOf(number));
     }
   }
 
@@ -71,6 +87,19 @@ final class RemovedEvents {
       BitSet bits = parts.get(start);
       number = bits == null ? number : start + bits.nextClearBit((int) (number - start));
       if (number < start + PART) {
+        return number;
+      }
+    }
+  }
+
+  /** Returns the highest number up to a given one that is not removed. */
+  long previousAbsent(long from) {
+    long number = from;
+    while (true) {
+      long start = startOf(number);
+      BitSet bits = parts.get(start);
+      number = bits == null ? number : start + bits.previousClearBit((int) (number - start));
+      if (number >= start) {
         return number;
       }
     }
@@ -109,16 +138,16 @@ final class RemovedEvents {
   /** Forgets the events up to a number, of which those after {@code before} have just gone. */
   void onGone(long before, long last) {
     long from = last > settled ? 0 : unneededFrom > 0 ? unneededFrom : before + 1;
-    if (last > before && from != unneededFrom) {
+    if (last > before && (from > 0 || unneededFrom > 0)) {
       unneededFrom = from;
-      unsaved.add(SUMMARY);
+      changed.add(SUMMARY);
     }
     for (long start : List.copyOf(parts.headMap(last, true).keySet())) {
       BitSet bits = parts.getOrDefault(start, new BitSet());
       count -= bits.cardinality();
       bits.clear(0, (int) Math.min(PART, last - start + 1));
       count += bits.cardinality();
-      unsaved.add(start);
+      changed.add(start);
       if (bits.isEmpty()) {
         parts.remove(start);
       }
@@ -140,28 +169,11 @@ final class RemovedEvents {
   /** Forgets everything, together with its stream. */
   void clear() {
     if (count > 0 || unneededFrom > 0) {
-      unsaved.addAll(parts.keySet());
-      unsaved.add(SUMMARY);
+      changed.addAll(parts.keySet());
+      changed.add(SUMMARY);
     }
     parts.clear();
     count = 0;
     unneededFrom = 0;
-  }
-
-  /** Writes its changes. If the state has no room, it writes only those that free space. */
-  void save(TopicStore store, StreamId stream, boolean hasRoom) {
-    for (long start : List.copyOf(unsaved)) {
-      BitSet bits = parts.get(start);
-      var part = Wire.SavedRemovals.newBuilder();
-      if (start == SUMMARY && unneededFrom > 0) {
-        SavedState.putRemovals(store, stream, start, part.setUnneededFrom(unneededFrom));
-      } else if (bits == null) {
-        SavedState.putRemovals(store, stream, start, null);
-      } else if (hasRoom) {
-        part.setFirst(start).setBits(ProtoBytes.toByteString(Bytes.wrap(bits.toByteArray())));
-        SavedState.putRemovals(store, stream, start, part);
-      }
-      unsaved.remove(start);
-    }
   }
 }

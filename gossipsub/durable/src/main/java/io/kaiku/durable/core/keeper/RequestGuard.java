@@ -40,6 +40,12 @@ final class RequestGuard {
         && !manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }
+    // Such a member would repeat removed events, and a gateway would finish those of other filters.
+    if (message instanceof Heartbeat beat
+        && beat.subjectsTag() == 0
+        && context.order.trimming().isWorkQueue()) {
+      return Refusal.WORK_QUEUE_UNKNOWN;
+    }
     if (!(message instanceof Define request)) {
       return null;
     }

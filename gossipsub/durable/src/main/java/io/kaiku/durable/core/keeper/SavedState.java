@@ -5,6 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Removals;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.ValueDecoder;
@@ -49,7 +50,7 @@ final class SavedState {
   /** One entry for each stream of each subscription, and one without a stream. */
   final List<Progress> progress = new ArrayList<>();
 
-  final Map<StreamId, RemovedEvents> removals = new HashMap<>();
+  final List<Removals> removals = new ArrayList<>();
   final List<FailurePart> failures = new ArrayList<>();
   final Map<String, Bytes> leases = new HashMap<>();
 
@@ -102,12 +103,7 @@ final class SavedState {
       case FAILURES ->
           failures.add(
               new FailurePart(key.at(1), decoder.progress(Wire.Progress.parseFrom(encoded))));
-      case REMOVALS -> {
-        Wire.SavedRemovals part = Wire.SavedRemovals.parseFrom(encoded);
-        removals
-            .computeIfAbsent(decoder.stream(part.getStream()), id -> new RemovedEvents())
-            .load(part);
-      }
+      case REMOVALS -> removals.add(Removals.fromWire(Wire.Removals.parseFrom(encoded), decoder));
       case LEASES -> leases.put(key.slice(1).utf8(), value);
       case INCOMPLETE ->
           throw new StoreException.Failed(
@@ -144,16 +140,13 @@ final class SavedState {
   }
 
   /** Writes a part of the {@link RemovedEvents} of a stream, or removes it. */
-  static void putRemovals(
-      TopicStore store, StreamId stream, long index, Wire.SavedRemovals.@Nullable Builder part) {
+  static void putRemovals(TopicStore store, StreamId stream, long index, @Nullable Removals part) {
     store.put(
         key(
             REMOVALS,
             Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(index).array()),
             streamKey(stream)),
-        part == null
-            ? null
-            : ProtoBytes.encode(part.setStream(ValueEncoder.stream(stream)).build()));
+        part == null ? null : ProtoBytes.encode(part.toWire()));
   }
 
   static void removeStream(TopicStore store, StreamId stream) {

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.Removals;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
@@ -28,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.ToLongFunction;
@@ -74,7 +76,7 @@ final class StreamIndex {
     long stable;
     long lastMs;
     DuplicateIndex duplicates = DuplicateIndex.EMPTY;
-    RemovedEvents removed = new RemovedEvents();
+    final RemovedEvents removed = new RemovedEvents();
 
     /**
      * The highest number that another keeper has reported as stable. A log may not have delivered
@@ -103,6 +105,10 @@ final class StreamIndex {
               removed
                   .unmissed(duplicates.all().upTo(gone.highest()), gone.runEnd(1))
                   .limit(StreamState.MAX_INTERVALS)));
+    }
+
+    Optional<Removals> removals(long key) {
+      return removed.part(id, key, gone.runEnd(1));
     }
 
     /** Returns how many events after a number, and up to another, are neither gone nor removed. */
@@ -164,13 +170,13 @@ final class StreamIndex {
       stream.lastMs = state.lastMs();
       stream.duplicates = state.duplicates();
     }
-    saved.removals.forEach(
-        (id, removed) -> {
-          KeptStream stream = getOrAdd(id);
-          stream.removed = removed;
-          removed.onGone(stream.gone.runEnd(1), stream.gone.runEnd(1));
-          removed.settled = removed.nextAbsent(stream.gone.runEnd(1) + 1) - 1;
-        });
+    for (Removals part : saved.removals) {
+      KeptStream stream = getOrAdd(part.stream());
+      stream.removed.merge(part, stream.gone.runEnd(1));
+      // This announces it again, and deletes what a crash has left.
+      stream.removed.changed().add(part.isSummary() ? RemovedEvents.SUMMARY : part.number());
+      unsaved.add(stream);
+    }
     context.store.streams().forEach(this::getOrAdd);
     streams.values().forEach(this::refresh);
   }
@@ -278,8 +284,8 @@ final class StreamIndex {
   }
 
   /**
-   * Returns the size that counts against the topic's limit. Trimmed events stay in the store while
-   * an older one does, so their share is deducted.
+   * Estimates the size that counts against the topic's limit. Trimmed events stay in the store
+   * while an older one does, so their share is deducted.
    */
   long retainedBytes() {
     if (context.order.trimming().equals(Trimming.NONE)) {
@@ -321,6 +327,9 @@ final class StreamIndex {
                 && retained.highest() == stream.stable
                 && retained.minus(stream.duplicates.counted()).isEmpty());
       }
+    }
+    if (!context.order.trimming().equals(Trimming.NONE)) {
+      report.setRetainedBytes(retainedBytes());
     }
     return report.addAllDuplicates(all.limit(MAX_REPORTED_RUNS).toWire()).build();
   }
@@ -503,8 +512,31 @@ final class StreamIndex {
     for (Iterator<KeptStream> pending = unsaved.iterator(); pending.hasNext(); pending.remove()) {
       KeptStream stream = pending.next();
       SavedState.putStream(context.store, stream.stateWith(Ranges.EMPTY, stream.duplicates));
-      stream.removed.save(
-          context.store, stream.id, context.store.stateBytes() < MAX_REMOVALS_BYTES);
+      saveRemovals(stream);
+    }
+  }
+
+  private void saveRemovals(KeptStream stream) {
+    for (Iterator<Long> keys = stream.removed.changed().iterator(); keys.hasNext(); keys.remove()) {
+      var change = new KeeperContext.RemovalChange(stream.id, keys.next());
+      Removals part = stream.removals(change.part()).orElse(null);
+      if (part == null) {
+        context.changes.remove(change);
+      } else {
+        context.changes.touch(change);
+      }
+      if (part == null || context.store.stateBytes() < MAX_REMOVALS_BYTES) {
+        SavedState.putRemovals(context.store, stream.id, change.part(), part);
+      }
+    }
+  }
+
+  /** Takes over what another keeper has trimmed. */
+  void merge(Removals part) {
+    KeptStream stream = streams.get(part.stream());
+    if (stream != null) {
+      stream.removed.merge(part, stream.gone.runEnd(1));
+      unsaved.add(stream);
     }
   }
 
@@ -519,7 +551,7 @@ final class StreamIndex {
     for (KeptStream stream : List.copyOf(streams.values())) {
       if (stream.lastMs < context.forgetBeforeMs() && context.store.held(stream.id).isEmpty()) {
         stream.removed.clear();
-        stream.removed.save(context.store, stream.id, true);
+        saveRemovals(stream);
         SavedState.removeStream(context.store, stream.id);
         streams.remove(stream.id);
         byAuthor.computeIfPresent(

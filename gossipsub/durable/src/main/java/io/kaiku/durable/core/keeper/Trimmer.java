@@ -3,14 +3,14 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.keeper.StreamIndex.KeptStream;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
-import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.gossipsub.core.rpc.SubjectFilter;
-import java.util.HashMap;
+import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -24,10 +24,10 @@ import org.jspecify.annotations.Nullable;
  * because of their subject or their bucket. The trimmer therefore reads each record in which a
  * position has advanced, and decides on the single events. It works in limited steps.
  *
- * <p>A keeper that has missed a commit only retains too much. A keeper that has missed the creation
- * of a subscription would remove its events, so it concludes from the absence of a subscription or
- * of a commit only for <em>confirmed</em> events: those that were stable before it last polled a
- * majority.
+ * <p>A keeper that has missed the creation of a subscription would find no interest in its events.
+ * It therefore acts on a {@link View} only once that is <em>confirmed</em>: the keeper has polled
+ * the others since, and so knows each subscription that existed at the time of the view. A work
+ * queue needs no such wait, because it removes only what a subscription has handled.
  */
 final class Trimmer {
   private static final long STEP_BYTES = 2 << 20;
@@ -37,21 +37,31 @@ final class Trimmer {
   private final SubscriptionTable subscriptions;
   private final Replicator replicator;
 
-  private final Map<String, Examined> examined = new TreeMap<>();
+  /** The subscriptions that decide on the events, as of the last step. */
+  private final Map<Definition, Examined> examined = new LinkedHashMap<>();
 
   /** The events whose fate may have changed since they were last read. */
   private final Map<StreamId, Ranges> due = new TreeMap<>();
 
   private Trimming.Policy policy = Trimming.Policy.LIMITS;
-  private Map<StreamId, Long> confirmed = new HashMap<>();
 
-  /** The ends of the streams at {@link #pollingSinceMs}, or null if it awaits no polls. */
-  private @Nullable Map<StreamId, Long> unconfirmed;
+  /** The confirmed ends of the streams, as of the last step. */
+  private Map<StreamId, Long> judged = Collections.emptyMap();
+
+  private View confirmed = View.EMPTY;
+
+  /** The view at {@link #pollingSinceMs}, or null if it awaits no polls. */
+  private @Nullable View unconfirmed;
 
   private long pollingSinceMs;
   private long budgetBytes;
 
-  /** A subscription as of the last step. */
+  /** The ends of the streams, and the positions of the subscriptions. */
+  private record View(
+      Map<StreamId, Long> ends, Map<Definition, Map<StreamId, BucketOffsets>> positions) {
+    static final View EMPTY = new View(Collections.emptyMap(), Collections.emptyMap());
+  }
+
   private record Examined(
       Definition definition, SubjectFilter filter, Map<StreamId, BucketOffsets> offsets) {
     long startIn(StreamId stream) {
@@ -74,39 +84,54 @@ final class Trimmer {
     this.replicator = replicator;
   }
 
-  /** Confirms events. Unlike a step, it must not run while the response to a poll is applied. */
+  /** Confirms a view. Unlike a step, it must not run while the response to a poll is applied. */
   void tick() {
     if (!context.order.trimming().removesFinished() || context.manifest.hasOneKeeper()) {
       return;
     }
     if (unconfirmed != null && replicator.isInformedSince(pollingSinceMs)) {
-      confirm(unconfirmed);
+      confirmed = unconfirmed;
       unconfirmed = null;
     }
-    if (unconfirmed == null && !ends().equals(confirmed)) {
-      unconfirmed = ends();
+    if (unconfirmed == null && !view().equals(confirmed)) {
+      unconfirmed = view();
       pollingSinceMs = context.nowMs - 1;
-      replicator.onNews(keeper -> true);
-    } else if (unconfirmed != null) {
+    }
+    if (unconfirmed != null) {
       replicator.onNews(keeper -> !replicator.isUpToDateSince(pollingSinceMs, keeper::equals));
     }
   }
 
-  private Map<StreamId, Long> ends() {
-    Map<StreamId, Long> ends = new HashMap<>();
-    streams.all().forEach(stream -> ends.put(stream.id, stream.stable));
-    return ends;
+  private View view() {
+    var view = new View(new TreeMap<>(), new LinkedHashMap<>());
+    streams.all().forEach(stream -> view.ends.put(stream.id, stream.stable));
+    subscriptions
+        .live()
+        .forEach(
+            one -> view.positions.put(withoutOptions(one.definition), new TreeMap<>(one.offsets)));
+    return view;
   }
 
-  private void confirm(Map<StreamId, Long> ends) {
-    if (policy == Trimming.Policy.INTEREST) {
-      ends.forEach((id, last) -> markDue(id, Ranges.of(confirmedIn(id) + 1, last)));
-    }
-    confirmed = ends;
+  private static Definition withoutOptions(Definition definition) {
+    return definition.with(definition.subjects(), Definition.Options.NONE);
   }
 
-  private long confirmedIn(StreamId stream) {
-    return confirmed.getOrDefault(stream, 0L);
+  /**
+   * Returns the number up to which it has the commits that a majority had for a stream's events.
+   */
+  long judgedIn(KeptStream stream) {
+    return policy == Trimming.Policy.LIMITS ? stream.stable : judged.getOrDefault(stream.id, 0L);
+  }
+
+  /** Runs a step, and returns whether nothing that it knows of is left to be removed. */
+  boolean catchUp() {
+    return step() && due.isEmpty() && context.order.knowsSettings();
+  }
+
+  /** Returns whether an event with a subject would stay in the topic. */
+  boolean wouldRetain(String subject) {
+    return policy != Trimming.Policy.INTEREST
+        || examined.values().stream().anyMatch(one -> one.filter.test(subject));
   }
 
   private void markDue(StreamId stream, Ranges events) {
@@ -125,17 +150,17 @@ final class Trimmer {
       policy = wanted;
       examined.clear();
       due.clear();
-      confirmed = new HashMap<>();
+      judged = Collections.emptyMap();
+      confirmed = View.EMPTY;
     }
     budgetBytes = STEP_BYTES;
     context.order.applyPurge();
     // Unlike a work queue, a topic can give up the policy INTEREST.
     if (policy == Trimming.Policy.WORK_QUEUE
         || (policy == Trimming.Policy.INTEREST && context.order.knowsSettings())) {
-      if (context.manifest.hasOneKeeper()) {
-        confirm(ends());
-      }
-      followSubscriptions();
+      View current = view();
+      confirmed = context.manifest.hasOneKeeper() ? current : confirmed;
+      follow(policy == Trimming.Policy.INTEREST ? confirmed : current, current);
       due.keySet().removeIf(id -> streams.get(id) == null);
       due.replaceAll((id, events) -> examine(Objects.requireNonNull(streams.get(id)), events));
       due.values().removeIf(Ranges::isEmpty);
@@ -148,41 +173,49 @@ final class Trimmer {
     return budgetBytes > 0;
   }
 
-  private void followSubscriptions() {
+  /** Marks the events that a view may release. A later subscription holds all its events. */
+  private void follow(View view, View current) {
+    if (policy == Trimming.Policy.INTEREST) {
+      view.ends.forEach(
+          (id, last) -> markDue(id, Ranges.of(judged.getOrDefault(id, 0L) + 1, last)));
+    }
+    judged = confirmed.ends;
+    Map<Definition, Map<StreamId, BucketOffsets>> positions = new LinkedHashMap<>(view.positions);
+    current
+        .positions
+        .keySet()
+        .forEach(later -> positions.putIfAbsent(later, Collections.emptyMap()));
     for (Examined old : List.copyOf(examined.values())) {
-      Definition current = subscriptions.definitionOf(old.definition.name());
-      if (current == null
-          || !current.generation().equals(old.definition.generation())
-          || !current.subjects().equals(old.definition.subjects())) {
-        examined.remove(old.definition.name());
+      if (!positions.containsKey(old.definition)) {
+        examined.remove(old.definition);
         for (KeptStream stream : streams.all()) {
           long passed = Math.max(old.startIn(stream.id), old.positionIn(stream.id).lowest(-1));
           markDue(stream.id, Ranges.of(passed + 1, stream.stable));
         }
       }
     }
-    for (KeptSubscription live : subscriptions.live().toList()) {
-      Examined known =
-          examined.computeIfAbsent(
-              live.definition.name(),
-              name ->
-                  new Examined(
-                      live.definition,
-                      new SubjectFilter(live.definition.subjects()),
-                      new HashMap<>()));
-      known.offsets.keySet().retainAll(live.offsets.keySet());
-      live.offsets.forEach(
-          (stream, position) -> {
-            Ranges passed = position.finishedBeyond(known.positionIn(stream));
-            markDue(stream, passed.minus(Ranges.of(1, known.startIn(stream))));
-            known.offsets.put(stream, position);
-          });
-    }
+    positions.forEach(
+        (definition, offsets) -> {
+          Examined old = examined.get(definition);
+          var next =
+              new Examined(
+                  definition,
+                  old == null ? new SubjectFilter(definition.subjects()) : old.filter,
+                  offsets);
+          offsets.forEach(
+              (stream, position) ->
+                  markDue(
+                      stream,
+                      position
+                          .finishedBeyond(old == null ? BucketOffsets.NONE : old.positionIn(stream))
+                          .minus(Ranges.of(1, next.startIn(stream)))));
+          examined.put(definition, next);
+        });
   }
 
   /** Reads some events, and returns those that it could not read yet. */
   private Ranges examine(KeptStream stream, Ranges events) {
-    long end = policy == Trimming.Policy.INTEREST ? confirmedIn(stream.id) : stream.stable;
+    long end = policy == Trimming.Policy.INTEREST ? judgedIn(stream) : stream.stable;
     Ranges readable =
         events.minus(stream.gone).intersect(stream.synced).intersect(Ranges.of(1, end));
     long number = nextIn(readable, stream, 1);
@@ -255,60 +288,6 @@ final class Trimmer {
       }
       stream.removed.settled = next;
     }
-  }
-
-  /** Returns whether the topic refuses new events, after some that are on their way to it. */
-  boolean isFull(long admitted) {
-    long maxEvents = context.order.trimming().maxEvents();
-    if (maxEvents == 0
-        || context.manifest.retention().discardsOldest()
-        || streams.retained() + admitted < maxEvents) {
-      return false;
-    }
-    var unused = step();
-    return streams.retained() + admitted >= maxEvents;
-  }
-
-  /**
-   * Discards the oldest events beyond the topic's maximum number. A topic that refuses new events
-   * instead keeps a surplus, which the last batch or a lower limit can cause.
-   */
-  void enforceMaxEvents() {
-    long room = context.order.trimming().maxEvents();
-    if (room == 0
-        || !context.manifest.retention().discardsOldest()
-        || streams.retained() <= room
-        || !context.order.knowsSettings()
-        || !step()
-        || !due.isEmpty()) {
-      return;
-    }
-    for (KeptStream stream : streams.newestFirst()) {
-      long end = policy == Trimming.Policy.LIMITS ? stream.stable : confirmedIn(stream.id);
-      if (!Ranges.of(1, end).minus(stream.gone).minus(stream.duplicates.counted()).isEmpty()) {
-        return;
-      }
-      long retained = stream.retainedIn(0, end);
-      if (retained > room) {
-        streams.markGone(stream, Ranges.of(1, beforeLast(room, stream, end)));
-      }
-      room = Math.max(0, room - retained);
-    }
-  }
-
-  /** Returns the highest number that is certainly followed by some events, up to an end. */
-  private static long beforeLast(long events, KeptStream stream, long end) {
-    long low = stream.gone.runEnd(1);
-    for (long high = end; low < high; ) {
-      long middle = high - (high - low) / 2;
-      if (stream.retainedIn(middle, end) >= events) {
-        low = middle;
-      } else {
-        high = middle - 1;
-      }
-    }
-    Duplicates.Run interpolated = stream.duplicates.all().runAt(low + 1);
-    return interpolated == null || interpolated.isPure() ? low : interpolated.first() - 1;
   }
 
   /** Lets the removed events up to the oldest retained one go, if they are older than a time. */

@@ -314,15 +314,25 @@ public final class TopicTables {
     return found.bitmap.equals(record.header().duplicates()) ? found : Repeats.NONE;
   }
 
+  private static Bytes laneOf(Batch batch) {
+    return Bytes.wrap(
+        ByteBuffer.allocate(Long.BYTES).putLong(LogStream.laneOf(batch.stream())).array());
+  }
+
+  /** Returns whether an event of a batch has the ID of a stored one. */
+  public boolean knowsId(Batch batch, int index) {
+    String id = idOf(batch.entry(index));
+    return !id.isEmpty()
+        && ids.offsetOf(Sha256.of(laneOf(batch).concat(Bytes.utf8(id)))) != IdTable.ABSENT;
+  }
+
   /** Remembers the IDs of a batch that begins at an offset, and returns those that were known. */
   private Repeats addIds(Batch batch, long offset, long ageMs, IntPredicate isSkipped) {
     expireIds(ageMs);
     if (!batch.hasAttributes()) {
       return Repeats.NONE;
     }
-    Bytes lane =
-        Bytes.wrap(
-            ByteBuffer.allocate(Long.BYTES).putLong(LogStream.laneOf(batch.stream())).array());
+    Bytes lane = laneOf(batch);
     var duplicates = new BitSet();
     List<Long> originals = new ArrayList<>();
     for (int index = 0; index < batch.count(); index++) {

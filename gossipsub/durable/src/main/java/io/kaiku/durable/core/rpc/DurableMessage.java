@@ -300,7 +300,8 @@ public sealed interface DurableMessage {
       Bytes store,
       long proposalMs,
       List<Definition> definitions,
-      List<Progress> progress) {}
+      List<Progress> progress,
+      List<Removals> removals) {}
 
   /**
    * Some of the progress of a subscription.

@@ -351,7 +351,8 @@ public record Envelope(String topic, DurableMessage message) {
                 storeOf(wire),
                 number(extra.getProposalMs()),
                 each(extra.getDefinitionsList(), values::definition),
-                each(extra.getProgressList(), values::progress))
+                each(extra.getProgressList(), values::progress),
+                each(extra.getRemovalsList(), part -> Removals.fromWire(part, values)))
             : null;
     return new Changes(
         new Cursor(page.getIncarnation(), number(page.getChange())),

@@ -200,6 +200,7 @@ final class EnvelopeEncoder {
       setOptional(replica.manifest(), ValueEncoder::manifest, extra::setManifest);
       replica.definitions().forEach(one -> extra.addDefinitions(ValueEncoder.definition(one)));
       replica.progress().forEach(progress -> extra.addProgress(ValueEncoder.progress(progress)));
+      replica.removals().forEach(part -> extra.addRemovals(part.toWire()));
       body.setReplica(extra);
       wire.setStore(toByteString(replica.store()));
     }

@@ -70,6 +70,7 @@ public enum Refusal {
   OTHER_TOPIC(50, "it has another topic of the same name"),
   UNCONVERTED(51, "the topic still has publisher order; run kaiku topics convert"),
   EVENT_LIMIT(52, "the topic has its maximum number of events"),
+  WORK_QUEUE_UNKNOWN(54, "the topic is a work queue, which this consumer's release cannot serve"),
   SUBJECTS_FIXED(
       53,
       "the topic is a work queue, whose subscriptions keep their subjects; delete the subscription"
@@ -108,6 +109,7 @@ public enum Refusal {
           TOPIC_LIMIT,
           RECIPIENT_LIMIT,
           SUBJECTS_CHANGED,
+          WORK_QUEUE_UNKNOWN,
           RESERVED_STATE_LIMIT,
           STATE_LIMIT ->
           TOO_MANY;

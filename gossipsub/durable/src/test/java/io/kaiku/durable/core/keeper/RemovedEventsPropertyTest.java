@@ -36,6 +36,7 @@ class RemovedEventsPropertyTest {
       int probe = random.nextBoolean() ? first : random.nextInt(1, gone + END);
       assertThat(removed.count()).isEqualTo(model.cardinality());
       assertThat(removed.nextAbsent(probe)).isEqualTo(model.nextClearBit(probe));
+      assertThat(removed.previousAbsent(probe)).isEqualTo(model.previousClearBit(probe));
       assertThat(removed.countUpTo(probe)).isEqualTo(model.get(0, probe + 1).cardinality());
       assertThat(BitSet.valueOf(removed.bitsOf(probe, probe + 4_095).toArray()))
           .isEqualTo(model.get(probe, probe + 4_096));
