@@ -5,6 +5,7 @@
 //	natscheck differential REFERENCE,URL,URL SEED…
 //	natscheck core URL[,URL] BYTES SECONDS
 //	natscheck stored URL BYTES SECONDS
+//	natscheck queue URL BYTES SECONDS
 //	natscheck idle URL CLIENTS
 package main
 
@@ -38,6 +39,8 @@ func main() {
 		measureCore(url, argument(3), time.Duration(argument(4))*time.Second)
 	case "stored":
 		measureStored(url, argument(3), time.Duration(argument(4))*time.Second)
+	case "queue":
+		measureQueue(url, argument(3), time.Duration(argument(4))*time.Second)
 	case "idle":
 		holdIdle(url, argument(3))
 	default:

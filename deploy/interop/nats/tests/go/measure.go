@@ -60,6 +60,30 @@ func measureStored(url string, size int, duration time.Duration) {
 	check(js.DeleteStream(ctx, "stored"))
 }
 
+// measureQueue prints how many jobs a second pass through a work queue, with up to 4,000 of them waiting or under way.
+func measureQueue(url string, size int, duration time.Duration) {
+	js := must(jetstream.New(must(nats.Connect(url)),
+		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) { log.Panic(err) })))
+	stream := must(js.CreateStream(ctx, jetstream.StreamConfig{Name: "queue", Retention: jetstream.WorkQueuePolicy}))
+	open := make(chan bool, 4000)
+	worker := must(must(stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "worker"})).Consume(func(job jetstream.Msg) {
+		check(job.Ack())
+		<-open
+	}))
+	payload, sent, start := make([]byte, size), 0, time.Now()
+	for ; time.Since(start) < duration; sent++ {
+		open <- true
+		must(js.PublishAsync("queue", payload, jetstream.WithStallWait(timeout)))
+	}
+	<-js.PublishAsyncComplete()
+	for must(stream.Info(ctx)).State.Msgs > 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	fmt.Printf("%.0f\n", float64(sent)/time.Since(start).Seconds())
+	worker.Stop()
+	check(js.DeleteStream(ctx, "queue"))
+}
+
 // holdIdle opens connections with a subscription each, prints "connected", and then checks that each still gets its message.
 func holdIdle(url string, count int) {
 	var subscriptions []*nats.Subscription
