@@ -3,6 +3,8 @@ package io.kaiku.app.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.app.admin.HttpRoute.Scope;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import java.net.URLEncoder;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -11,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.eclipse.jetty.http.HttpField;
@@ -49,6 +52,9 @@ final class RequestReader {
 
   /** The headers with which other systems state the ID of an event. */
   private static final Pattern ID_HEADER = Pattern.compile("(x-)?idempotency-key|nats-msg-id");
+
+  private static final Pattern QUOTED = Pattern.compile("\"(.*)\"");
+  private static final Pattern ESCAPES = Pattern.compile("(?:%\\p{XDigit}{2})++");
 
   /** The parameters that have no meaning if they are empty, as an unset variable makes them. */
   private static final List<String> NEED_A_VALUE =
@@ -123,10 +129,32 @@ final class RequestReader {
         && name.startsWith("ce-")
         && query.headers().stream()
             .noneMatch(given -> given.toLowerCase(Locale.ROOT).startsWith(name + "="))) {
-      query.add("header", name + "=" + header.getValue());
+      query.add("header", name + "=" + attributeIn(header));
       return true;
     }
     return false;
+  }
+
+  /**
+   * Decodes a header as the HTTP binding of CloudEvents specifies in section 3.1.3.2. A percent
+   * sign that begins no escape stays, because not all senders encode.
+   */
+  private static String attributeIn(HttpField header) {
+    Matcher quoted = QUOTED.matcher(header.getValue());
+    String text =
+        quoted.matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : header.getValue();
+    var decoded = new StringBuilder();
+    Matcher run = ESCAPES.matcher(text);
+    try {
+      while (run.find()) {
+        run.appendReplacement(decoded, "");
+        decoded.append(Bytes.fromHex(run.group().replace("%", "")).strictUtf8());
+      }
+      return run.appendTail(decoded).toString();
+    } catch (MalformedException e) {
+      throw new IllegalArgumentException(
+          "the header " + header.getName() + " is not percent-encoded UTF-8", e);
+    }
   }
 
   private static CompletionStage<HttpParameters> parametersInBody(

@@ -173,11 +173,25 @@ class RequestInputTest {
 
   @Test
   void theAttributesOfACloudEventBecomeHeadersOfTheEvent() throws IOException {
-    node.send("POST", "/api/durable/ids/events?subject=cloud", "x", "Ce-Type", "order.placed");
+    node.send(
+        "POST",
+        "/api/durable/ids/events?subject=cloud",
+        "x",
+        "Ce-Type",
+        "order.placed",
+        "ce-subject",
+        "Euro%20%e2%82%AC+5%",
+        "ce-id",
+        "\"a \\\"b\\\"\"");
 
     try (var replay = node.open("/api/durable/ids/events?subject=cloud")) {
-      assertThat(replay.next("message").at("/headers/ce-type").asText()).isEqualTo("order.placed");
+      var headers = replay.next("message").path("headers");
+      assertThat(headers.path("ce-type").asText()).isEqualTo("order.placed");
+      assertThat(headers.path("ce-subject").asText()).isEqualTo("Euro €+5%");
+      assertThat(headers.path("ce-id").asText()).isEqualTo("a \"b\"");
     }
+    assertThat(node.send("POST", "/api/durable/ids/events", "x", "ce-id", "%C0%A0").body())
+        .contains("the header ce-id is not percent-encoded UTF-8");
   }
 
   @Test
