@@ -27,7 +27,7 @@ final class MicrometerObserver implements BusObserver {
   /** The attributes that are also tags of the timers. */
   private static final List<String> TAGS =
       List.of(
-          "messaging.system",
+          "messaging.system.name",
           "messaging.destination.name",
           "rpc.system.name",
           "rpc.method",

@@ -179,7 +179,7 @@ class ListenerOptionsTest {
     Observation.Context call = observed("kaiku.batch", "batches").getFirst();
     assertThat(call.getError()).isInstanceOf(UncheckedIOException.class);
     assertThat(tag(call, "messaging.batch.message_count")).isEqualTo("3");
-    String id = "messaging.kaiku.batch.id";
+    String id = "kaiku.batch.id";
     assertThat(observed("kaiku.process", "batches"))
         .filteredOn(each -> tag(each, id).equals(tag(call, id)))
         .allSatisfy(each -> assertThat(each.getError()).isSameAs(call.getError()))

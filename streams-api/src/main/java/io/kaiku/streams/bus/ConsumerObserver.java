@@ -22,7 +22,7 @@ import java.util.function.Supplier;
 /** Observes the calls of one consumer, for every kind of handler and subscriber. Thread-safe. */
 final class ConsumerObserver {
   /** Connects the spans of a batch for a tracer without links. */
-  private static final String BATCH_ID = "messaging.kaiku.batch.id";
+  private static final String BATCH_ID = "kaiku.batch.id";
 
   private final OperationPoint processing;
   private final OperationPoint batching;
@@ -133,7 +133,7 @@ final class ConsumerObserver {
   private static Map<String, Object> describe(Message<?> message, Map<String, Object> batchId) {
     Map<String, Object> attributes = new LinkedHashMap<>(batchId);
     attributes.put("messaging.message.id", message.id().hex());
-    attributes.put("messaging.kaiku.attempt", (long) message.attempt());
+    attributes.put("kaiku.attempt", (long) message.attempt());
     return attributes;
   }
 

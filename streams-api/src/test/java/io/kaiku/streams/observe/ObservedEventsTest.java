@@ -94,6 +94,7 @@ class ObservedEventsTest {
                 assertThat(traces.pathTo(span))
                     .containsExactly("root", "publish orders", "process orders"));
     assertThat(traces.await(spans.get("group")).getAttributes().asMap())
+        .containsEntry(stringKey("messaging.system.name"), "kaiku")
         .containsEntry(stringKey("messaging.destination.subscription.name"), "shipping")
         .containsEntry(stringKey("kaiku.data_centre"), "us");
     assertThat(traces.await("batch orders", 2))

@@ -88,7 +88,7 @@ public final class OperationPoint {
       attributes.put("rpc.system.name", "kaiku");
       attributes.put("rpc.method", destination + "/" + name);
     } else {
-      attributes.put("messaging.system", "kaiku");
+      attributes.put("messaging.system.name", "kaiku");
       attributes.put("messaging.destination.name", destination);
       attributes.put("messaging.operation.name", verb());
       attributes.put(

@@ -28,7 +28,7 @@ public final class ObservedRequest {
         ? new ObservedRequest(
             observations
                 .point(Kind.REQUEST, family, "")
-                .start(headers, () -> Map.of("messaging.kaiku.subject", subject), List.of()))
+                .start(headers, () -> Map.of("kaiku.subject", subject), List.of()))
         : null;
   }
 
