@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The metrics and warnings of one router instance. Metric names follow the common proposal for
- * gossipsub (libp2p/specs, pull request 695). Topics beyond the first few dozen are tagged {@code
- * other}.
+ * gossipsub (libp2p/specs, pull request 695). Topics beyond a limit of a few dozen are tagged
+ * {@code other}.
  */
 final class RouterMetrics
     implements Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {

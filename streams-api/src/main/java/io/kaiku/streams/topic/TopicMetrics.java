@@ -5,6 +5,7 @@ import io.kaiku.gossipsub.actor.TopicCounters;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.metrics.NameLimit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,7 +16,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Exports the metrics of a peer's first 100 topics; more would overload the backend. Thread-safe.
+ * Exports the metrics of a limited number of a peer's topics; more would overload the backend.
+ * Thread-safe.
  */
 final class TopicMetrics {
   private static final int MAX_TOPICS = 100;
@@ -29,6 +31,7 @@ final class TopicMetrics {
 
   private final PubSub pubSub;
   private final String peerTag;
+  private final NameLimit names = new NameLimit(MAX_TOPICS);
   private final Map<String, Exported> topics = new HashMap<>();
 
   /** The actions that unregister the metrics. */
@@ -50,9 +53,7 @@ final class TopicMetrics {
 
   /** Starts exporting a topic, unless it is exported already or the limit is reached. */
   synchronized void export(String topic) {
-    if (topics.containsKey(topic)
-        || topics.size() >= MAX_TOPICS
-        || topic.equals(PubSub.OVERLAY_TOPIC)) {
+    if (topics.containsKey(topic) || topic.equals(PubSub.OVERLAY_TOPIC) || !names.admits(topic)) {
       return;
     }
     var exported = new Exported(pubSub.counters().pin(topic), ConcurrentHashMap.newKeySet());

@@ -34,6 +34,10 @@ class CatalogueMetricsTest {
       Wait.value(Catalogues.catalogueOf(keeper).delete("t0"));
       await(0, MetricNames.KEEPER_EVENTS, peer.withTag("topic", "t0"));
       await(259, MetricNames.LIMITS_HELD, peer.withTag("limit", "durable.topics"));
+
+      Wait.value(Catalogues.declare(keeper, "taxes"));
+      Wait.value(keeper.topic("taxes", Codec.utf8()).durable().publish("event"));
+      await(1, MetricNames.KEEPER_EVENTS, peer.withTag("topic", "taxes"));
     }
   }
 

@@ -4,13 +4,13 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The counters of one metric, which differ in one tag with a bounded number of values. */
+/** The counters of one metric, which differ in one tag whose values have a {@link NameLimit}. */
 final class CountersByTag implements Counters {
   private final String name;
   private final Series.Unit unit;
   private final Map<String, String> tags;
   private final String tag;
-  private final int maxValues;
+  private final NameLimit values;
   private final Map<String, Series> counters = new ConcurrentHashMap<>();
   private volatile boolean removed;
 
@@ -20,7 +20,7 @@ final class CountersByTag implements Counters {
     this.unit = unit;
     this.tags = new HashMap<>(tags);
     this.tag = tag;
-    this.maxValues = maxValues;
+    this.values = new NameLimit(maxValues);
     Series.declareCounter(name, unit);
   }
 
@@ -31,8 +31,7 @@ final class CountersByTag implements Counters {
       return;
     }
     if (known == null) {
-      known =
-          counters.computeIfAbsent(counters.size() < maxValues ? value : "other", this::register);
+      known = counters.computeIfAbsent(values.admits(value) ? value : "other", this::register);
     }
     known.record(times);
     if (removed) {

@@ -3,7 +3,6 @@ package io.kaiku.node.metrics;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
@@ -15,11 +14,8 @@ final class GaugesByTag implements Consumer<Map<String, Double>> {
   private final String tag;
   private final Map<String, Series> registered = new ConcurrentHashMap<>();
 
-  /**
-   * The tag values that have ever had a gauge. Reporters keep a series after its gauge is removed,
-   * so removed ones count against the limit too.
-   */
-  private final Set<String> admitted = ConcurrentHashMap.newKeySet();
+  /** Reporters keep a series after its gauge is removed, so removed ones count too. */
+  private final NameLimit values = new NameLimit(Metrics.MAX_VALUES);
 
   GaugesByTag(String name, Series.Unit unit, Map<String, String> tags, String tag) {
     this.name = name;
@@ -38,8 +34,7 @@ final class GaugesByTag implements Consumer<Map<String, Double>> {
     }
     numbers.forEach(
         (value, number) -> {
-          if (admitted.contains(value)
-              || (admitted.size() < Metrics.MAX_VALUES && admitted.add(value))) {
+          if (values.admits(value)) {
             registered.computeIfAbsent(value, this::register).set(number);
           }
         });

@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
  * MetricExporter exporter} can be expected. Kamon is one as soon as it is on the class path.
  */
 public final class Metrics {
-  /** The most values of a tag that users or remote peers choose. */
+  /** The {@link NameLimit} of a tag whose values users or remote peers choose. */
   static final int MAX_VALUES = 32;
 
   private static final int MAX_EVENT_NAMES = 2_000;
@@ -67,8 +67,8 @@ public final class Metrics {
   }
 
   /**
-   * Returns byte counters whose names become the values of a tag. Names beyond the first 32 are
-   * counted as {@code other}.
+   * Returns byte counters whose names become the values of a tag. Names beyond a {@link NameLimit}
+   * of 32 are counted as {@code other}.
    */
   public static Counters bytesBy(String tag, String name, Map<String, String> tags) {
     return counters(name, Unit.BYTES, tags, tag, MAX_VALUES);
@@ -116,7 +116,7 @@ public final class Metrics {
   /**
    * Returns a consumer that publishes a map of durations in seconds as gauges. Each call of the
    * consumer sets one gauge per map entry, with the key as the value of {@code tag}, and removes
-   * the gauges of missing keys. Only the first 32 distinct keys ever get a gauge.
+   * the gauges of missing keys. Keys beyond a {@link NameLimit} of 32 get no gauge.
    */
   public static Consumer<Map<String, Double>> gaugesOfSeconds(
       String name, Map<String, String> tags, String tag) {

@@ -31,7 +31,8 @@ class MetricsTest {
   void numberOfRemotelyChosenTagValuesIsBounded() {
     Counters bytes = Metrics.bytesBy("chosen", "test.bytes", Map.of());
     IntStream.range(0, 100).forEach(i -> bytes.count("value-" + i, 5));
-    assertThat(tags("test.bytes")).hasSizeBetween(2, 33);
+    bytes.count("europe", 5);
+    assertThat(tags("test.bytes")).hasSize(34).contains(TagSet.of("chosen", "europe"));
   }
 
   @Test

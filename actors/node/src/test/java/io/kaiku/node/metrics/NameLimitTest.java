@@ -29,6 +29,26 @@ class NameLimitTest {
   }
 
   @Test
+  void generatedNamesDisplaceNoServiceThatHasTheirPrefix() {
+    for (String prefix : List.of("com.acme.", "/", "orders.")) {
+      var limit = new NameLimit(32);
+
+      assertThat(IntStream.range(0, 100).filter(i -> limit.admits(prefix + "users." + i)))
+          .hasSize(32);
+      assertThat(limit.admits(prefix + "taxes")).as(prefix).isTrue();
+    }
+  }
+
+  @Test
+  void generatedWordsTakeOnlyAPartOfTheReserve() {
+    var limit = new NameLimit(128);
+    IntStream.range(0, 128).forEach(i -> assertThat(limit.admits("visits." + i)).isTrue());
+
+    assertThat(IntStream.range(1, 200).filter(i -> limit.admits("users." + "a".repeat(i))))
+        .hasSize(32);
+  }
+
+  @Test
   void namesOfManyFamiliesAreBoundedToo() {
     var limit = new NameLimit(4);
 

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.error.Causes;
+import io.kaiku.node.metrics.NameLimit;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.observe.BusObserver;
@@ -45,11 +46,13 @@ final class TraceExporter implements AutoCloseable {
   private static final int MAX_QUEUED_SPANS = 1_000;
   private static final Duration EXPORT_INTERVAL = Duration.ofSeconds(1);
   private static final long FLUSH_TIMEOUT_S = 2;
+  private static final int NAMED_TOPICS = 128;
   private static final int TRACE_BYTES = 16;
   private static final int SPAN_BYTES = 8;
 
   private final String self;
   private final String dataCentre;
+  private final NameLimit topics = new NameLimit(NAMED_TOPICS);
   private final NextIds ids = new NextIds();
   private final SdkTracerProvider provider;
   private final SdkTracerProvider operations;
@@ -122,13 +125,18 @@ final class TraceExporter implements AutoCloseable {
     var at = Instant.EPOCH.plusNanos((long) (sighting.atMs() * 1e6));
     ids.trace = identifier(sighting.event(), TRACE_BYTES);
     ids.span = identifier(sighting.event() + self, SPAN_BYTES);
+    String operation = own ? "send" : "receive";
     tracer
-        .spanBuilder((own ? "send " : "receive ") + sighting.topic())
+        .spanBuilder(
+            topics.admits(sighting.topic()) ? operation + " " + sighting.topic() : operation)
         .setParent(own ? Context.root() : previousHop(sighting))
         .setSpanKind(own ? SpanKind.PRODUCER : SpanKind.CONSUMER)
         .setAttribute("kaiku.peer", self)
         .setAttribute("kaiku.data_centre", dataCentre)
-        .setAttribute("messaging.system", "kaiku")
+        .setAttribute("messaging.system.name", "kaiku")
+        .setAttribute("messaging.operation.name", operation)
+        // The type receive is for a consumer that polls.
+        .setAttribute("messaging.operation.type", own ? "send" : "process")
         .setAttribute("messaging.destination.name", sighting.topic())
         .setAttribute("messaging.message.id", sighting.event())
         .setStartTimestamp(at)

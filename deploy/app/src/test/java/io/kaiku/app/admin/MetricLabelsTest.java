@@ -75,8 +75,9 @@ class MetricLabelsTest {
       gauges.accept(Map.of("name-" + i, 1.0));
       scrape(Kamon.gauge("test.churn"));
     }
+    gauges.accept(Map.of("europe", 1.0));
 
-    assertThat(scrape(Kamon.gauge("test.churn"))).hasSize(32);
+    assertThat(scrape(Kamon.gauge("test.churn"))).hasSize(33).contains("europe");
   }
 
   /** Reports one period and returns the label values of all samples, which must be well-formed. */

@@ -14,11 +14,13 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -29,7 +31,8 @@ class TraceExporterTest {
   private final BlockingQueue<Hop> hops = new LinkedBlockingQueue<>();
 
   /** The fields of a span that determine its position in the trace. */
-  private record Hop(ByteString trace, ByteString span, ByteString parent, String name) {}
+  private record Hop(
+      ByteString trace, ByteString span, ByteString parent, String name, List<String> attributes) {}
 
   @Test
   void theSpansOfSeparatePeersFormOneTree() throws Exception {
@@ -64,6 +67,20 @@ class TraceExporterTest {
       assertThat(received.name).isEqualTo("receive orders");
       assertThat(received.parent).isEqualTo(sent.span);
       assertThat(received.trace).isEqualTo(sent.trace);
+      assertThat(received.attributes)
+          .contains(
+              "messaging.system.name", "messaging.operation.name", "messaging.operation.type");
+
+      var names = new HashSet<String>();
+      IntStream.range(0, 140)
+          .mapToObj(i -> subscriber.topic("users." + i).publishTraced(Bytes.EMPTY))
+          .toList()
+          .forEach(Wait::value);
+      Wait.value(subscriber.topic("taxes").publishTraced(Bytes.EMPTY));
+      for (int i = 0; i < 141; i++) {
+        names.add(next().name);
+      }
+      assertThat(names).hasSize(129).contains("send", "send taxes");
       traces.forEach(TraceExporter::close);
     } finally {
       collector.stop(0);
@@ -106,7 +123,12 @@ class TraceExporterTest {
   }
 
   private static Hop hop(UnknownFieldSet span) {
-    return new Hop(bytes(span, 1), bytes(span, 2), bytes(span, 4), bytes(span, 5).toStringUtf8());
+    return new Hop(
+        bytes(span, 1),
+        bytes(span, 2),
+        bytes(span, 4),
+        bytes(span, 5).toStringUtf8(),
+        in(Stream.of(span), 9).map(attribute -> bytes(attribute, 1).toStringUtf8()).toList());
   }
 
   private static ByteString bytes(UnknownFieldSet span, int field) {

@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.NameLimit;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -15,12 +16,13 @@ import java.util.Set;
  * thread at a time may call it.
  */
 final class HoldGauges {
-  /** The holders with series of their own. Later ones share a series for each kind. */
+  /** The {@link NameLimit} of the holders. The rest share a series for each kind. */
   private static final int MAX_HOLDERS = 2 * Hold.MAX_REPORTED;
 
   private static final String OTHER = "other";
 
   private final TopicGauges gauges;
+  private final NameLimit names = new NameLimit(MAX_HOLDERS);
   private final Set<Map<String, String>> exported = new HashSet<>();
   private volatile Map<Map<String, String>, Long> sinceMs = Map.of();
 
@@ -39,11 +41,9 @@ final class HoldGauges {
 
   private Map<String, String> seriesOf(Hold hold) {
     String kind = hold.kind().name().toLowerCase(Locale.ROOT);
-    Map<String, String> own = Map.of("kind", kind, "holder", hold.name());
     Map<String, String> tags =
-        exported.contains(own) || exported.size() < MAX_HOLDERS
-            ? own
-            : Map.of("kind", kind, "holder", OTHER);
+        Map.of(
+            "kind", kind, "holder", names.admits(hold.name() + " " + kind) ? hold.name() : OTHER);
     export(tags);
     return tags;
   }

@@ -13,6 +13,7 @@ import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.NameLimit;
 import java.util.BitSet;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -31,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * time may call it.
  */
 final class KeeperMetrics {
-  /** The subscriptions with series of their own. All later ones share those of {@link #OTHER}. */
+  /** The {@link NameLimit} of the subscriptions. The rest share the series of {@link #OTHER}. */
   private static final int MAX_SUBSCRIPTIONS = 32;
 
   private static final String OTHER = "other";
@@ -47,6 +48,7 @@ final class KeeperMetrics {
   private final HoldGauges holds;
   private final Counters acknowledged;
   private final Counters duplicates;
+  private final NameLimit names = new NameLimit(MAX_SUBSCRIPTIONS);
 
   /** A deleted subscription stays at zero, because reporters repeat the last value of a series. */
   private final Set<String> exported = new HashSet<>();
@@ -193,10 +195,7 @@ final class KeeperMetrics {
 
   /** Returns the tag value of a subscription, whose series it registers at the first call. */
   private String seriesOf(String subscription) {
-    String name =
-        exported.contains(subscription) || exported.size() < MAX_SUBSCRIPTIONS
-            ? subscription
-            : OTHER;
+    String name = names.admits(subscription) ? subscription : OTHER;
     if (exported.add(name)) {
       register(name);
     }

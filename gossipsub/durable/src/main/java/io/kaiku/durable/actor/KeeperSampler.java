@@ -10,6 +10,7 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.metrics.NameLimit;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -53,7 +54,7 @@ final class KeeperSampler {
       new Manifest.Retention(Batch.MAX_NUMBER, Long.MAX_VALUE, false);
 
   private final PeerId self;
-  private final int capacity;
+  private final NameLimit names = new NameLimit(MAX_SPARSE_TOPICS);
   private final Map<String, KeeperMetrics> own = new HashMap<>();
   private final Map<String, Rest> rests = new HashMap<>();
   private final Deque<String> due = new ArrayDeque<>();
@@ -79,7 +80,6 @@ final class KeeperSampler {
   /** Registers the series of the topics in the settings. */
   KeeperSampler(PeerId self, Map<String, CatalogueConfig.Configured> configured) {
     this.self = self;
-    this.capacity = 2 * configured.size() + MAX_SPARSE_TOPICS;
     configured.forEach(
         (name, settings) -> {
           for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
@@ -135,7 +135,9 @@ final class KeeperSampler {
   }
 
   private @Nullable KeeperMetrics admit(String topic) {
-    return own.size() < capacity && !DeadLetterRecord.originOf(topic).equals(OTHER)
+    return !own.containsKey(topic)
+            && !DeadLetterRecord.originOf(topic).equals(OTHER)
+            && names.admits(topic)
         ? own.computeIfAbsent(topic, this::sparse)
         : own.get(topic);
   }
