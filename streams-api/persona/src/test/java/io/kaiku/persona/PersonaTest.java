@@ -20,6 +20,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.RemotePeer;
+import io.kaiku.streams.internal.flow.CallerContext;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -28,6 +29,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.Kill;
@@ -89,6 +91,35 @@ class PersonaTest {
           .hasMessageContaining("it is absent or has refused");
     }
     assertThat(ledger.entries()).hasSizeLessThanOrEqualTo(3 * 4);
+  }
+
+  @Test
+  void callbacksRunInTheContextOfTheCaller() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
+    Call call = done(alice.call(bob.card(), "weather"));
+    var current = new ThreadLocal<String>();
+    var tracer =
+        CallerContext.add(
+            () ->
+                current.get() == null
+                    ? null
+                    : () -> {
+                      current.set("restored");
+                      return () -> current.set("left");
+                    });
+    current.set("caller");
+    try (tracer) {
+      assertThat(
+              Stream.<Supplier<CompletionStage<?>>>of(
+                  () -> alice.call(bob.card(), "x"),
+                  () -> call.open(PersonaFixture.WHO),
+                  () -> call.openDatagrams("/none/1")))
+          .map(operation -> done(operation.get().handle((value, failure) -> "" + current.get())))
+          .isSubsetOf("caller", "restored");
+    } finally {
+      current.remove();
+    }
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.RecordException;
+import io.kaiku.streams.internal.flow.CallerContext;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,7 +23,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterAll;
@@ -124,6 +127,34 @@ class RecordsTest {
 
     done(first.delete());
     assertThat(read(bob, "status").entries()).extracting(RecordEntry::slot).containsExactly(255);
+  }
+
+  @Test
+  void callbacksRunInTheContextOfTheCaller() {
+    RecordWriter writer = writer(alice, "traced", 0);
+    var current = new ThreadLocal<String>();
+    var tracer =
+        CallerContext.add(
+            () ->
+                current.get() == null
+                    ? null
+                    : () -> {
+                      current.set("restored");
+                      return () -> current.set("left");
+                    });
+    current.set("caller");
+    try (tracer) {
+      assertThat(
+              Stream.<Supplier<CompletionStage<?>>>of(
+                  () -> writer.write("1"),
+                  () -> writer.add(1),
+                  writer::delete,
+                  () -> Records.of(bob).read(RecordId.of(alice.id(), "traced"))))
+          .map(operation -> done(operation.get().handle((value, failure) -> "" + current.get())))
+          .isSubsetOf("caller", "restored");
+    } finally {
+      current.remove();
+    }
   }
 
   @Test

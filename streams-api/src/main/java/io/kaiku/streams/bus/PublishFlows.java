@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.streams.internal.flow.ContextFuture;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -26,7 +27,8 @@ record PublishFlows<T, R>(BiFunction<T, Meta, CompletionStage<R>> publish) {
     Objects.requireNonNull(meta, "meta");
     return Flow.<T>create()
         .mapAsync(MAX_IN_FLIGHT, event -> publish(event, Function.identity(), meta))
-        .toMat(Sink.ignore(), Keep.right());
+        .toMat(Sink.ignore(), Keep.right())
+        .mapMaterializedValue(ContextFuture::of);
   }
 
   <E> Flow<E, Pair<E, R>, NotUsed> flow(

@@ -10,6 +10,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.AsyncPublisher;
 import io.kaiku.streams.internal.flow.ByteStrings;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import java.util.Objects;
 import java.util.Optional;
@@ -170,7 +171,8 @@ public final class PeerDatagrams implements AutoCloseable {
                       } else {
                         close();
                       }
-                    }));
+                    }))
+        .mapMaterializedValue(ContextFuture::of);
   }
 
   /** Returns {@link #source(Excess)} with {@link Excess#DROP_OLDEST}. */

@@ -40,6 +40,8 @@ class GeneratedNamesTest {
   /** The values of all tags of the peer's series, by metric. */
   private final Map<String, Set<String>> values = new ConcurrentHashMap<>();
 
+  private final Map<String, Set<Set<String>>> tagKeys = new ConcurrentHashMap<>();
+
   @Test
   void generatedNamesAreBoundedAndDisplaceNoService(@TempDir Path directory) {
     try (var buses = new TestBuses()) {
@@ -69,6 +71,11 @@ class GeneratedNamesTest {
                           .filteredOn(value -> value.startsWith(GENERATED))
                           .hasSizeBetween(limit - 2, limit);
                     }));
+        assertThat(tagKeys)
+            .as(
+                "the sets of tags, of which Micrometer's Prometheus registry exports only the"
+                    + " first")
+            .allSatisfy((metric, sets) -> assertThat(sets).as(metric).hasSize(1));
       } finally {
         detach.run();
       }
@@ -97,6 +104,9 @@ class GeneratedNamesTest {
       values
           .computeIfAbsent(series.name(), name -> ConcurrentHashMap.newKeySet())
           .addAll(series.tags().values());
+      tagKeys
+          .computeIfAbsent(series.name(), name -> ConcurrentHashMap.newKeySet())
+          .add(series.tags().keySet());
       return () -> {};
     }
   }
