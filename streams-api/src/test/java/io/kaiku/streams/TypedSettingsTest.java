@@ -49,6 +49,15 @@ class TypedSettingsTest {
   }
 
   @Test
+  void onlyASwitchMayHaveAnyLetterCase() {
+    Config typed = properties("kaiku.streams.overlay=False\nkaiku.peers.data-centre=NO");
+    try (Peer peer = peer().config(typed).startBlocking()) {
+      assertThat(peer.settings()).containsEntry("kaiku.streams.overlay", "\"false\"");
+      assertThat(peer.dataCentre(peer.id())).isEqualTo("NO");
+    }
+  }
+
+  @Test
   void textInThePlaceOfAListHasItsItems() {
     String key = "kaiku.durable.catalogue.prefixes";
     try (Peer one = peer().config(properties(key + "=billing.")).startBlocking();

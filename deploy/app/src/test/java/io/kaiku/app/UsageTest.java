@@ -27,6 +27,7 @@ class UsageTest {
     return Stream.of(
         invalid(2, "did you mean --count?", "sub", "t", "--counts", "3"),
         invalid(2, "did you mean --data-centre?", "node", "--data-center", "eu"),
+        invalid(2, "Unknown options: '--via'", "topics", "create", "t", "--via", "keeper"),
         invalid(2, "did you mean ping?", "pingg"),
         invalid(2, "Missing required parameter: 'ADDR'", "ping"),
         invalid(2, "--seed needs an address", "peers", "--seed"),
@@ -47,6 +48,7 @@ class UsageTest {
         invalid(2, "specify a subcommand: new, show or network", "key"),
         invalid(2, "did you mean kaiku.node.listen?", "-Dkaiku.node.lisen=[]", "node"),
         invalid(2, "/nowhere.conf does not exist", "node", "--config", "/nowhere.conf"),
+        invalid(2, "/nowhere.conf does not exist", "node", "--config", "/nowhere.conf", "--echo"),
         invalid(2, "is not a valid [HOST:]PORT, such as 9100", "node", "--admin", "here"),
         invalid(3, "create it with `kaiku key new /nowhere/k`", "sub", "t", "--key", "/nowhere/k"),
         invalid(3, "/udp/4001/quic-v1", "node", "--listen", "/ip4/127.0.0.1/udp/0/quic"),

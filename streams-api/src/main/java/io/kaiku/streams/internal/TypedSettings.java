@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -19,12 +20,13 @@ public final class TypedSettings {
   private static final Pattern INVISIBLE_ENDS =
       Pattern.compile("^[\\s\\p{Z}\\p{Cf}]+|[\\s\\p{Z}\\p{Cf}]+$");
   private static final Pattern QUOTED = Pattern.compile("[\"'`\\p{Pi}\\p{Pf}].*");
+  private static final Pattern SWITCH = Pattern.compile("(?i)true|false|on|off|yes|no");
 
   private TypedSettings() {}
 
   /**
    * Cleans each text below {@code kaiku}, and reads text in the place of a list as its items,
-   * because a properties file has no lists.
+   * because a properties file has no lists. A switch may have any letter case.
    *
    * @throws KaikuException.Misconfigured with the file and the line of a value in stray quotes
    */
@@ -37,6 +39,12 @@ public final class TypedSettings {
         boolean isList =
             reference.hasPath(key) && reference.getValue(key).valueType() == ConfigValueType.LIST;
         Object value = cleaned(key + " (" + given.origin().description() + ")", given, isList);
+        if (value instanceof String text
+            && isSwitch(text)
+            && reference.hasPath(key)
+            && isSwitch(reference.getAnyRef(key))) {
+          value = text.toLowerCase(Locale.ROOT);
+        }
         if (!value.equals(given.unwrapped())) {
           result =
               result.withValue(
@@ -61,6 +69,10 @@ public final class TypedSettings {
           "remove them; HOCON has only straight double quotes, and a properties file has none");
     }
     return visible;
+  }
+
+  private static boolean isSwitch(Object value) {
+    return SWITCH.matcher(value.toString()).matches();
   }
 
   private static Object cleaned(String setting, ConfigValue value, boolean isList) {

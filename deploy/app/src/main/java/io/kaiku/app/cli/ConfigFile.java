@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.regex.Pattern;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 
@@ -33,6 +34,7 @@ public final class ConfigFile {
   private static final String ROOT = "kaiku";
   private static final String OPTIONS = ROOT + ".options";
   private static final String FILE = "kaiku-config-file";
+  private static final Pattern LONE_CR = Pattern.compile("\\r[^\\r\\n]");
 
   private ConfigFile() {}
 
@@ -93,6 +95,11 @@ public final class ConfigFile {
       if (reader.remainingText().contains("\0")) {
         throw new IOException("it contains NUL characters; save the file as UTF-8");
       }
+    }
+    // HOCON would read the lines after a comment as a part of that comment.
+    if (!ConfigLoader.isProperties(file)
+        && LONE_CR.matcher(Files.readString(file, StandardCharsets.ISO_8859_1)).find()) {
+      throw new IOException("a line ends with CR alone; save the file with LF or CRLF");
     }
   }
 

@@ -17,6 +17,7 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -59,7 +60,7 @@ public final class ConfigLoader extends DefaultConfigLoadingStrategy {
   }
 
   static boolean isProperties(Path file) {
-    return file.toString().endsWith(".properties");
+    return file.toString().toLowerCase(Locale.ROOT).endsWith(".properties");
   }
 
   static Config parse(Path file) {

@@ -270,8 +270,9 @@ public final class OptionDefaults implements IDefaultValueProvider {
       var current =
           given == null ? environment.getOrDefault(variable(option), "").strip() : "" + given;
       if (!current.equals(path)) {
-        path = current;
+        // Picocli ignores a failure while it reads a flag, so the next option must fail again.
         file = ConfigFile.options(Path.of(current), command, names(command));
+        path = current;
       }
     }
     return file;

@@ -39,6 +39,7 @@ class ConfigEncodingTest {
   @CsvSource({
     "node.properties, UTF-8, " + SETTING,
     "node.properties, UTF-8, '# eu-1\r\n" + SETTING + "\r\n'",
+    "NODE.PROPERTIES, UTF-8, '! eu-1\r" + SETTING + "\r'",
     "node.properties, UTF-16LE, " + SETTING,
     "node.conf, UTF-8, " + SETTING,
     "node.json, UTF-8, {\"kaiku\":{\"node\":{\"name\":\"Zürich\"}}}"
@@ -64,6 +65,13 @@ class ConfigEncodingTest {
         Files.writeString(directory.resolve("a.properties"), SETTING, StandardCharsets.ISO_8859_1);
 
     assertThatThrownBy(() -> assertLoads(file)).hasMessageContaining("a.properties is not UTF-8");
+  }
+
+  @Test
+  void aCommentCannotSwallowLinesThatEndWithCrAlone() throws IOException {
+    Path file = Files.writeString(directory.resolve("a.conf"), "# eu-1\r" + SETTING + "\r");
+
+    assertThatThrownBy(() -> assertLoads(file)).hasMessageContaining("ends with CR alone");
   }
 
   @Test
