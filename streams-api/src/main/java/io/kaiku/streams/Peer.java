@@ -23,6 +23,7 @@ import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.Handed;
@@ -96,16 +97,25 @@ public final class Peer implements AutoCloseable {
   private final PeerRuntime runtime;
   private final PeerHandle handle;
   private final ReloadableSettings settings;
+  private final StartPlan plan;
+  private final PeerRuntime.Options started;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
   private final PeerFinder finder;
   private final PeerConnector connector;
   private final RemotePeerView remotePeers;
   private final Reach reach;
 
-  Peer(PeerRuntime runtime, ReloadableSettings settings, UnaryOperator<Routing<PeerId>> routing) {
+  Peer(
+      PeerRuntime runtime,
+      ReloadableSettings settings,
+      StartPlan plan,
+      PeerRuntime.Options started,
+      UnaryOperator<Routing<PeerId>> routing) {
     this.runtime = runtime;
     this.handle = runtime.handle();
     this.settings = settings;
+    this.plan = plan;
+    this.started = started;
     runtime.durableModule().keptTopics().forEach(runtime.assumedNames()::checkTopic);
     runtime.protocols().dhts().forEach((name, module) -> dhts.put(name, new Dht(module, handle)));
     this.finder = new PeerFinder(runtime, dhts.values(), routing);
@@ -358,7 +368,7 @@ public final class Peer implements AutoCloseable {
                   .addAttributes(RUN_EVEN_IF_CANCELLED)
                   .mapMaterializedValue(unused -> opened);
             })
-        .mapMaterializedValue(stage -> stage.thenCompose(Function.identity()));
+        .mapMaterializedValue(stage -> ContextFuture.of(stage.thenCompose(Function.identity())));
   }
 
   /**
@@ -659,13 +669,28 @@ public final class Peer implements AutoCloseable {
    * need a restart. Blocks while it reads the files.
    *
    * @return the changed keys, each mapped to whether the new value is now in effect
-   * @throws KaikuException.Misconfigured if a setting is invalid or a file is unusable. The old
-   *     settings, or the old content of that file, stay in effect, and the rest is applied
+   * @throws KaikuException.Misconfigured if a file is unusable, or the peer could not start with
+   *     the settings. The old settings, or the old content of that file, stay in effect, and the
+   *     rest is applied
    */
   public SortedMap<String, Boolean> reload() {
+    return reload(plan);
+  }
+
+  /**
+   * Like {@link #reload()}, for an application whose next start will use another builder, as when
+   * it derives that from the same files. The builder is checked together with the settings, except
+   * for its key, and none of its choices take effect.
+   */
+  public SortedMap<String, Boolean> reload(PeerBuilder next) {
+    return reload(next.plan());
+  }
+
+  private SortedMap<String, Boolean> reload(StartPlan next) {
     SortedMap<String, Boolean> changed;
     try {
-      changed = settings.reload(handle::reload);
+      changed =
+          settings.reload(() -> next.check(settings, started, handle.tools()), handle::reload);
     } catch (KaikuException.Misconfigured invalid) {
       try {
         reloadMembers();

@@ -8,26 +8,19 @@ import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proxy.ProxyUrl;
-import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.traffic.Accounting;
 import io.kaiku.node.traffic.Admission;
-import io.kaiku.resume.ResumeSettings;
-import io.kaiku.services.ServicesSettings;
-import io.kaiku.shaping.TrafficControl;
-import io.kaiku.shaping.TrafficSettings;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.BuilderConfig;
-import io.kaiku.streams.internal.HomeSettings;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.ReloadableSettings;
-import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.TypedSettings;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.flow.ContextFuture;
 import io.kaiku.streams.internal.observe.Observations;
 import io.kaiku.streams.internal.peer.GuardedDialPolicy;
 import io.kaiku.streams.internal.peer.PeerProtocols;
@@ -37,9 +30,7 @@ import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
-import io.kaiku.uplink.actor.UplinkSettings;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -48,7 +39,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -558,7 +548,9 @@ public final class PeerBuilder {
    */
   public CompletionStage<Peer> start() {
     CompletionStage<Peer> started = Startup.run(this::assemble);
-    return observer == null ? started : Observations.inContextOf(observer, started);
+    return observer == null
+        ? ContextFuture.of(started)
+        : Observations.inContextOf(observer, started);
   }
 
   /**
@@ -575,117 +567,39 @@ public final class PeerBuilder {
     return this;
   }
 
-  private CompletionStage<Peer> assemble() {
+  StartPlan plan() {
     List<Config> sources = new ArrayList<>(config.sources());
     sources.addFirst(overrides);
     List<String> ordered = List.copyOf(keptOrdered);
-    var settings = new ReloadableSettings(sources, merged -> alsoKeeping(merged, ordered));
-    Config all = settings.initial();
-    Config kaiku = all.getConfig("kaiku");
-    PeerConfig node = PeerConfig.parse(all);
-    if (listen != null) {
-      node = node.withListen(listen);
-    }
-    List<List<Multiaddr>> chosenSeeds = seeds.isEmpty() ? seedsOfTicket(kaiku) : List.copyOf(seeds);
-    if (ProxySettings.proxy(all).isPresent()) {
-      ProxySettings.checkAddresses(all, node, chosenSeeds);
-    }
-    if (settings.home().isPresent()) {
-      HomeSettings.check(settings.home().get(), all, node, chosenSeeds);
-    } else if (Ticket.configured(kaiku.getConfig("trust")).isPresent()) {
-      HomeSettings.checkDht(all);
-    }
-    StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
-    Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();
-    var options =
-        new PeerRuntime.Options(
-            ReloadableSettings.withoutTicket(all),
-            node,
-            streams,
-            ServicesSettings.parse(kaiku.getConfig("services")),
-            ResumeSettings.parse(kaiku.getConfig("resume")),
-            PeerProtocols.create(
-                kaiku,
-                settings.home(),
-                keyPair.peerId(),
-                node,
-                streams,
-                dataCentre,
-                namespaces,
-                new TrafficControl(
-                    TrafficSettings.parse(kaiku.getConfig("traffic")), admission, accounting),
-                customProtocols.values()),
-            keyPair,
-            identity == null && node.dataFolder().isEmpty(),
-            dialPolicy,
-            chosenSeeds,
-            system);
-    settings.checkReloadsWith(dryStart(keyPair.peerId(), node));
-    List<PeerExtension<?>> extensions = new ArrayList<>();
-    for (ProtocolModule<?> module : customProtocols.values()) {
-      if (module instanceof PeerExtension<?> extension) {
-        extension.configure(kaiku);
-        extensions.add(extension);
-      }
-    }
+    return new StartPlan(
+        sources,
+        merged -> alsoKeeping(merged, ordered),
+        listen,
+        List.copyOf(seeds),
+        dataCentre,
+        new LinkedHashMap<>(namespaces),
+        admission,
+        accounting,
+        List.copyOf(customProtocols.values()),
+        identity,
+        dialPolicy,
+        system);
+  }
+
+  private CompletionStage<Peer> assemble() {
+    StartPlan plan = plan();
+    var settings = new ReloadableSettings(plan.sources(), plan.additions());
+    PeerRuntime.Options options = plan.prepare(settings);
+    Config kaiku = settings.initial().getConfig("kaiku");
+    plan.extensions().forEach(extension -> extension.configure(kaiku));
     Optional<BusObserver> chosenObserver = Optional.ofNullable(observer);
     return PeerRuntime.start(
         options,
         runtime -> {
           chosenObserver.ifPresent(runtime.observations()::install);
-          Peer peer = new Peer(runtime, settings, routing);
-          extensions.forEach(extension -> extension.started(peer));
+          Peer peer = new Peer(runtime, settings, plan, options, routing);
+          plan.extensions().forEach(extension -> extension.started(peer));
           return peer;
         });
-  }
-
-  /** Returns what builds the modules from other settings as a start would, and discards them. */
-  private Consumer<Config> dryStart(PeerId self, PeerConfig running) {
-    List<Multiaddr> chosen = listen;
-    String label = dataCentre;
-    Map<String, Validator> validators = Map.copyOf(namespaces);
-    return all -> {
-      Config kaiku = all.getConfig("kaiku");
-      PeerConfig parsed = PeerConfig.parse(all);
-      // A reload leaves out the membership files that are in use, and so can seem to be open.
-      PeerConfig node =
-          (parsed.swarm().access().isOpen() && !running.swarm().access().isOpen()
-                  ? running
-                  : parsed)
-              .withListen(chosen == null ? parsed.listen() : chosen);
-      var unusedServices = ServicesSettings.parse(kaiku.getConfig("services"));
-      var unusedResume = ResumeSettings.parse(kaiku.getConfig("resume"));
-      var traffic =
-          new TrafficControl(TrafficSettings.parse(kaiku.getConfig("traffic")), null, null);
-      StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
-      var unused =
-          PeerProtocols.create(
-              kaiku, Optional.empty(), self, node, streams, label, validators, traffic, List.of());
-    };
-  }
-
-  private static List<List<Multiaddr>> seedsOfTicket(Config kaiku) {
-    return Ticket.configured(kaiku.getConfig("trust")).map(Ticket::seeds).orElse(List.of()).stream()
-        .map(text -> AddressParser.dialAddresses("ticket", text))
-        .toList();
-  }
-
-  /**
-   * A device can neither join the topic of the overlay monitor nor learn the data centres of its
-   * relays.
-   */
-  private static Config streamsSection(Config kaiku) {
-    Config streams = kaiku.getConfig("streams");
-    return UplinkSettings.parse(kaiku.getConfig("uplink")).isDevice()
-        ? ConfigFactory.parseString("overlay = off, publish.data-centre-timeout = 0")
-            .withFallback(streams)
-        : streams;
-  }
-
-  /** Returns the identity in the data directory, or a new one if there is no data directory. */
-  private static Identity defaultIdentity(Optional<Path> dataDirectory) {
-    return dataDirectory
-        .map(directory -> Keys.plain(directory.resolve("key")).loadOrCreate())
-        .orElseGet(() -> Identity.generate(KeyType.ED25519, new SecureRandom()));
   }
 }

@@ -11,6 +11,14 @@ import io.kaiku.node.protocol.ProtocolModule;
  */
 public interface PeerExtension<X> extends ProtocolModule<X> {
   /**
+   * Throws if the module could not start with these settings, and changes nothing. Called before
+   * {@link #configure}, and for each {@linkplain Peer#reload() reload}, which then fails.
+   *
+   * @param kaiku the effective settings below {@code kaiku}
+   */
+  default void check(Config kaiku) {}
+
+  /**
    * Reads the module's settings. Called before the peer starts; an exception fails the start.
    *
    * @param kaiku the effective settings below {@code kaiku}

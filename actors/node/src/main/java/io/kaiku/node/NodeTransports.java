@@ -71,6 +71,13 @@ public final class NodeTransports implements TransportFactory {
         config.substreams().maxBufferedBytes());
   }
 
+  /** Throws what {@link #start} throws for invalid settings, without starting anything. */
+  public static void check(Config settings) {
+    Config netty = ConfigValues.withDefaults(settings).getConfig("kaiku.netty");
+    var unusedTransports = TransportConfigParser.transports(netty);
+    var unusedNames = TransportConfigParser.names(netty);
+  }
+
   @Override
   public Transports create(Identity identity, String network, Supplier<List<NetworkKey>> keys) {
     List<Transport> transports = new ArrayList<>();

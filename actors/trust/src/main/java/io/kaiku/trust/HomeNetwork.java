@@ -87,6 +87,19 @@ public final class HomeNetwork {
               Causes.reason(e),
               REMEDY);
     }
+    return inMemory(network, service);
+  }
+
+  /** Returns what {@link #join} would return, without founding a network on the disk. Blocks. */
+  public static HomeNetwork preview(Config trust, String network, String service) {
+    return NetworkDirectory.home(trust)
+            .flatMap(home -> NetworkDirectory.find(home, network))
+            .isPresent()
+        ? join(trust, network, service)
+        : inMemory(network, service);
+  }
+
+  private static HomeNetwork inMemory(String network, String service) {
     Issuer issuer = IN_MEMORY.computeIfAbsent(network, Issuer::found);
     return new HomeNetwork(null, issuer.ticket(issuer.certify(service), List.of(), 0));
   }

@@ -90,15 +90,37 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
       Identity identity, PeerConfig config, Set<PeerId> members, Tools tools) {
     var trust =
         new PeerTrust(files, identity, config.network(), config.dataFolder(), members, tools);
-    if (files.hasTicket()) {
-      roles.forEach(role -> requireRole(trust, role));
-    }
+    requireRoles(trust);
     started = trust;
     metricRemovers = TrustMetrics.register(trust, Metrics.peerTag(identity.peerId()));
     return new CertificateAuthenticator(trust, home);
   }
 
   /** While the policy admits anyone, the lack would otherwise show only when the network closes. */
+  /**
+   * Throws what {@link #start} would throw, without changing anything.
+   *
+   * @param running the module that is in use, which may have a newer policy than the ticket
+   */
+  public void check(
+      Identity identity, PeerConfig config, Tools tools, Optional<TrustModule> running) {
+    PeerTrust trust =
+        running
+            .filter(other -> other.files.content().equals(files.content()))
+            .map(TrustModule::trust)
+            .orElseGet(
+                () ->
+                    new PeerTrust(
+                        files, identity, config.network(), Optional.empty(), Set.of(), tools));
+    requireRoles(trust);
+  }
+
+  private void requireRoles(PeerTrust trust) {
+    if (files.hasTicket()) {
+      roles.forEach(role -> requireRole(trust, role));
+    }
+  }
+
   private static void requireRole(PeerTrust trust, Permission role) {
     Authorizer authorizer = trust.authorizer();
     Policy policy = authorizer.policy();

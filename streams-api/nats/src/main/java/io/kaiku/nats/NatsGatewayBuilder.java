@@ -171,9 +171,9 @@ public final class NatsGatewayBuilder {
    *     #allowAnonymous}
    */
   public NatsGateway start() {
-    boolean checksCertificates = tls != null && bus.peer().runtime().trust().isPresent();
+    boolean checksCertificates = checksCertificates();
     boolean authenticates = tokens != null || checksCertificates;
-    checkAddresses(authenticates);
+    check();
     awaitNetwork();
     var sockets = new Sockets();
     var config =
@@ -215,7 +215,18 @@ public final class NatsGatewayBuilder {
     return started;
   }
 
-  private void checkAddresses(boolean authenticates) {
+  private boolean checksCertificates() {
+    return tls != null && bus.peer().runtime().trust().isPresent();
+  }
+
+  /**
+   * Checks the addresses and the access as {@link #start} does, without listening.
+   *
+   * @throws KaikuException.Misconfigured if there is no address, or it would admit any client
+   *     unasked
+   */
+  public void check() {
+    boolean authenticates = tokens != null || checksCertificates();
     if (tcp == null && webSocket == null) {
       throw new KaikuException.Misconfigured(
           "listen", "the gateway has no address", "call listen or webSocket");

@@ -37,13 +37,17 @@ public final class HomeSettings {
 
   private HomeSettings() {}
 
-  /** Joins the home network, unless the peer has credentials or is open. Blocks. */
-  static Optional<HomeNetwork> join(Config all) {
-    return HomeNetwork.isSelectedBy(all)
-        ? Optional.of(
-            HomeNetwork.join(
-                all.getConfig("kaiku.trust"), all.getString("kaiku.node.network"), serviceOf(all)))
-        : Optional.empty();
+  /** Joins or previews the home network, unless the peer has credentials or is open. Blocks. */
+  static Optional<HomeNetwork> join(Config all, boolean isPreview) {
+    if (!HomeNetwork.isSelectedBy(all)) {
+      return Optional.empty();
+    }
+    Config trust = all.getConfig("kaiku.trust");
+    String network = all.getString("kaiku.node.network");
+    return Optional.of(
+        isPreview
+            ? HomeNetwork.preview(trust, network, serviceOf(all))
+            : HomeNetwork.join(trust, network, serviceOf(all)));
   }
 
   private static String serviceOf(Config all) {

@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.border.actor.BorderSettings;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.CertificateModule;
 import io.kaiku.node.PeerConfig;
@@ -20,6 +21,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +52,7 @@ public final class ReloadableSettings {
           "kaiku.trust.policy-file");
 
   /** The loader of the thread that starts the peer; other threads may not see the same files. */
-  private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
+  private final ClassLoader loader;
 
   private final List<Config> overrides;
   private final UnaryOperator<Config> additions;
@@ -58,7 +60,11 @@ public final class ReloadableSettings {
   private @Nullable Ticket ticket;
   private Optional<HomeNetwork> home = Optional.empty();
   private boolean hasStarted;
-  private Consumer<Config> startCheck = all -> {};
+  private final boolean isPreview;
+
+  /** The initial settings, before a ticket or a default was derived from them. */
+  private final Config stated;
+
   private final Config initial;
 
   /** The values in effect, by key without the {@code kaiku.} prefix. */
@@ -71,9 +77,20 @@ public final class ReloadableSettings {
 
   /** Loads the settings, and applies a function that adds to their merged values. */
   public ReloadableSettings(List<Config> overrides, UnaryOperator<Config> additions) {
+    this(overrides, additions, Thread.currentThread().getContextClassLoader(), false);
+  }
+
+  private ReloadableSettings(
+      List<Config> overrides,
+      UnaryOperator<Config> additions,
+      ClassLoader loader,
+      boolean isPreview) {
     this.additions = additions;
     this.overrides = List.copyOf(overrides);
-    this.initial = read();
+    this.loader = loader;
+    this.isPreview = isPreview;
+    this.stated = merge(overrides);
+    this.initial = derive(stated);
     this.effective = values(initial);
     this.hasStarted = true;
   }
@@ -108,25 +125,47 @@ public final class ReloadableSettings {
     return all;
   }
 
-  /** Sets what throws for settings with which the peer could not start again. */
-  public synchronized void checkReloadsWith(Consumer<Config> check) {
-    startCheck = check;
+  /**
+   * Passes the settings that a start would load now to a check. The peer reloads the membership
+   * files that it uses separately, so a damaged one must not block the settings. The check is then
+   * repeated without them, as for an open peer, and its second argument is true.
+   */
+  public void preview(
+      List<Config> sources,
+      UnaryOperator<Config> adding,
+      BiConsumer<ReloadableSettings, Boolean> check) {
+    try {
+      check.accept(new ReloadableSettings(sources, adding, loader, true), false);
+    } catch (UnusableFileException e) {
+      Config next = merge(sources);
+      if (!MEMBERSHIP_FILES.contains(e.setting())
+          || !MEMBERSHIP_FILES.stream()
+              .allMatch(key -> next.getValue(key).equals(stated.getValue(key)))) {
+        throw e;
+      }
+      UnaryOperator<Config> opening =
+          all ->
+              withoutFiles(adding.apply(all))
+                  .withValue(HomeNetwork.ACCESS_SETTING, ConfigValueFactory.fromAnyRef("open"));
+      check.accept(new ReloadableSettings(sources, opening, loader, true), true);
+    }
   }
 
   /**
    * Reloads the configuration files.
    *
+   * @param check throws if the peer could not start again
    * @param apply applies the settings that can change at run time
    * @return the changed keys, each mapped to whether the new value is now in effect
    */
-  public synchronized SortedMap<String, Boolean> reload(Consumer<PeerConfig> apply) {
+  public synchronized SortedMap<String, Boolean> reload(
+      Runnable check, Consumer<PeerConfig> apply) {
     SortedMap<String, Boolean> changed = new TreeMap<>();
     try {
       ConfigFactory.invalidateCaches();
-      Config all = read();
-      Config checked = withoutFilesInUse(all);
-      startCheck.accept(checked);
-      apply.accept(PeerConfig.parse(checked));
+      Config all = derive(merge(overrides));
+      check.run();
+      apply.accept(PeerConfig.parse(withoutFilesInUse(all)));
       Map<String, ConfigValue> values = values(all);
       var keys = new TreeSet<>(effective.keySet());
       keys.addAll(values.keySet());
@@ -150,11 +189,15 @@ public final class ReloadableSettings {
    * block the settings. If other files are named, they stay and are checked for the next start.
    */
   private Config withoutFilesInUse(Config all) {
+    return MEMBERSHIP_FILES.stream()
+            .allMatch(key -> all.getValue(key).equals(initial.getValue(key)))
+        ? withoutFiles(all)
+        : all;
+  }
+
+  private static Config withoutFiles(Config all) {
     Config result = all;
     for (String key : MEMBERSHIP_FILES) {
-      if (!all.getValue(key).equals(initial.getValue(key))) {
-        return all;
-      }
       result = result.withValue(key, ConfigValueFactory.fromAnyRef(""));
     }
     return result.withValue(
@@ -182,7 +225,7 @@ public final class ReloadableSettings {
   /** A peer stays in the network in which it has started. */
   private Config withHomeTicket(Config all) {
     if (!hasStarted) {
-      home = HomeSettings.join(all);
+      home = HomeSettings.join(all, isPreview);
     } else if (home.isEmpty()
         && all.getList(ALLOWED).isEmpty()
         && HomeNetwork.isSelectedBy(initial.withValue(ALLOWED, all.getValue(ALLOWED)))) {
@@ -199,12 +242,17 @@ public final class ReloadableSettings {
         || key.startsWith("swarm.gater.");
   }
 
-  private Config read() {
-    Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
+  private Config merge(List<Config> sources) {
+    Config merged = sources.stream().reduce(ConfigFactory.empty(), Config::withFallback);
+    return TypedSettings.clean(
+        merged.withFallback(load()).resolve(), ConfigFactory.defaultReference(loader));
+  }
+
+  private Config derive(Config merged) {
     Config reference = ConfigFactory.defaultReference(loader);
-    Config all =
-        additions.apply(TypedSettings.clean(merged.withFallback(load()).resolve(), reference));
-    MisplacedSettings.check(all, reference.getObject("kaiku"), LOG::warn);
+    Config all = additions.apply(merged);
+    MisplacedSettings.check(
+        all, reference.getObject("kaiku"), isPreview ? repeated -> {} : LOG::warn);
     Config current = withNetworkOfTicket(all);
     RoundedSettings.check(current, reference);
     return withHomeTicket(

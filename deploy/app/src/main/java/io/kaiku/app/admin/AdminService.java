@@ -7,6 +7,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.streams.Peer;
 import io.kaiku.telemetry.TelemetryAggregator;
 import java.net.URI;
 import java.nio.file.Path;
@@ -103,6 +104,24 @@ public final class AdminService implements AutoCloseable {
    * are recorded.
    */
   public void prepare() {
+    readOptions();
+    if (address != null) {
+      Logging.keepRecentLines();
+    }
+    if (address != null || OtlpSettings.isEnabled(System.getenv())) {
+      telemetry = Telemetry.start();
+    }
+  }
+
+  /** Throws what {@link #prepare} and {@link #start} would throw, without listening. */
+  public void check(Peer peer) {
+    readOptions();
+    if (!serviceTokens.isEmpty()) {
+      var unused = ServiceTokens.trustOf(peer);
+    }
+  }
+
+  private void readOptions() {
     if (address != null) {
       var unused = AdminAddress.parse(address);
       access = createAccess();
@@ -116,10 +135,6 @@ public final class AdminService implements AutoCloseable {
         throw new CommandException(
             ExitCode.USAGE, "--admin-certificate-key needs --admin-certificate");
       }
-      Logging.keepRecentLines();
-    }
-    if (address != null || OtlpSettings.isEnabled(System.getenv())) {
-      telemetry = Telemetry.start();
     }
   }
 

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -124,6 +125,25 @@ public final class NatsService {
 
   /** Starts the gateway if the options enable it. It stops before the peer does. */
   public void start(CommandPeer live) {
+    build(
+        live,
+        builder -> {
+          NatsGateway gateway = builder.start();
+          live.beforeStop(gateway::close);
+          urls = gateway.urls();
+        });
+  }
+
+  /** Throws what {@link #prepare} and {@link #start} would throw, without listening. */
+  public void check(CommandPeer live) {
+    prepare();
+    if (needsOwnToken(live)) {
+      tokens.add(new ServiceTokens.Token("", created)); // Only a start creates its file.
+    }
+    build(live, NatsGatewayBuilder::check);
+  }
+
+  private void build(CommandPeer live, Consumer<NatsGatewayBuilder> use) {
     if (address == null && webSocket == null) {
       return;
     } else if (!serviceTokenFiles.isEmpty() && live.peer().runtime().trust().isEmpty()) {
@@ -136,9 +156,7 @@ public final class NatsService {
       }
     }
     try {
-      NatsGateway gateway = configure(NatsGateway.builder(EventBus.of(live.peer()))).start();
-      live.beforeStop(gateway::close);
-      urls = gateway.urls();
+      use.accept(configure(NatsGateway.builder(EventBus.of(live.peer()))));
     } catch (KaikuException.Misconfigured e) {
       String remedy =
           e.setting().equals("tokens")

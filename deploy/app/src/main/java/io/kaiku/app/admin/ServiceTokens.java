@@ -74,14 +74,17 @@ final class ServiceTokens {
     if (tokens.isEmpty()) {
       return NONE;
     }
-    PeerTrust trust =
-        peer.runtime()
-            .trust()
-            .orElseThrow(() -> usage(OPTION + " needs a policy; add --service-certificates"))
-            .trust();
+    PeerTrust trust = trustOf(peer);
     var result = new ServiceTokens(tokens, trust.certificate().service(), trust::authorizer);
     var unused = trust.onChange(result::closeDeniedStreams);
     return result;
+  }
+
+  static PeerTrust trustOf(Peer peer) {
+    return peer.runtime()
+        .trust()
+        .orElseThrow(() -> usage(OPTION + " needs a policy; add --service-certificates"))
+        .trust();
   }
 
   private static CommandException usage(String message) {

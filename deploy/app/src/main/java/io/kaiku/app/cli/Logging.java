@@ -84,7 +84,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
    * Replaces the levels set by the previous call. Each entry has the form {@code [LOGGER=]LEVEL}.
    */
   public static synchronized void setLevels(List<String> levels) {
-    levels.forEach(entry -> parseLevel(entry.substring(entry.indexOf('=') + 1)));
+    checkLevels(levels);
     CONFIGURED.forEach(logger -> context().getLogger(logger).setLevel(null));
     CONFIGURED.clear();
     context().getLogger(Logger.ROOT_LOGGER_NAME).setLevel(rootLevel);
@@ -102,6 +102,11 @@ public final class Logging extends ContextAwareBase implements Configurator {
   /** Sets the level of a logger and its descendants. {@code ROOT} names the root logger. */
   public static void setLevel(String logger, String level) {
     context().getLogger(logger).setLevel(parseLevel(level));
+  }
+
+  /** Throws a usage error if {@link #setLevels} would. */
+  public static void checkLevels(List<String> levels) {
+    levels.forEach(entry -> parseLevel(entry.substring(entry.indexOf('=') + 1)));
   }
 
   private static Level parseLevel(String name) {

@@ -71,6 +71,11 @@ public final class PasswordOptions {
     }
   }
 
+  /** Returns whether the password is typed at the terminal. */
+  public boolean prompts() {
+    return prompt && file == null;
+  }
+
   private Optional<char[]> password() {
     if (file != null) {
       return Optional.of(candidates(file).getFirst().toCharArray());

@@ -1,13 +1,18 @@
 package io.kaiku.app.command;
 
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import java.lang.reflect.Proxy;
 import java.util.HashMap;
 import java.util.List;
@@ -20,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.ParameterException;
 
 /**
  * Reloads the {@code --config} file of a running node and applies the settings that can change at
@@ -27,10 +33,15 @@ import picocli.CommandLine.Model.OptionSpec;
  */
 final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   private static final String OPTIONS = "kaiku.options.";
+  private static final String SEED = "seed";
+  private static final String LOG_LEVEL = "log-level";
 
-  /** What {@link Peer#reload} blames if the settings are invalid, and not a membership file. */
+  /**
+   * What {@link Peer#reload} blames if the settings name an unusable file that is not yet in use.
+   */
   private static final String INVALID_SETTINGS = "config";
 
+  private final CommandPeer live;
   private final Peer peer;
   private final boolean isRelay;
   private final List<String> arguments;
@@ -39,8 +50,9 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   private final Map<String, @Nullable Object> effective;
 
   /** Creates a reloader for a node that was started with this parsed command. */
-  ConfigReloader(Peer peer, CommandSpec command) {
-    this.peer = peer;
+  ConfigReloader(CommandPeer live, CommandSpec command) {
+    this.live = live;
+    this.peer = live.peer();
     this.isRelay = command.userObject() instanceof RelayCommand;
     this.arguments = command.commandLine().getParseResult().expandedArgs();
     this.effective = values(command);
@@ -54,10 +66,18 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
   public synchronized SortedMap<String, Boolean> get() {
     var reparsed = isRelay ? new RelayCommand() : new NodeCommand();
     var line = new CommandLine(reparsed).setExpandAtFiles(false);
-    new OptionDefaults(System.getenv(), variable -> true).install(line);
+    var defaults = new OptionDefaults(System.getenv(), variable -> true);
+    defaults.install(line);
+    PeerBuilder next;
     try {
       line.parseArgs(arguments.toArray(String[]::new));
-    } catch (RuntimeException invalid) {
+      defaults.checkEffects();
+      next = reparsed.checkedBuilder(live, needsRestart(line.getCommandSpec()));
+    } catch (RuntimeException e) {
+      RuntimeException invalid =
+          e instanceof ParameterException
+              ? new CommandException(ExitCode.USAGE, Causes.describe(e), e)
+              : e;
       try {
         peer.reloadMembers();
       } catch (KaikuException.Misconfigured unusable) {
@@ -67,9 +87,9 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     }
     var changed = new TreeMap<String, Boolean>();
     try {
-      changed.putAll(peer.reload());
+      changed.putAll(peer.reload(next));
     } catch (KaikuException.Misconfigured e) {
-      if (!e.setting().equals(INVALID_SETTINGS)) {
+      if (e.getCause() instanceof UnusableFileException && !e.setting().equals(INVALID_SETTINGS)) {
         applyOptions(line.getCommandSpec(), reparsed, changed);
       }
       throw e;
@@ -77,6 +97,12 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     changed.keySet().removeIf(key -> key.startsWith(OPTIONS));
     applyOptions(line.getCommandSpec(), reparsed, changed);
     return changed;
+  }
+
+  private boolean needsRestart(CommandSpec command) {
+    return values(command).entrySet().stream()
+        .filter(option -> !List.of(SEED, LOG_LEVEL).contains(option.getKey()))
+        .anyMatch(option -> !Objects.equals(option.getValue(), effective.get(option.getKey())));
   }
 
   private void applyOptions(
@@ -115,14 +141,14 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
    * only if one is another peer, because the first node of a network is its own seed.
    */
   synchronized boolean hasSeeds() {
-    return (effective.get("seed") instanceof List<?> seeds && !seeds.isEmpty())
+    return (effective.get(SEED) instanceof List<?> seeds && !seeds.isEmpty())
         || peer.runtime().isIsolated();
   }
 
   private boolean apply(String option, NodeCommand reparsed) {
     switch (option) {
-      case "seed" -> peer.seeds(reparsed.seeds().toArray(String[]::new));
-      case "log-level" -> Logging.setLevels(reparsed.logLevels());
+      case SEED -> peer.seeds(reparsed.seeds().toArray(String[]::new));
+      case LOG_LEVEL -> Logging.setLevels(reparsed.logLevels());
       default -> {
         return false;
       }

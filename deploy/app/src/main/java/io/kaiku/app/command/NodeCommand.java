@@ -119,7 +119,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       }
       var peer = live.peer();
       Logging.setOrigin(peer.id().toString(), peer.dataCentre(peer.id()));
-      var reload = new ConfigReloader(peer, spec);
+      var reload = new ConfigReloader(live, spec);
       telemetry.start(peer, admin);
       nats.start(live);
       admin.start(live, reload::hasSeeds, reload, reload::settings);
@@ -145,6 +145,25 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
 
   PeerBuilder peer(PeerOptions peerOptions) {
     return peerOptions.builderWithoutDefaults();
+  }
+
+  /**
+   * Checks the options as {@link #call} does, and returns the builder that it would start.
+   *
+   * @param hasChanged whether an option has changed that needs a restart. Otherwise their files are
+   *     in use, and a damaged one must not block the reload
+   */
+  PeerBuilder checkedBuilder(CommandPeer running, boolean hasChanged) {
+    Logging.checkLevels(logLevels);
+    options.checkOnly(hasChanged);
+    if (hasChanged) {
+      topicOptions.validate();
+      telemetry.prepare();
+      nats.check(running);
+      admin.check(running.peer());
+      topics.forEach(running.peer()::topic);
+    }
+    return builder();
   }
 
   private PeerBuilder builder() {

@@ -243,6 +243,7 @@ public final class PeerOptions {
   private @Nullable String profile;
 
   private boolean createsKey;
+  private boolean skipsKey;
   private boolean isAdministrator;
 
   /** Returns the options of a command that {@linkplain #administer administers} a network. */
@@ -306,6 +307,15 @@ public final class PeerOptions {
   public boolean createKeyIfMissing() {
     createsKey = key != null && !Files.exists(key);
     return createsKey;
+  }
+
+  /**
+   * Makes the builder one that a running node only checks. It then neither prompts for a password
+   * nor reads the key of unchanged options, whose password may have come from a pipe.
+   */
+  public void checkOnly(boolean hasChanged) {
+    var unused = createKeyIfMissing();
+    skipsKey = !hasChanged || password.prompts();
   }
 
   /** Returns a builder with these options applied. Everything else comes from the settings. */
@@ -396,7 +406,7 @@ public final class PeerOptions {
     if (profile != null) {
       builder.config(ConfigValueFactory.fromAnyRef(profile).atPath("kaiku.node.profile"));
     }
-    if (key == null) {
+    if (key == null || skipsKey) {
       return builder;
     }
     return createsKey ? password.keyFile(builder, key) : builder.identity(password.load(key));

@@ -304,18 +304,32 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /**
-   * Opens and recovers the store, if this peer is a keeper. It blocks, and must precede the start
-   * of the peer. {@link #close} must follow.
+   * Checks the settings against the access lists, without changing anything.
    *
-   * @throws IllegalArgumentException if the store or a manifest is unusable
+   * @throws IllegalArgumentException if a setting could have no effect
    */
-  public void open(PeerConfig node) {
+  public void check() {
     for (BackendProvider.Topic topic : settings.external.values()) {
       String objection = objectionToLists(topic.name());
       if (objection != null) {
         throw new IllegalArgumentException(topic.path() + ".kafka is set, but " + objection);
       }
     }
+    if (settings.catalogue.awaitsGroup() && !settings.isKeeper(kept)) {
+      throw new IllegalArgumentException(
+          "kaiku.durable.catalogue.await-group is on, but this peer is no keeper;"
+              + " also set kaiku.durable.catalogue.enabled = on");
+    }
+    configuredTopics().distinct().forEach(lists::requireEffective);
+  }
+
+  /**
+   * Opens and recovers the store, if this peer is a keeper. It blocks, and must precede the start
+   * of the peer. {@link #close} must follow.
+   *
+   * @throws IllegalArgumentException if the store or a manifest is unusable
+   */
+  public void open(PeerConfig node) {
     if (settings.backend != null) {
       external = settings.backend.open(self, dataCentre, windows, publisherMetrics);
     }
@@ -327,12 +341,6 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
           "no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off; a"
               + " manager may only convert its topics");
     }
-    if (catalogue.awaitsGroup() && !settings.isKeeper(kept)) {
-      throw new IllegalArgumentException(
-          "kaiku.durable.catalogue.await-group is on, but this peer is no keeper;"
-              + " also set kaiku.durable.catalogue.enabled = on");
-    }
-    configuredTopics().distinct().forEach(lists::requireEffective);
     if (!isKeeper()) {
       settings
           .store

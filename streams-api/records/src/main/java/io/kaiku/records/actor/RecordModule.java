@@ -62,6 +62,11 @@ public final class RecordModule
   }
 
   @Override
+  public void check(Config kaiku) {
+    var unused = RecordSettings.parse(kaiku);
+  }
+
+  @Override
   public void configure(Config kaiku) {
     if (peer.isDone()) {
       throw new KaikuException.Misconfigured(

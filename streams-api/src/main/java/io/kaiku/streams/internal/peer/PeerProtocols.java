@@ -175,6 +175,10 @@ public record PeerProtocols(
       StandbyServices.requireUsable(peerExchange.enabled(), uplink.isDevice(), node.listen());
     }
     DurableModule durable = DurableRuntime.createModule(kaiku, node, self, directory);
+    streams
+        .topics()
+        .forEach((topic, profile) -> durable.lists().configure(topic, profile.access()));
+    durable.check();
     Optional<TrustModule> trust =
         TrustFiles.read(kaiku.getConfig("trust"))
             .map(files -> new TrustModule(files, home, rolesOf(kaiku, durable)));

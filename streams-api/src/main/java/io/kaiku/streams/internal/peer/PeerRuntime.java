@@ -142,10 +142,6 @@ public final class PeerRuntime {
    */
   public static <T> CompletionStage<T> start(Options options, Function<PeerRuntime, T> facade) {
     DurableModule durable = options.protocols.durable();
-    options
-        .streams
-        .topics()
-        .forEach((topic, profile) -> durable.lists().configure(topic, profile.access()));
     durable.open(options.node);
     SharedRuntime shared;
     try {
