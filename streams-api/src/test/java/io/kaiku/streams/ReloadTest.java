@@ -61,6 +61,7 @@ class ReloadTest {
         "node.listen = [\"/ip4/127.0.0.1/tcp/0/ws\"]",
         "dht { mode = client, protocol = /ipfs/kad/1.0.0 }",
         "node.members-file = missing",
+        KEEPER + ", trust.home-service = billing",
         "trust.ticket = nonsense",
         "trust.ticket-file = missing",
         "trust.directory = missing",

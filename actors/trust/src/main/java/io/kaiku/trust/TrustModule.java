@@ -96,7 +96,6 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
     return new CertificateAuthenticator(trust, home);
   }
 
-  /** While the policy admits anyone, the lack would otherwise show only when the network closes. */
   /**
    * Throws what {@link #start} would throw, without changing anything.
    *
@@ -112,7 +111,12 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
                 () ->
                     new PeerTrust(
                         files, identity, config.network(), Optional.empty(), Set.of(), tools));
-    requireRoles(trust);
+    try {
+      requireRoles(trust);
+    } catch (UnusableFileException e) {
+      // The ticket is sound, so the fault lies with the settings that ask for the role.
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
   }
 
   private void requireRoles(PeerTrust trust) {
@@ -121,6 +125,7 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
     }
   }
 
+  /** While the policy admits anyone, the lack would otherwise show only when the network closes. */
   private static void requireRole(PeerTrust trust, Permission role) {
     Authorizer authorizer = trust.authorizer();
     Policy policy = authorizer.policy();
