@@ -103,6 +103,7 @@ record StartPlan(
       HomeSettings.checkDht(all);
     }
     NodeTransports.check(all);
+    var unused = kaiku.getBoolean("node.native-crypto");
     extensions().forEach(extension -> extension.check(kaiku));
     StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
     Identity keyPair = keys.apply(node);

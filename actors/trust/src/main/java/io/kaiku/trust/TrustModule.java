@@ -103,6 +103,7 @@ public final class TrustModule extends MachineModule<Command, TrustMessage, Time
    */
   public void check(
       Identity identity, PeerConfig config, Tools tools, Optional<TrustModule> running) {
+    var unused = new StoredPolicy(config.dataFolder()).read(config.network());
     PeerTrust trust =
         running
             .filter(other -> other.files.content().equals(files.content()))

@@ -304,9 +304,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /**
-   * Checks the settings against the access lists, without changing anything.
+   * Checks the settings against the access lists and for a store, without changing anything.
    *
-   * @throws IllegalArgumentException if a setting could have no effect
+   * @throws IllegalArgumentException if a setting could have no effect, or a keeper has no store
    */
   public void check() {
     for (BackendProvider.Topic topic : settings.external.values()) {
@@ -321,6 +321,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
               + " also set kaiku.durable.catalogue.enabled = on");
     }
     configuredTopics().distinct().forEach(lists::requireEffective);
+    if (isKeeper()) {
+      settings.store.check();
+    }
   }
 
   /**

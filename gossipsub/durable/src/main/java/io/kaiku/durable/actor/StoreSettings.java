@@ -79,14 +79,7 @@ public record StoreSettings(
     if (!url.isEmpty()) {
       return PostgresStore.open(connector());
     }
-    Path path =
-        directory.orElseThrow(
-            () ->
-                new UnusableFileException(
-                    "kaiku.durable.directory",
-                    "this peer is to keep topics, but has no place to store them",
-                    "give it a data directory, or set kaiku.durable.directory",
-                    null));
+    Path path = requireDirectory();
     return LogStore.open(FileDisk.open(path), new SecureRandom(), LogStore.Options.DEFAULT);
   }
 
@@ -110,8 +103,26 @@ public record StoreSettings(
     return open();
   }
 
-  /** Returns what connects to the database, and throws if no driver accepts its URL. */
-  public PostgresStore.Connector connector() {
+  /** Throws if the settings name no store, or one without a driver. It opens nothing. */
+  void check() {
+    if (url.isEmpty()) {
+      var unused = requireDirectory();
+    } else {
+      requireDriver();
+    }
+  }
+
+  private Path requireDirectory() {
+    return directory.orElseThrow(
+        () ->
+            new UnusableFileException(
+                "kaiku.durable.directory",
+                "this peer is to keep topics, but has no place to store them",
+                "give it a data directory, or set kaiku.durable.directory",
+                null));
+  }
+
+  private void requireDriver() {
     try {
       var unused = DriverManager.getDriver(url);
     } catch (SQLException e) {
@@ -122,6 +133,11 @@ public record StoreSettings(
               + " org.postgresql:postgresql",
           e);
     }
+  }
+
+  /** Returns what connects to the database, and throws if no driver accepts its URL. */
+  public PostgresStore.Connector connector() {
+    requireDriver();
     var properties = new Properties();
     properties.setProperty("socketTimeout", SOCKET_TIMEOUT_SECONDS);
     if (!user.isEmpty()) {
