@@ -25,16 +25,31 @@ final class BatchTable {
   private static final long MIN_STEP_COST = 64 << 20;
   private static final long MAX_STEP_COST = 512 << 20;
 
-  /** Selects the rows of the next step. Their order is total, so each use selects the same. */
-  private static final String WITH_STEP =
+  /** Selects the rows of the next step, with a condition. Its order must be total. */
+  private static final String STEP =
       """
       WITH step AS (SELECT * FROM (
-        SELECT *, sum(size + ?) OVER (ORDER BY time_ms, first, stream) AS cost FROM (
+        SELECT *, sum(size + ?) OVER (ORDER BY :order) AS cost FROM (
           SELECT ctid AS address, stream, first, count, time_ms, octet_length(body) AS size
-          FROM kaiku_batches WHERE topic = ? AND time_ms < ?
-          ORDER BY time_ms, first, stream LIMIT ?) AS oldest) AS summed
+          FROM kaiku_batches WHERE topic = ? AND :condition
+          ORDER BY :order LIMIT ?) AS oldest) AS summed
         WHERE cost <= ?)
       """;
+
+  private static final String WITH_STEP =
+      STEP.replace(":condition", "time_ms < ?").replace(":order", "time_ms, first, stream");
+  private static final String WITH_STEP_IN_RANGE =
+      STEP.replace(":condition", "stream = ? AND first BETWEEN ? AND ? AND first + count - 1 <= ?")
+          .replace(":order", "first");
+
+  /** Deletes the rows of a step, and selects their summaries. */
+  private static final String DELETE_STEP =
+      """
+      , deleted AS (DELETE FROM kaiku_batches WHERE ctid = ANY (ARRAY(SELECT address FROM step))
+        RETURNING stream, first, count, time_ms, octet_length(body) AS size)
+      """
+          + StreamSummaries.SUMMARISE
+          + " FROM deleted GROUP BY stream";
 
   private final StoreSession session;
   private final String name;
@@ -177,17 +192,34 @@ final class BatchTable {
 
   /** Deletes one step of the oldest batches in the current transaction. */
   void dropBefore(long horizonMs) throws SQLException {
-    String delete =
-        """
-        , deleted AS (DELETE FROM kaiku_batches WHERE ctid = ANY (ARRAY(SELECT address FROM step))
-          RETURNING stream, first, count, time_ms, octet_length(body) AS size)
-        """;
-    queryStep(
-            delete + StreamSummaries.SUMMARISE + " FROM deleted GROUP BY stream",
-            streams::summary,
-            horizonMs)
-        .forEach(streams::remove);
+    queryStep(DELETE_STEP, streams::summary, horizonMs).forEach(streams::remove);
     oldestMs = null;
+  }
+
+  /** Deletes one step of the batches that have only some events, in the current transaction. */
+  void drop(Map<StreamId, Ranges> events) throws SQLException {
+    for (Map.Entry<StreamId, Ranges> stream : events.entrySet()) {
+      Ranges held = stream.getValue().intersect(streams.get(stream.getKey()).held());
+      for (int i = 0; i < held.size(); i++) {
+        List<StreamSummaries.Summary> deleted =
+            session.query(
+                WITH_STEP_IN_RANGE + DELETE_STEP,
+                streams::summary,
+                ROW_COST,
+                topic,
+                Columns.encode(stream.getKey()),
+                held.first(i),
+                held.last(i),
+                held.last(i),
+                stepCost / ROW_COST,
+                stepCost);
+        deleted.forEach(streams::remove);
+        if (!deleted.isEmpty()) {
+          oldestMs = null;
+          return;
+        }
+      }
+    }
   }
 
   void resetStep() {

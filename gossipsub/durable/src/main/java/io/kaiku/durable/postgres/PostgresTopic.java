@@ -9,6 +9,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.sql.SQLException;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeSet;
@@ -195,6 +196,12 @@ final class PostgresTopic implements TopicStore {
     }
     batches.resetStep();
     upkeep.runIfDue();
+  }
+
+  @Override
+  public void drop(Map<StreamId, Ranges> events) {
+    sync();
+    commit(() -> batches.drop(events));
   }
 
   private boolean mayExpire(long horizonMs) {

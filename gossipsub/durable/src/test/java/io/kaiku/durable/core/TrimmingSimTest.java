@@ -309,6 +309,42 @@ class TrimmingSimTest {
     assertThat(numbersOf(world.replayToEnd(TOPIC, BEGINNING))).isEqualTo(range(112, 120));
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void theSpaceBetweenWaitingEventsIsFreed(int keepers) {
+    DurableWorld world = worldOf(16, keepers, Policy.WORK_QUEUE, 0, true);
+    change(world, Kind.OPEN, "rare", "rare");
+    SimPublisher publisher = world.addPublisher(it -> it.paddingBytes = 200);
+    addMember(world, "a");
+    for (int batch = 0; batch < 90; batch++) {
+      range(1, 20).forEach(number -> publisher.publish("", "a"));
+      if (batch % 30 == 0) {
+        publisher.publish("", "rare");
+      }
+      world.run(500);
+    }
+    world.runUntil(
+        "the files are deleted",
+        () ->
+            world.keepers.stream()
+                .allMatch(keeper -> keeper.status().report().getBytes() < 60_000));
+    world.keepers.forEach(SimKeeper::cutPower);
+    world.keepers.forEach(SimKeeper::start);
+    if (keepers > 1) {
+      world.run(20_000).followers().getFirst().wipe();
+      world.keepers.forEach(SimKeeper::start);
+    }
+    awaitHeld(world.run(60_000), 3);
+
+    assertThat(numbersOf(world.replayToEnd(TOPIC, BEGINNING))).containsExactly(21L, 622L, 1_223L);
+    SimMember late = addMember(world, "rare");
+    publisher.publish("", "rare");
+    world.runUntil("it has its events", () -> late.handled.size() == 4);
+    assertThat(late.missed).isZero();
+    assertThat(world.keepers)
+        .allMatch(keeper -> keeper.losses().isEmpty() && keeper.status().report().getBehind() == 0);
+  }
+
   @Test
   void interpolatedDuplicatesNeverDiscardTooMuch() {
     DurableWorld world = worldOf(7, 1, Policy.LIMITS, 700, true);
@@ -441,13 +477,14 @@ class TrimmingSimTest {
     boolean hasSecond = false;
     for (int round = 0; round < 12; round++) {
       faults.disturb();
-      for (int i = 0; i < 30 && publisher.isAlive(); i++) {
-        String subject = world.random.nextBoolean() ? "a" : "b";
+      for (int i = 0; i < 60 && publisher.isAlive(); i++) {
+        // Some seeds have long runs of handled events, whose files are deleted.
+        String subject = world.random.nextInt(seed % 3 == 0 ? 2 : 100) > 0 ? "a" : "b";
         publisher.publish("k" + world.random.nextInt(20), subject);
         if (subject.equals("a") || hasSecond || policy == Policy.WORK_QUEUE) {
           needed.add(publisher.published);
         }
-        world.run(world.random.nextInt(300));
+        world.run(world.random.nextInt(200));
       }
       hasSecond =
           hasSecond

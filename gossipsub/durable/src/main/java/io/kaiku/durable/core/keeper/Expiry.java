@@ -57,7 +57,7 @@ final class Expiry {
         Math.clamp(
             Math.min(clockMs, clock.timeMs()) - retention.maxAgeMs(), 0, holds.neededFromMs());
     long excess = context.store.bytes() - retention.maxBytes();
-    // In a trimmed topic, the store also has removed events, so Overflow applies the limit.
+    // In a trimmed topic, the store also has removed events, so TrimLimits applies the limit.
     return retention.discardsOldest()
             && excess > 0
             && context.order.trimming().equals(Trimming.NONE)

@@ -118,7 +118,13 @@ final class Holds {
     // A keeper that was absent may not know a subscription, or its reset.
     isKnown = holds.stream().allMatch(Hold::isKnown) && replicator.isInformed();
     if (isKnown) {
-      long foundMs = holds.isEmpty() ? timeMs : Math.min(timeMs, holds.getFirst().sinceMs());
+      // In a trimmed topic, the result concerns only events that no subscription needs.
+      boolean countsAll = context.manifest.retention().keepsNeeded();
+      long foundMs =
+          holds.stream()
+              .filter(hold -> countsAll || hold.kind() == Hold.Kind.DEAD_LETTERS)
+              .mapToLong(Hold::sinceMs)
+              .reduce(timeMs, Math::min);
       boolean isAlone = context.manifest.keepers().size() == 1;
       unconfirmedMs = isAlone ? foundMs : Math.min(unconfirmedMs, foundMs);
       neededFromMs = isDue ? unconfirmedMs : Math.min(neededFromMs, foundMs);

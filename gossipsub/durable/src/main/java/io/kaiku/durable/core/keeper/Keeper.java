@@ -88,7 +88,7 @@ public final class Keeper {
   private final RequestGuard requests;
   private final RetentionClock retentionClock;
   final Trimmer trimmer;
-  final Overflow overflow;
+  final TrimLimits limits;
   final Holds holds;
   private final Expiry expiry;
   private final WarningLog warnings;
@@ -177,7 +177,7 @@ public final class Keeper {
     requests = new RequestGuard(context, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
     trimmer = new Trimmer(context, streams, subscriptions, replicator);
-    overflow = new Overflow(context, streams, trimmer);
+    limits = new TrimLimits(context, streams, trimmer);
     holds = new Holds(context, streams, subscriptions, replicator, trimmer);
     expiry = new Expiry(context, retentionClock, streams, subscriptions, holds);
     warnings = new WarningLog(context, this::health);
@@ -348,8 +348,8 @@ public final class Keeper {
   /** Runs a step of the trimmer, and returns whether it has caught up. */
   private boolean trim() {
     boolean hasCaughtUp = trimmer.step();
-    overflow.enforceMaxEvents();
-    isTrimming = !overflow.enforceMaxBytes() || !hasCaughtUp;
+    limits.enforceMaxEvents();
+    isTrimming = !limits.enforceMaxBytes() || !hasCaughtUp;
     return hasCaughtUp;
   }
 
@@ -542,7 +542,7 @@ public final class Keeper {
     if (isTrimming) {
       trim();
     } else {
-      overflow.enforceMaxEvents();
+      limits.enforceMaxEvents();
     }
     if (!reads.onSynced() || isTrimming) {
       scheduleSync();

@@ -125,7 +125,13 @@ final class KeptSubscription {
 
   /** Returns whether events are gone that it has not finished. */
   boolean hasMissed() {
-    return readStreams().anyMatch(stream -> !unfinishedIn(stream).intersect(stream.gone).isEmpty());
+    return readStreams()
+        .anyMatch(
+            stream ->
+                !unfinishedIn(stream)
+                    .intersect(stream.gone)
+                    .minus(stream.removed.unneeded())
+                    .isEmpty());
   }
 
   private Stream<StreamIndex.KeptStream> readStreams() {

@@ -233,7 +233,7 @@ public final class OrderedTopics {
       return false;
     }
     Keeper keeper = host.begin(topic);
-    return keeper.overflow.isFull(admitted.getAsLong() + recordsOf(topic).undurableEvents())
+    return keeper.limits.isFull(admitted.getAsLong() + recordsOf(topic).undurableEvents())
         && IntStream.range(0, batch.count())
             .anyMatch(
                 index ->

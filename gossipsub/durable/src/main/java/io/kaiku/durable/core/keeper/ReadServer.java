@@ -392,10 +392,7 @@ final class ReadServer {
 
   /** Returns a record in which the events that have been trimmed are marked. */
   private Bytes bodyForReader(StoredBatch batch) {
-    Bytes removed =
-        Objects.requireNonNull(streams.get(batch.stream()))
-            .removed
-            .bitsOf(batch.first(), batch.last());
+    Bytes removed = Objects.requireNonNull(streams.get(batch.stream())).trimmedIn(batch);
     KeptBatch record = removed.isEmpty() ? null : KeptBatch.of(batch);
     return record == null || !record.isRecord() ? batch.body() : record.encodedWithout(removed);
   }

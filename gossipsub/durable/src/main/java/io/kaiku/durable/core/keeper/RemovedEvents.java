@@ -2,6 +2,8 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.Removals;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.BitSet;
@@ -9,9 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 
 /**
  * The events of a stream that the {@link Trimmer} has removed, but that are not gone yet. It has a
@@ -28,31 +32,42 @@ final class RemovedEvents {
   private final NavigableSet<Long> changed = new TreeSet<>();
   private long count;
 
-  /** The number from which on no subscription has needed the events that are gone, or 0. */
-  private long unneededFrom;
+  /**
+   * The events that are gone because no subscription has needed them; the oldest may be missing.
+   */
+  private Ranges unneeded = Ranges.EMPTY;
 
   /** The number up to which the stream is known to retain no event. It is not saved. */
   long settled;
 
-  /** Adds a stored part, or one of another keeper. The stream is gone up to {@code lastGone}. */
-  void merge(Removals part, long lastGone) {
-    if (part.isSummary() && unneededFrom == 0 && lastGone <= part.number()) {
-      unneededFrom = part.unneededFrom();
-      changed.add(SUMMARY);
-    }
+  /** Adds a stored part, or one of another keeper. */
+  void merge(Removals part, Ranges gone) {
+    addUnneeded(part.unneeded());
     BitSet.valueOf(part.bits().toArray()).stream()
-        .filter(bit -> part.number() + bit > lastGone)
+        .filter(bit -> !gone.contains(part.number() + bit))
         .forEach(bit -> add(part.number() + bit));
-    settled = nextAbsent(Math.max(settled, lastGone) + 1) - 1;
   }
 
   /** Returns the part with a key, unless it is empty. */
-  Optional<Removals> part(StreamId stream, long key, long lastGone) {
-    if (key == SUMMARY && unneededFrom > 0) {
-      return Optional.of(new Removals(stream, lastGone, Bytes.EMPTY, unneededFrom));
+  Optional<Removals> part(StreamId stream, long key) {
+    if (key == SUMMARY && !unneeded.isEmpty()) {
+      return Optional.of(new Removals(stream, 0, Bytes.EMPTY, unneeded));
     }
     return Optional.ofNullable(parts.get(key))
-        .map(bits -> new Removals(stream, key, Bytes.wrap(bits.toByteArray()), 0));
+        .map(bits -> new Removals(stream, key, Bytes.wrap(bits.toByteArray()), Ranges.EMPTY));
+  }
+
+  Ranges unneeded() {
+    return unneeded;
+  }
+
+  void addUnneeded(Ranges events) {
+    Ranges all = unneeded.union(events);
+    all = all.minus(all.limit(Math.max(0, all.size() - StreamState.MAX_INTERVALS)));
+    if (!all.equals(unneeded)) {
+      unneeded = all;
+      changed.add(SUMMARY);
+    }
   }
 
   /**
@@ -116,11 +131,19 @@ final class RemovedEvents {
     return sum;
   }
 
-  /** Returns a bit for each number of an inclusive range, or nothing if none is removed. */
-  Bytes bitsOf(long first, long last) {
-    if (count == 0) {
-      return Bytes.EMPTY;
+  /** Returns the lowest removed number from a given one on, or {@link Long#MAX_VALUE}. */
+  long nextRemoved(long from) {
+    for (Map.Entry<Long, BitSet> part : parts.tailMap(startOf(from), true).entrySet()) {
+      int bit = part.getValue().nextSetBit((int) Math.max(0, from - part.getKey()));
+      if (bit >= 0) {
+        return part.getKey() + bit;
+      }
     }
+    return Long.MAX_VALUE;
+  }
+
+  /** Returns a bit for each number of an inclusive range, which is set if that is removed. */
+  BitSet bitsOf(long first, long last) {
     var found = new BitSet();
     parts
         .subMap(startOf(first), true, last, true)
@@ -132,20 +155,15 @@ final class RemovedEvents {
                 found.set((int) (start + at - first));
               }
             });
-    return Bytes.wrap(found.toByteArray());
+    return found;
   }
 
-  /** Forgets the events up to a number, of which those after {@code before} have just gone. */
-  void onGone(long before, long last) {
-    long from = last > settled ? 0 : unneededFrom > 0 ? unneededFrom : before + 1;
-    if (last > before && (from > 0 || unneededFrom > 0)) {
-      unneededFrom = from;
-      changed.add(SUMMARY);
-    }
-    for (long start : List.copyOf(parts.headMap(last, true).keySet())) {
-      BitSet bits = parts.getOrDefault(start, new BitSet());
+  /** Forgets the events of an inclusive range, which have gone. */
+  void onGone(long first, long last) {
+    for (long start : List.copyOf(parts.subMap(startOf(first), true, last, true).keySet())) {
+      BitSet bits = Objects.requireNonNull(parts.get(start));
       count -= bits.cardinality();
-      bits.clear(0, (int) Math.min(PART, last - start + 1));
+      bits.clear((int) Math.max(0, first - start), (int) Math.min(PART, last - start + 1));
       count += bits.cardinality();
       changed.add(start);
       if (bits.isEmpty()) {
@@ -158,22 +176,27 @@ final class RemovedEvents {
    * Returns the numbers that a reader has not missed, although they are gone: the duplicates, and
    * the events that no subscription has needed.
    */
-  Duplicates unmissed(Duplicates duplicates, long lastGone) {
-    return unneededFrom == 0 || lastGone < unneededFrom
-        ? duplicates
-        : duplicates.plus(
-            new Duplicates(
-                List.of(new Duplicates.Run(unneededFrom, lastGone, lastGone - unneededFrom + 1))));
+  Duplicates unmissed(Duplicates duplicates) {
+    return duplicates.plus(
+        new Duplicates(
+            IntStream.range(0, unneeded.size())
+                .mapToObj(
+                    i ->
+                        new Duplicates.Run(
+                            unneeded.first(i),
+                            unneeded.last(i),
+                            unneeded.last(i) - unneeded.first(i) + 1))
+                .toList()));
   }
 
   /** Forgets everything, together with its stream. */
   void clear() {
-    if (count > 0 || unneededFrom > 0) {
-      changed.addAll(parts.keySet());
+    changed.addAll(parts.keySet());
+    if (!unneeded.isEmpty()) {
       changed.add(SUMMARY);
     }
     parts.clear();
     count = 0;
-    unneededFrom = 0;
+    unneeded = Ranges.EMPTY;
   }
 }

@@ -12,11 +12,13 @@ import io.kaiku.durable.core.rpc.Removals;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
@@ -103,12 +105,36 @@ final class StreamIndex {
           synced.intersect(Ranges.of(1, stable)),
           DuplicateIndex.of(
               removed
-                  .unmissed(duplicates.all().upTo(gone.highest()), gone.runEnd(1))
+                  .unmissed(duplicates.all().upTo(gone.highest()))
                   .limit(StreamState.MAX_INTERVALS)));
     }
 
+    /** Returns a bit for each event of a stored batch that is trimmed, or nothing if none is. */
+    Bytes trimmedIn(StoredBatch batch) {
+      if (removed.count() == 0 && gone.runEnd(1) == gone.highest()) {
+        return Bytes.EMPTY;
+      }
+      BitSet bits = removed.bitsOf(batch.first(), batch.last());
+      Ranges within = gone.intersect(Ranges.of(batch.first(), batch.last()));
+      for (int i = 0; i < within.size(); i++) {
+        bits.set(
+            (int) (within.first(i) - batch.first()), (int) (within.last(i) - batch.first() + 1));
+      }
+      return Bytes.wrap(bits.toByteArray());
+    }
+
+    /** Returns the lowest number from a given one on that may belong to a retained event. */
+    long nextRetained(long from) {
+      long number = from;
+      for (long before = 0; number != before; ) {
+        before = number;
+        number = duplicates.all().firstEventFrom(removed.nextAbsent(gone.runEnd(number) + 1));
+      }
+      return number;
+    }
+
     Optional<Removals> removals(long key) {
-      return removed.part(id, key, gone.runEnd(1));
+      return removed.part(id, key);
     }
 
     /** Returns how many events after a number, and up to another, are neither gone nor removed. */
@@ -130,7 +156,13 @@ final class StreamIndex {
       long high = timeMs == 0 ? low : stable;
       while (low < high) {
         long middle = low + (high - low + 1) / 2;
-        long found = store.timeOf(id, middle);
+        // Events that are gone are no newer than the one that follows them.
+        long found =
+            store.timeOf(
+                id,
+                gone.contains(middle) && gone.runEnd(middle) < stable
+                    ? gone.runEnd(middle) + 1
+                    : middle);
         if (found >= 0 && found < timeMs) {
           low = middle;
         } else {
@@ -172,7 +204,7 @@ final class StreamIndex {
     }
     for (Removals part : saved.removals) {
       KeptStream stream = getOrAdd(part.stream());
-      stream.removed.merge(part, stream.gone.runEnd(1));
+      stream.removed.merge(part, stream.gone);
       // This announces it again, and deletes what a crash has left.
       stream.removed.changed().add(part.isSummary() ? RemovedEvents.SUMMARY : part.number());
       unsaved.add(stream);
@@ -413,7 +445,10 @@ final class StreamIndex {
   void markGone(KeptStream stream, Ranges events) {
     Ranges gone = stream.gone.union(events).limit(StreamState.MAX_INTERVALS);
     if (!gone.equals(stream.gone)) {
-      stream.removed.onGone(stream.gone.runEnd(1), gone.runEnd(1));
+      Ranges added = stream.removed.count() == 0 ? Ranges.EMPTY : gone.minus(stream.gone);
+      for (int i = 0; i < added.size(); i++) {
+        stream.removed.onGone(added.first(i), added.last(i));
+      }
       stream.gone = gone;
       onChanged(stream);
       concludeStable(stream);
@@ -535,9 +570,15 @@ final class StreamIndex {
   void merge(Removals part) {
     KeptStream stream = streams.get(part.stream());
     if (stream != null) {
-      stream.removed.merge(part, stream.gone.runEnd(1));
+      stream.removed.merge(part, stream.gone);
       unsaved.add(stream);
     }
+  }
+
+  /** Lets removed events go, which no reader then counts as missed. */
+  void release(KeptStream stream, Ranges events) {
+    stream.removed.addUnneeded(events.minus(stream.gone));
+    markGone(stream, events);
   }
 
   /** Removes a single event, which is no duplicate. */

@@ -32,11 +32,13 @@ final class TopicOrder implements Order {
   private final KeeperContext context;
   private final StreamIndex streams;
   private final GroupView group;
+  private final EarlyDeletion earlyDeletion;
 
   TopicOrder(Keeper.Config config, KeeperHost host, GroupView group) {
     this.group = group;
     context = new KeeperContext(config, host, this);
     streams = new StreamIndex(context);
+    earlyDeletion = new EarlyDeletion(context, streams, group);
     keeper = new Keeper(config, context, context.load(), streams, host);
     records = new TopicWriter(context, streams, keeper.appender, group);
   }
@@ -201,7 +203,8 @@ final class TopicOrder implements Order {
         streams.markGone(stream, Ranges.of(1, stream.stable));
       }
     }
-    return Math.max(group.deletableBeforeMs(context.horizonMs), goneBeforeMs());
+    earlyDeletion.run();
+    return group.deletableBeforeMs(context.horizonMs);
   }
 
   @Override
@@ -212,32 +215,6 @@ final class TopicOrder implements Order {
       streams.markGone(
           stream, Ranges.of(1, Math.min(stream.stable, lastPurgedIn(stream.id, purged))));
     }
-  }
-
-  /**
-   * Returns a time before which the store has only events that are gone. The horizon stays, because
-   * a later event can have the same timestamp as those.
-   */
-  private long goneBeforeMs() {
-    long newestMs = -1;
-    for (StreamIndex.KeptStream stream : streams.all()) {
-      Ranges held = context.store.held(stream.id).intersect(Ranges.of(1, stream.gone.runEnd(1)));
-      if (!held.isEmpty()) {
-        newestMs = Math.max(newestMs, context.store.timeOf(stream.id, held.highest()));
-      }
-    }
-    for (long beforeMs = newestMs + 1; beforeMs > 0 && beforeMs >= newestMs; beforeMs--) {
-      // A lone keeper's checkpoint is requested only if a file can go.
-      if (!context.store.expiring(beforeMs).isEmpty() && hasOnlyGoneBefore(beforeMs)) {
-        return group.deletableBeforeMs(beforeMs);
-      }
-    }
-    return 0;
-  }
-
-  private boolean hasOnlyGoneBefore(long timeMs) {
-    return context.store.expiring(timeMs).entrySet().stream()
-        .allMatch(last -> last.getValue() <= streams.getOrAdd(last.getKey()).gone.runEnd(1));
   }
 
   private static long lastPurgedIn(StreamId stream, long purged) {

@@ -32,6 +32,14 @@ import org.jspecify.annotations.Nullable;
 final class Trimmer {
   private static final long STEP_BYTES = 2 << 20;
 
+  /** The fewest events, and the most intervals, that it releases between retained events. */
+  private static final int MIN_RUN = 64;
+
+  private static final int MAX_RUNS = 24;
+
+  /** The time between two releases. */
+  private static final long RELEASE_MS = 10_000;
+
   private final KeeperContext context;
   private final StreamIndex streams;
   private final SubscriptionTable subscriptions;
@@ -55,6 +63,7 @@ final class Trimmer {
 
   private long pollingSinceMs;
   private long budgetBytes;
+  private long releaseDueMs = Long.MIN_VALUE;
 
   /** The ends of the streams, and the positions of the subscriptions. */
   private record View(
@@ -290,14 +299,45 @@ final class Trimmer {
     }
   }
 
-  /** Lets the removed events up to the oldest retained one go, if they are older than a time. */
+  /**
+   * Lets the removed events go that are older than a time: those before the oldest retained event,
+   * and long runs between later ones. Keepers announce only a few intervals of events that are
+   * gone, so a run must be a good part of the store, unless it extends such an interval.
+   */
   void release(long beforeMs) {
+    if (context.nowMs < releaseDueMs) {
+      return;
+    }
+    releaseDueMs = context.nowMs + RELEASE_MS;
     for (KeptStream stream : streams.all()) {
-      if (stream.removed.settled > stream.gone.runEnd(1)) {
-        long last = stream.lastBefore(beforeMs, context.store);
-        streams.markGone(stream, Ranges.of(1, Math.min(last, stream.removed.settled)));
+      if (stream.removed.count() == 0 && stream.removed.settled <= stream.gone.runEnd(1)) {
+        continue;
+      }
+      long end = stream.lastBefore(beforeMs, context.store);
+      streams.release(stream, Ranges.of(1, Math.min(end, stream.removed.settled)));
+      Ranges gone = stream.gone;
+      for (int i = 1; i < gone.size(); i++) {
+        streams.release(stream, runAround(gone.first(i) - 1, stream, end));
+        streams.release(stream, runAround(gone.last(i) + 1, stream, end));
+      }
+      long least = Math.max(MIN_RUN, stream.synced.count() / MAX_RUNS);
+      long probe = stream.removed.nextRemoved(stream.removed.settled + 1);
+      while (probe <= end && stream.gone.size() < MAX_RUNS) {
+        Ranges run = runAround(probe, stream, end);
+        if (run.count() >= least) {
+          streams.release(stream, run);
+        }
+        probe = stream.removed.nextRemoved(Math.max(probe + least, run.highest() + 1));
       }
     }
+  }
+
+  /** Returns the numbers around one, and up to an end, that belong to no retained event. */
+  private static Ranges runAround(long number, KeptStream stream, long end) {
+    long next = stream.nextRetained(number);
+    return next == number
+        ? Ranges.EMPTY
+        : Ranges.of(stream.removed.previousAbsent(number - 1) + 1, Math.min(end, next - 1));
   }
 
   /**

@@ -253,24 +253,42 @@ final class BatchLog {
   }
 
   void dropBefore(long horizonMs) throws IOException {
-    Map<Long, Segment> expired = expired(horizonMs);
-    if (!expired.isEmpty()) {
+    delete(expired(horizonMs));
+    if (oldestActiveMs < horizonMs) {
+      // Otherwise a trickle of new batches would keep the old ones of a quiet topic.
+      seal();
+    }
+  }
+
+  void drop(Map<StreamId, Ranges> events) throws IOException {
+    Map<Long, Segment> unneeded = new TreeMap<>(segments);
+    unneeded.keySet().removeAll(catalog.segmentsWithOtherThan(events));
+    delete(unneeded);
+    // Otherwise new batches would keep those of the last segment.
+    if (catalog.heldIn(number -> number == lastNumber).entrySet().stream()
+        .anyMatch(
+            held ->
+                !held.getValue()
+                    .intersect(events.getOrDefault(held.getKey(), Ranges.EMPTY))
+                    .isEmpty())) {
+      seal();
+    }
+  }
+
+  private void delete(Map<Long, Segment> unneeded) throws IOException {
+    if (!unneeded.isEmpty()) {
       // Indexes go first, because an index without its segment is reported as damage.
-      for (Segment segment : expired.values()) {
+      for (Segment segment : unneeded.values()) {
         segment.deleteIndex();
       }
       volume.disk.syncDirectory(directory);
-      for (Segment segment : expired.values()) {
+      for (Segment segment : unneeded.values()) {
         segment.deleteLog();
         bytes -= segment.bytes();
       }
       volume.disk.syncDirectory(directory);
-      segments.keySet().removeAll(expired.keySet());
-      catalog.remove(expired::containsKey);
-    }
-    if (oldestActiveMs < horizonMs) {
-      // Otherwise a trickle of new batches would keep the old ones of a quiet topic.
-      seal();
+      segments.keySet().removeAll(unneeded.keySet());
+      catalog.remove(unneeded::containsKey);
     }
   }
 

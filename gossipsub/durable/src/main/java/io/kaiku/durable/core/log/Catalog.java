@@ -4,8 +4,11 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.LongPredicate;
 
 /**
@@ -81,6 +84,21 @@ final class Catalog {
           }
         });
     return held;
+  }
+
+  /** Returns the segments that hold any other events than some. */
+  Set<Long> segmentsWithOtherThan(Map<StreamId, Ranges> events) {
+    Set<Long> segments = new TreeSet<>();
+    streams.forEach(
+        (stream, runs) -> {
+          Ranges own = events.getOrDefault(stream, Ranges.EMPTY);
+          for (int at = 0; at < runs.end; at += WIDTH) {
+            if (own.runEnd(runs.fields[at + FIRST]) < runs.fields[at + LAST]) {
+              segments.add(runs.fields[at + SEGMENT]);
+            }
+          }
+        });
+    return segments;
   }
 
   void remove(LongPredicate segments) {

@@ -9,6 +9,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -111,6 +112,11 @@ final class TopicLog implements TopicStore {
   @Override
   public void dropBefore(long horizonMs) {
     volume().run(() -> batches.dropBefore(horizonMs));
+  }
+
+  @Override
+  public void drop(Map<StreamId, Ranges> events) {
+    volume().run(() -> batches.drop(events));
   }
 
   @Override

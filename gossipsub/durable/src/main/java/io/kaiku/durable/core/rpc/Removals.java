@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.rpc;
 
+import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -10,13 +11,11 @@ import io.kaiku.kernel.proto.ProtoBytes;
  * A part of what a keeper has {@linkplain Trimming trimmed} from a stream. A part without bits is
  * the <em>summary</em> of the events that are already gone.
  *
- * @param number that of the first bit, which is a multiple of {@link #EVENTS}; in the summary, the
- *     last event that is gone
+ * @param number that of the first bit, which is a multiple of {@link #EVENTS}
  * @param bits one for each removed event, the lowest first
- * @param unneededFrom in the summary, the number from which on no subscription has needed the
- *     events
+ * @param unneeded in the summary, the events that are gone because no subscription has needed them
  */
-public record Removals(StreamId stream, long number, Bytes bits, long unneededFrom) {
+public record Removals(StreamId stream, long number, Bytes bits, Ranges unneeded) {
   /** The events in a part. It belongs to the stored format. */
   public static final int EVENTS = 1 << 15;
 
@@ -29,7 +28,7 @@ public record Removals(StreamId stream, long number, Bytes bits, long unneededFr
         .setStream(ValueEncoder.stream(stream))
         .setNumber(number)
         .setBits(ProtoBytes.toByteString(bits))
-        .setUnneededFrom(unneededFrom)
+        .addAllUnneeded(ValueEncoder.ranges(unneeded))
         .build();
   }
 
@@ -42,6 +41,6 @@ public record Removals(StreamId stream, long number, Bytes bits, long unneededFr
         values.stream(wire.getStream()),
         ValueDecoder.number(wire.getNumber()),
         ProtoBytes.fromByteString(wire.getBits()).compact(),
-        ValueDecoder.number(wire.getUnneededFrom()));
+        ValueDecoder.ranges(wire.getUnneededList()));
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.store;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -112,6 +113,13 @@ public interface TopicStore {
    * in the end. A crash may undo a deletion. It works on a full disk.
    */
   void dropBefore(long horizonMs);
+
+  /**
+   * Deletes batches that have only some events, wherever they lie. The store keeps a batch while
+   * its unit of deletion has other events, and may delete in limited steps. A crash may undo a
+   * deletion. It works on a full disk.
+   */
+  void drop(Map<StreamId, Ranges> events);
 
   /**
    * Returns the earliest horizon for which {@link #dropBefore} frees at least this much space or

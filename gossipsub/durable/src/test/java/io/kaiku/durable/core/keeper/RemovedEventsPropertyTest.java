@@ -28,18 +28,19 @@ class RemovedEventsPropertyTest {
         model.set(number);
       }
       if (random.nextInt(5) == 0) {
-        int before = gone;
-        gone += random.nextInt(END / 2);
-        removed.onGone(before, gone);
-        model.clear(0, gone + 1);
+        int from = random.nextBoolean() ? 1 : random.nextInt(gone + 1, gone + END);
+        gone += random.nextInt(1, END / 2);
+        removed.onGone(from, from + gone);
+        model.clear(from, from + gone + 1);
       }
       int probe = random.nextBoolean() ? first : random.nextInt(1, gone + END);
       assertThat(removed.count()).isEqualTo(model.cardinality());
       assertThat(removed.nextAbsent(probe)).isEqualTo(model.nextClearBit(probe));
       assertThat(removed.previousAbsent(probe)).isEqualTo(model.previousClearBit(probe));
+      assertThat(removed.nextRemoved(probe))
+          .isEqualTo(model.nextSetBit(probe) < 0 ? Long.MAX_VALUE : model.nextSetBit(probe));
       assertThat(removed.countUpTo(probe)).isEqualTo(model.get(0, probe + 1).cardinality());
-      assertThat(BitSet.valueOf(removed.bitsOf(probe, probe + 4_095).toArray()))
-          .isEqualTo(model.get(probe, probe + 4_096));
+      assertThat(removed.bitsOf(probe, probe + 4_095)).isEqualTo(model.get(probe, probe + 4_096));
     }
   }
 }

@@ -16,6 +16,7 @@ import static org.assertj.core.api.Assertions.entry;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -175,6 +176,29 @@ public abstract class EventStoreContract {
     topic.dropBefore(500);
     assertThat(topic.streams()).containsExactly(A);
     assertThat(topic.expiring(1_001)).containsExactly(entry(A, 100L));
+  }
+
+  @Test
+  void dropsEventsBetweenOthersAndNoneThatIsNotNamed() throws Exception {
+    topic.limitDeletionUnit(1);
+    for (long number = 1; number <= 10; number++) {
+      topic.append(event(A, number));
+    }
+    topic.append(event(B, 3));
+    topic.sync();
+    long before = topic.bytes();
+
+    for (int step = 0; step < 2; step++) {
+      topic.drop(Map.of(A, Ranges.of(2, 5).union(Ranges.of(9, 20))));
+    }
+    topic.append(event(A, 21));
+    topic.sync();
+    reopen();
+
+    assertThat(topic.held(A)).hasToString("[1-1, 6-8, 21-21]");
+    assertThat(readAll(topic)).hasSize(6).contains(event(B, 3));
+    assertThat(topic.bytes()).isLessThan(before);
+    assertThat(topic.takeDamaged()).isEmpty();
   }
 
   @Test

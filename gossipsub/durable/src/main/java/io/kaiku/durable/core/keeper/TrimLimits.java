@@ -14,7 +14,7 @@ import java.util.Deque;
  * events do not count, so it discards only while the {@link Trimmer} has caught up, and only among
  * the events that the trimmer has judged.
  */
-final class Overflow {
+final class TrimLimits {
   private static final long STEP_BYTES = 2 << 20;
 
   /** The size is measured again after the topic has grown by about one part in so many. */
@@ -37,7 +37,7 @@ final class Overflow {
 
   private long measuredLimit;
 
-  Overflow(KeeperContext context, StreamIndex streams, Trimmer trimmer) {
+  TrimLimits(KeeperContext context, StreamIndex streams, Trimmer trimmer) {
     this.context = context;
     this.streams = streams;
     this.trimmer = trimmer;
@@ -140,6 +140,10 @@ final class Overflow {
       next = unmeasured.isEmpty() ? 0 : unmeasured.getFirst().stable;
       return 0;
     }
+    if (stream.gone.contains(next)) {
+      next = Ranges.of(1, next).minus(stream.gone).highest();
+      return 0;
+    }
     KeptBatch record = KeptBatch.read(context.store, stream.id, next);
     if (record == null) {
       unmeasured.clear();
@@ -147,7 +151,10 @@ final class Overflow {
     }
     for (; next >= record.first(); next = stream.removed.previousAbsent(next - 1)) {
       int index = (int) (next - record.first());
-      measuredBytes += record.isDuplicate(index) ? 0 : record.entry(index).encodedSize();
+      measuredBytes +=
+          record.isDuplicate(index) || stream.gone.contains(next)
+              ? 0
+              : record.entry(index).encodedSize();
       if (measuredBytes > maxBytes) {
         streams.markGone(unmeasured.removeFirst(), Ranges.of(1, next));
         unmeasured.forEach(older -> streams.markGone(older, Ranges.of(1, older.stable)));
