@@ -1,6 +1,7 @@
 package io.kaiku.kafka;
 
 import io.kaiku.durable.core.manage.KafkaReport;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.MemberDescription;
@@ -82,6 +84,7 @@ final class StatusReader {
             null,
             Wire.Report.newBuilder()
                 .setUpToDate(true)
+                .setHealth(health(log))
                 .setStreams(topic.size())
                 .setHeld(events)
                 .setOldestMs(firstEventMs())
@@ -98,6 +101,40 @@ final class StatusReader {
             ? null
             : refusing + " of its " + topic.size() + " partitions have too few brokers in sync",
         Set.copyOf(denied));
+  }
+
+  /** Counts the dead letters that are not marked as resolved, if this client may describe them. */
+  private Wire.Health health(ControlLog log) {
+    var health = Wire.Health.newBuilder();
+    try {
+      if (topic.name().equals(admin.name)) {
+        admin
+            .find(DeadLetterRecord.topicFor(admin.name))
+            .map(letters -> new StatusReader(admin, letters, fetcher).unresolved(log))
+            .ifPresent(health::setOpenLetters);
+      }
+    } catch (TopicAuthorizationException e) {
+      // The number stays unknown.
+    }
+    return health.build();
+  }
+
+  /** Returns how many records of this topic of dead letters no subscription has resolved. */
+  private long unresolved(ControlLog log) {
+    long resolved =
+        log.names().stream()
+            .flatMap(name -> log.marks(ControlLog.Kind.RESOLVED, name).values().stream())
+            .filter(this::holds)
+            .count();
+    return IntStream.range(0, topic.size()).mapToLong(i -> ends.get(i) - starts.get(i)).sum()
+        - resolved;
+  }
+
+  private boolean holds(ControlLog.Mark mark) {
+    int index = mark.partition();
+    return index < topic.size()
+        && mark.offset() >= starts.get(index)
+        && mark.offset() < ends.get(index);
   }
 
   private List<Wire.SubscriptionReport> subscriptions(ControlLog log) {

@@ -367,7 +367,8 @@ public final class LogStatus {
 
     /**
      * Returns the number of the topic's dead letters that are open or being retried. It follows
-     * changes within seconds, and is empty on Kafka and for a keeper of release 1.2.
+     * changes within seconds, and is empty for a keeper of release 1.2. On Kafka, it includes the
+     * unresolved letters of expired events and of deleted subscriptions.
      */
     public OptionalLong openDeadLetters() {
       Wire.Health health = status.report().getHealth();
