@@ -86,9 +86,17 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
 
   private boolean serve(Request request, Response response, Callback callback) {
     var method = request.getMethod().equals("HEAD") ? "GET" : request.getMethod();
+    String path = request.getHttpURI().getPath();
+    if (!method.equals("DELETE") && path.matches("(?i).*%([01][0-9a-f]|7f).*")) {
+      new HttpCall(request, response, callback, List.of())
+          .reject(
+              400,
+              "the name has a control character, such as a line break; it can only be deleted");
+      return true;
+    }
     var allowed = new TreeSet<String>();
     for (var route : routes) {
-      var variables = route.match(request.getHttpURI().getPath());
+      var variables = route.match(path);
       if (variables.isPresent()) {
         var call = new HttpCall(request, response, callback, variables.get());
         response.getHeaders().put(HttpHeader.CACHE_CONTROL, "no-store");
@@ -101,7 +109,11 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
       }
     }
     if (allowed.isEmpty()) {
-      return false;
+      boolean mayBeFile = !path.contains("%") && !path.contains("\\");
+      if (!mayBeFile) {
+        Response.writeError(request, response, callback, 404);
+      }
+      return !mayBeFile;
     }
     response.getHeaders().put(HttpHeader.ALLOW, String.join(", ", allowed));
     new HttpCall(request, response, callback, List.of())

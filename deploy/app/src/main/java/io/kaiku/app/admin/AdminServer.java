@@ -121,9 +121,14 @@ final class AdminServer implements AutoCloseable {
   private static HttpConfiguration http() {
     var http = new HttpConfiguration();
     http.setSendServerVersion(false);
-    // A topic name may contain a slash: "orders/eu" appears in a path as orders%2Feu.
+    // A name may contain any character: "orders/eu" appears in a path as orders%2Feu, and "50%" as
+    // 50%25. Routes decode each segment once, and no such path reaches the console's files.
     http.setUriCompliance(
-        UriCompliance.DEFAULT.with("topics", UriCompliance.Violation.AMBIGUOUS_PATH_SEPARATOR));
+        UriCompliance.DEFAULT.with(
+            "topics",
+            UriCompliance.Violation.AMBIGUOUS_PATH_SEPARATOR,
+            UriCompliance.Violation.AMBIGUOUS_PATH_ENCODING,
+            UriCompliance.Violation.SUSPICIOUS_PATH_CHARACTERS));
     return http;
   }
 
