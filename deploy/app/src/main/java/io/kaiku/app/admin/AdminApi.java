@@ -235,6 +235,7 @@ final class AdminApi {
                     remote ->
                         JsonFields.document()
                             .put("id", remote.id().toString())
+                            .put("name", overlay.nameOf(remote.id()))
                             .put("service", EventFormat.emptyToNull(peer.service(remote.id())))
                             .put("dataCentre", remote.labels().dataCentre())
                             .put("version", remote.labels().agentVersion())

@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,7 @@ final class CatalogueCache {
   private final TopicCatalogue catalogue;
   private final KeeperGroups groups;
   private volatile Map<String, TopicDefinition> topics = Map.of();
+  private volatile boolean isCurrent = true;
   private @Nullable CompletableFuture<?> loading;
   private long requestedNanos;
 
@@ -41,6 +43,19 @@ final class CatalogueCache {
 
   Map<String, TopicDefinition> topics() {
     return topics;
+  }
+
+  /**
+   * Returns the topics of the last list, and those that this node knows otherwise. A list fails as
+   * a whole, although only Kafka or one group may be unavailable.
+   */
+  Stream<String> names() {
+    return Stream.concat(topics.keySet().stream(), groups.knownTopics().stream());
+  }
+
+  /** Returns whether the latest request for the list has succeeded. */
+  boolean isCurrent() {
+    return isCurrent;
   }
 
   /**
@@ -58,15 +73,17 @@ final class CatalogueCache {
           catalogue
               .list()
               .thenAccept(list -> onLoaded(list, nowNanos))
-              .exceptionally(failure -> null)
               .toCompletableFuture()
-              .completeOnTimeout(null, WAIT_MS, TimeUnit.MILLISECONDS);
+              .copy()
+              .orTimeout(WAIT_MS, TimeUnit.MILLISECONDS)
+              .handle((done, failure) -> isCurrent = failure == null);
     }
     return loading;
   }
 
   private synchronized void onLoaded(List<TopicDefinition> list, long startNanos) {
     if (startNanos == requestedNanos) {
+      isCurrent = true;
       topics =
           list.stream()
               .collect(

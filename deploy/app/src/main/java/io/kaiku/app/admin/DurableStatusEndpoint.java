@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -28,9 +29,18 @@ final class DurableStatusEndpoint {
   /** The most topics that one listing requests at a time, so that it covers any number. */
   private static final int LIST_WINDOW = MAX_PENDING / 2;
 
+  /** How long a listing waits for a topic whose last status has failed. */
+  private static final long RETRY_WAIT_MS = 1_000;
+
+  private static final long FAILURE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  private final Map<String, Failure> failures = new ConcurrentHashMap<>();
   private final EventBus bus;
   private final CatalogueCache catalogue;
   private final Map<String, CompletableFuture<JsonFields>> pending = new ConcurrentHashMap<>();
+
+  /** The entry of a topic whose last status has failed, which is empty if it has been deleted. */
+  private record Failure(Optional<JsonFields> entry, long atNanos) {}
 
   DurableStatusEndpoint(EventBus bus, CatalogueCache catalogue) {
     this.catalogue = catalogue;
@@ -49,8 +59,9 @@ final class DurableStatusEndpoint {
   }
 
   private CompletionStage<JsonFields> list(String match, long limit, long wantedPage) {
+    failures.values().removeIf(failure -> System.nanoTime() - failure.atNanos > FAILURE_NANOS);
     List<String> names =
-        Stream.concat(bus.durableTopics().stream(), catalogue.topics().keySet().stream())
+        Stream.concat(bus.durableTopics().stream(), catalogue.names())
             .filter(name -> name.toLowerCase(Locale.ROOT).contains(match))
             .distinct()
             .sorted()
@@ -75,7 +86,8 @@ final class DurableStatusEndpoint {
                             .flatMap(Optional::stream)
                             .toList())
                     .put("total", names.size())
-                    .put("page", page));
+                    .put("page", page)
+                    .put("complete", catalogue.isCurrent()));
   }
 
   void serveOne(HttpCall call) {
@@ -94,18 +106,34 @@ final class DurableStatusEndpoint {
                 }));
   }
 
-  /** Has no entry for a topic that this node has used, but that has been deleted. */
+  /**
+   * Has no entry for a topic that this node has used, but that has been deleted. While a topic
+   * keeps failing, its last result is repeated, so that its timeouts do not delay the other topics.
+   */
   private CompletableFuture<Optional<JsonFields>> entryOf(String name) {
-    return statusOf(name)
-        .thenApply(status -> Optional.of(entry(name, status, null)))
-        .exceptionallyCompose(
-            failure ->
-                isDeleted(name)
-                    .thenApply(
-                        isDeleted ->
-                            isDeleted
-                                ? Optional.empty()
-                                : Optional.of(entry(name, null, Causes.describe(failure)))));
+    Failure last = failures.get(name);
+    CompletableFuture<Optional<JsonFields>> entry =
+        statusOf(name)
+            .thenApply(
+                status -> {
+                  failures.remove(name);
+                  return Optional.of(entry(name, status, null));
+                })
+            .exceptionallyCompose(failure -> onFailure(name, Causes.describe(failure)));
+    return last == null
+        ? entry
+        : entry.copy().completeOnTimeout(last.entry, RETRY_WAIT_MS, TimeUnit.MILLISECONDS);
+  }
+
+  private CompletionStage<Optional<JsonFields>> onFailure(String name, String text) {
+    return isDeleted(name)
+        .thenApply(
+            isDeleted -> {
+              Optional<JsonFields> entry =
+                  isDeleted ? Optional.empty() : Optional.of(entry(name, null, text));
+              failures.put(name, new Failure(entry, System.nanoTime()));
+              return entry;
+            });
   }
 
   private static JsonFields entry(

@@ -12,7 +12,9 @@ import io.kaiku.streams.internal.spi.SiteMap;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.OverlayDetails;
 import io.kaiku.streams.overlay.OverlayMonitor;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -28,9 +30,15 @@ final class OverlayCache {
   /** How long all members need to send their first report. */
   private static final long WARM_UP_MS = 2_500;
 
+  private static final int MAX_NAMES = 5_000;
+
   private static final JsonMapper JSON = new JsonMapper();
 
   private final Peer peer;
+
+  /** The names that members have reported, by their IDs, the least recently seen first. */
+  private final SequencedMap<String, String> names = new LinkedHashMap<>();
+
   private List<Registration> subscriptions = List.of();
   private volatile SiteMap sites = SiteMap.EMPTY;
   private volatile ServiceMap services = ServiceMap.EMPTY;
@@ -76,6 +84,11 @@ final class OverlayCache {
     return whenComplete.thenApply(ignored -> get());
   }
 
+  /** Returns the name that a peer has last reported to this node, or an empty string. */
+  synchronized String nameOf(PeerId member) {
+    return names.getOrDefault(member.toString(), "");
+  }
+
   private synchronized void onWarmedUp() {
     warmedUp = true;
     if (!snapshot.isEmpty()) {
@@ -89,6 +102,12 @@ final class OverlayCache {
       subscriptions = List.of();
       snapshot = "";
       return;
+    }
+    overlay.peers().stream()
+        .filter(member -> member.reports())
+        .forEach(member -> names.putLast(member.id(), member.name()));
+    while (names.size() > MAX_NAMES) {
+      names.pollFirstEntry();
     }
     var document = JSON.createObjectNode();
     if (demo) {

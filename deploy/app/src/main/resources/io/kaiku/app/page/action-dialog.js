@@ -60,7 +60,7 @@ export class ActionDialog extends HTMLElement {
               .defaultValue=${sessionStorage.token ?? ''}
             />
           </label>
-          <output class=${problem ? 'serious' : ''}>${isPending ? 'Waiting for the keepers…' : problem}</output>
+          <output class=${problem ? 'serious' : ''}>${isPending ? 'Waiting for the node…' : problem}</output>
           <div class="buttons">
             <button type="button" ?autofocus=${action.isDestructive} @click=${() => dialog.close()}>
               ${isPending ? 'Close' : 'Cancel'}

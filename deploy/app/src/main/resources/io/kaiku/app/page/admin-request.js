@@ -1,4 +1,5 @@
 /** The requests to the node, and their errors in the words of the page. */
+import { withNames } from './names.js';
 import { duration } from './words.js';
 
 /** It exceeds the time for which a node waits for keepers. */
@@ -18,6 +19,21 @@ const FIELDS = new Map([
 export function read(path, signal = AbortSignal.timeout(READ_TIMEOUT_MS)) {
   const { readToken } = sessionStorage;
   return fetch(path, { signal, headers: readToken ? { Authorization: `Bearer ${readToken}` } : {} });
+}
+
+/**
+ * Returns the response to a GET request, or throws the node's error.
+ * @param {string} path
+ */
+export async function readJson(path) {
+  const response = await read(path).catch((cause) => {
+    throw new Error('the node does not respond', { cause });
+  });
+  const body = await response.json();
+  if (!response.ok) {
+    throw new Error(inWordsOfPage(body.error), { cause: response.status });
+  }
+  return body;
 }
 
 /**
@@ -58,11 +74,12 @@ export async function submit(form, { path, ...request }, describe) {
 }
 
 /**
- * Removes the setting at the end of an error, and replaces the API's names and ISO 8601 durations.
+ * Removes the setting at the end of an error, and replaces PeerIds, the API's names and ISO 8601 durations.
  * @param {string} error
  */
 export const inWordsOfPage = (error) =>
-  error
+  withNames(error)
+    .replace(/^reading the status of topic .*? failed: /s, '')
     .replace(/ \[[\w.-]+]$/, '')
     .replace(/\b[a-z]+[A-Z]\w+/g, (name) => FIELDS.get(name) ?? name)
     .replace(/\bPT(?=\d)(?:(\d+)H)?(?:(\d+)M)?(?:([\d.]+)S)?/g, (_, hours = 0, minutes = 0, seconds = 0) =>

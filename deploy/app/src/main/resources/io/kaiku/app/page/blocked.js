@@ -1,6 +1,7 @@
 /** The failing events of a durable topic, for which the later events of their keys wait. */
 import { html } from './lit-html/lit-html.js';
 import { repeat } from './lit-html/directives/repeat.js';
+import { ageMs, nowMs } from './clock.js';
 import * as actions from './durable-actions.js';
 import { labelOf } from './subscriptions.js';
 import { duration, plural } from './words.js';
@@ -68,7 +69,7 @@ export class BlockedList {
     </button>`;
     return shown.length
       ? html`<div class="buttons">
-            <h3>Blocked events</h3>
+            <h3 id="blocked" tabindex="-1">Blocked events</h3>
             ${this.#showsAll || shown.length < this.events.length ? toggleButton : ''}
           </div>
           <ul aria-label="Blocked events">${cards}</ul>`
@@ -92,7 +93,7 @@ export class BlockedList {
         <dt>Last error</dt>
         <dd class="serious"><bdi>${error ?? 'This node may not read it.'}</bdi></dd>
         <dt>Attempts</dt>
-        <dd>${plural(attempts, 'failure')} in ${duration(Math.max(0, Date.now() - sinceMs))}; ${nextStep(event)}</dd>
+        <dd>${plural(attempts, 'failure')} in ${duration(ageMs(sinceMs))}; ${nextStep(event)}</dd>
         <dt>Consumer</dt>
         <dd>${peer ? this.#controls.peer(peer) : ''} ${consumer ? html`<code>${consumer}</code>` : 'none'}</dd>
         <dt>Event</dt>
@@ -107,6 +108,6 @@ function nextStep({ nextAttemptMs }) {
   if (nextAttemptMs === null) {
     return 'it waits until its dead letter is stored';
   }
-  const waitMs = nextAttemptMs - Date.now();
+  const waitMs = nextAttemptMs - nowMs();
   return waitMs > 0 ? `the next attempt is in ${duration(waitMs)}` : 'the next attempt is due';
 }

@@ -28,7 +28,7 @@ export const logOf = (topic, ofDeadLetters) => (ofDeadLetters ? `${topic}.dead` 
  * @param {string[]} names
  */
 export function queryOf(form, ...names) {
-  const fields = names.map((name) => [name, String(form.get(name))]);
+  const fields = names.map((name) => [name, String(form.get(name) ?? '')]);
   return `?${new URLSearchParams(fields.filter(([, value]) => value))}`;
 }
 
@@ -47,17 +47,17 @@ const startInput = (value = '') =>
 
 /** @param {Response} response */
 async function describeStored(response) {
-  const { sequence, offset, duplicate } = await response.json();
+  const { offset, duplicate } = await response.json();
   if (duplicate) {
     return 'The topic already has an event with this ID.';
   }
-  return offset ? `Stored at offset ${offset}.` : `Stored as event ${count(sequence)}.`;
+  return offset ? `Stored at offset ${offset}.` : 'The event is stored.';
 }
 
 /** @type {(topic: string) => Action} */
 export const publish = (topic) => ({
   title: html`Publish to <bdi>${topic}</bdi>`,
-  consequence: 'The keepers store the event, and every subscription receives it.',
+  consequence: 'The topic stores the event, and every subscription receives it.',
   verb: 'Publish',
   fields: html`${input('Key (optional)', 'key')} ${input('Subject (optional)', 'subject')} ${input('Event ID (optional)', 'eventId')}
     <label>Event <textarea name="event" rows="3"></textarea></label>`,
@@ -163,7 +163,7 @@ export const retry = (topic, { id, subscription }) => ({
 /** @type {(topic: string, letter: DeadLetter) => Action} */
 export const discard = (topic, { id, subscription }) => ({
   title: 'Discard this dead letter?',
-  consequence: html`<bdi>${subscription}</bdi> can then no longer retry its event, and the keepers stop holding that event for it.`,
+  consequence: html`<bdi>${subscription}</bdi> can then no longer retry its event, which is no longer kept for it.`,
   verb: 'Discard',
   isDestructive: true,
   request: () => ({

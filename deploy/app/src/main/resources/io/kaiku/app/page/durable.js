@@ -2,20 +2,22 @@
 import { html, render } from './lit-html/lit-html.js';
 import { ActionDialog } from './action-dialog.js';
 import { remember, route } from './address.js';
-import { fieldsOf, inWordsOfPage, read } from './admin-request.js';
+import { fieldsOf } from './admin-request.js';
 import * as actions from './durable-actions.js';
+import { INCOMPLETE, loadGroups, loadTopics } from './durable-status.js';
 import { groupSection } from './keeper-groups.js';
+import { nameOf, withNames } from './names.js';
 import { Poller } from './poller.js';
-import { allSubscriptions, consumerTable, subscriptionTable } from './subscriptions.js';
+import { allSubscriptions, consumerTable, lacksLeader, subscriptionTable } from './subscriptions.js';
 import { age, cell, table } from './table.js';
-import { changeTopic, createTopic, deleteTopic } from './topic-actions.js';
+import { changeTopic, createTopic, deleteTopic, UNLIMITED_AGE_MS } from './topic-actions.js';
 import { TopicEvents } from './topic-events.js';
 import { bytes, count, duration, link, plural } from './words.js';
 
 /**
  * @typedef {import('./subscriptions.js').Subscription} Subscription
  * @typedef {{ name: string, status: Status | null, error: string | null }} Topic
- * @typedef {{ topics: Topic[], total: number, page: number }} Listing
+ * @typedef {{ topics: Topic[], total: number, page: number, complete?: boolean }} Listing
  */
 
 /**
@@ -71,7 +73,7 @@ import { bytes, count, duration, link, plural } from './words.js';
 /**
  * @typedef {object} Controls What the view offers to its parts.
  * @property {(label: string, action: () => import('./action-dialog.js').Action, object?: string) => unknown} button
- * @property {(id: string) => unknown} peer Returns a link to a peer.
+ * @property {(id: string | null) => unknown} peer Returns a link to a peer. Kafka does not record all peers.
  * @property {() => void} draw
  */
 
@@ -80,34 +82,28 @@ const POLL_MS = 3000;
 /** How long the result of an action is shown. */
 const RESULT_MS = 10_000;
 
-const UNLIMITED_AGE_MS = 1000 * 365 * 86_400_000;
-
 /** The node asks the keepers only about the topics of one page. */
 const PAGE_SIZE = 25;
 
 class DurableView extends HTMLElement {
-  /** @type {(id: string) => string} */
-  nameOf = String;
   #chosen = '';
   /** @type {Listing | null} */
   #listing = null;
   #match = '';
   #page = 1;
-  /** @type {import('./keeper-groups.js').Group[]} */
-  #groups = [];
-  #problem = '';
+  /** The ID of the heading that the address names, until that has been shown. */
+  #section = '';
+  /** @type {{ element: Element, heading?: HTMLElement } | null} The heading takes over the focus if the element goes. */
+  #focused = null;
   #result = '';
   #resultTimer = 0;
   #dialog = new ActionDialog();
-  #poller = new Poller(POLL_MS, () => loadTopics(this.#chosen, this.#match, this.#page), (listing) => this.#onLoaded(listing));
-  #groupPoller = new Poller(
+  #poller = new Poller(
     POLL_MS,
-    async () => (await (await read('api/group')).json()).groups,
-    (groups) => {
-      this.#groups = groups ?? [];
-      this.#draw();
-    },
+    () => loadTopics({ match: this.#match, page: this.#page, limit: PAGE_SIZE }, this.#chosen),
+    () => this.#onLoaded(),
   );
+  #groupPoller = new Poller(POLL_MS, loadGroups, () => this.#draw());
   /** @type {Controls} */
   #controls = { button: this.#button.bind(this), peer: this.#peer.bind(this), draw: this.#draw.bind(this) };
   #events = new TopicEvents('', this.#controls);
@@ -128,7 +124,8 @@ class DurableView extends HTMLElement {
 
   /** Shows what the address names. */
   #onAddress = () => {
-    const { durable = '', match = '', page } = route();
+    const { durable = '', match = '', page, section = '' } = route();
+    this.#section = section;
     this.#dialog.close();
     this.#chosen = durable;
     this.#events = new TopicEvents(durable, this.#controls);
@@ -165,12 +162,11 @@ class DurableView extends HTMLElement {
     this.#poll();
   }
 
-  /** @param {Listing | null} listing */
-  #onLoaded(listing) {
-    this.#listing = listing ?? this.#listing;
-    this.#problem = listing ? '' : 'The node does not respond, so this view may be outdated.';
+  #onLoaded() {
+    const { value, warning } = this.#poller;
+    this.#listing = value ?? this.#listing;
     const status = this.#status();
-    if (listing && status) {
+    if (value && !warning && status) {
       this.#events.update(status);
     }
     this.#draw();
@@ -182,34 +178,60 @@ class DurableView extends HTMLElement {
 
   #draw() {
     const status = this.#status();
-    const hadFocus = this.contains(document.activeElement);
+    this.#noteFocus();
+    const { error, warning } = this.#poller;
+    const outdated = error ? `This view is outdated: ${error}.` : warning;
     render(
-      html`<p class="serious" role="status">${this.#problem}</p>
+      html`<p class="outdated" role="status">${outdated}</p>
         ${this.#chosen ? this.#chosenTopic(status) : ''}
         <section aria-labelledby="durable">
           <div class="buttons">
             <h2 id="durable" tabindex="-1">Durable topics</h2>
             ${this.#button('Create…', createTopic, 'a topic')}
           </div>
-          ${this.#listing ? this.#list(this.#listing) : html`<p>Waiting for the keepers…</p>`}
+          ${this.#listing ? this.#list(this.#listing) : html`<p>Waiting for the node…</p>`}
           <form class="buttons" @submit=${openTopic}>
             <label for="other-topic">Another topic</label>
             <input id="other-topic" name="topic" required />
             <button>Open</button>
           </form>
         </section>
-        ${groupSection(this.#groups, this.#controls)}
+        ${groupSection(this.#groupPoller, this.#controls)}
         <p class="result" role="status">${this.#result}</p>
         ${this.#dialog}`,
       this,
     );
-    if (hadFocus && document.activeElement === document.body) {
-      this.querySelector('h2')?.focus({ preventScroll: true }); // The focused button has gone.
+    if (this.#focused?.element.isConnected === false && document.activeElement === document.body) {
+      const { heading } = this.#focused;
+      (heading?.isConnected ? heading : this.querySelector('h2'))?.focus({ preventScroll: true });
+    }
+    this.#showSection();
+  }
+
+  #noteFocus() {
+    const element = document.activeElement;
+    if (element && this.contains(element) && !element.closest('dialog')) {
+      const headings = /** @type {HTMLElement[]} */ ([...this.querySelectorAll(':is(h2, h3)[tabindex]')]);
+      const heading = headings.findLast((it) => it.compareDocumentPosition(element) & Node.DOCUMENT_POSITION_FOLLOWING);
+      this.#focused = { element, heading };
+    }
+  }
+
+  /** Goes to the part that a link has named, once the parts above it have their size. */
+  #showSection() {
+    const heading = this.#section && this.#listing && !this.#events.isLoading() && document.getElementById(this.#section);
+    if (heading) {
+      this.#section = '';
+      // The page focuses its first heading in the task after a change of the address.
+      setTimeout(() => {
+        heading.focus({ preventScroll: true });
+        heading.scrollIntoView();
+      });
     }
   }
 
   /** @param {Listing} listing */
-  #list({ topics, total, page }) {
+  #list({ topics, total, page, complete = true }) {
     const pages = Math.max(1, Math.ceil(total / PAGE_SIZE));
     /** @param {SubmitEvent} submitted */
     const search = (submitted) => {
@@ -229,7 +251,8 @@ class DurableView extends HTMLElement {
       ${pageButton('Previous', page - 1)} ${pageButton('Next', page + 1)}
       <small role="status">Page ${page} of ${pages}, ${plural(total, 'topic')}</small>
     </form>`;
-    return html`${pages > 1 || this.#match ? form : ''} ${topics.length || !this.#match ? topicTable(topics, this.#chosen, this.#match) : ''}`;
+    return html`${complete ? '' : html`<p class="serious">Topics may be missing, because ${INCOMPLETE}.</p>`}
+    ${pages > 1 || this.#match ? form : ''} ${topics.length || (complete && !this.#match) ? topicTable(topics, this.#chosen, this.#match) : ''}`;
   }
 
   /** @param {Status | null | undefined} status */
@@ -241,14 +264,14 @@ class DurableView extends HTMLElement {
         ${status ? this.#button('Publish…', () => actions.publish(this.#chosen)) : ''}
         ${status && status.order !== 'publisher' ? this.#topicButtons(status) : ''}
       </div>
-      ${status ? this.#details(status) : html`<p class="serious"><bdi>${inWordsOfPage(error ?? '')}</bdi></p>`}
+      ${status ? this.#details(status) : html`<p class="serious"><bdi>${error}</bdi></p>`}
     </section>`;
   }
 
   /** @param {Status} status */
-  #topicButtons({ name, settings, keepers, subscriptions }) {
-    return html`${this.#button('Change…', () => changeTopic(name, settings), 'the topic')}
-    ${this.#button('Delete…', () => deleteTopic(name, highest(keepers, 'events'), subscriptions.length), 'the topic')}`;
+  #topicButtons(status) {
+    return html`${this.#button('Change…', () => changeTopic(status), 'the topic')}
+    ${this.#button('Delete…', () => deleteTopic(status, highest(status.keepers, 'events')), 'the topic')}`;
   }
 
   /** @param {Status} status */
@@ -273,17 +296,17 @@ class DurableView extends HTMLElement {
       </p>
       ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
       ${consumerTable(status, this.#controls)}
-      <h3>Kafka</h3>
+      <h3 id="keepers" tabindex="-1">Kafka</h3>
       ${table(
         'Kafka',
         ['Cluster', 'State'],
-        ['Partitions', 'Events', 'Oldest event', 'Under-replicated'],
+        ['Partitions', 'Events, at most', 'Oldest event', 'Under-replicated'],
         keepers.map(
           ({ id, problem, streams, events, oldestMs, underReplicated }) =>
             html`<tr>
               <th scope="row"><bdi>${id}</bdi></th>
               <td class=${problem ? 'serious' : ''}>${problem ?? 'in service'}</td>
-              ${cell(count(streams))} ${cell(count(events))} ${cell(age(oldestMs))} ${cell(count(underReplicated))}
+              ${cell(count(streams))} ${cell(count(events))} ${cell(age(oldestMs))} ${cell(count(underReplicated), underReplicated > 0)}
             </tr>`,
         ),
       )}
@@ -315,7 +338,7 @@ class DurableView extends HTMLElement {
       ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
       ${consumerTable(status, this.#controls)}
       ${siteTable(status)}
-      <h3>Keepers</h3>
+      <h3 id="keepers" tabindex="-1">Keepers</h3>
       ${table(
         'Keepers',
         ['Keeper', 'Data centre', 'State'],
@@ -352,47 +375,17 @@ class DurableView extends HTMLElement {
    * @param {string} object Completes the label for a screen reader.
    */
   #button(label, action, object = '') {
-    const open = () => this.#dialog.open(action());
+    const open = () => {
+      this.#noteFocus();
+      this.#dialog.open(action());
+    };
     return html`<button aria-label=${`${label} ${object}`.trim()} @click=${open}>${label}</button>`;
   }
 
-  /** @param {string} id */
+  /** @param {string | null} id */
   #peer(id) {
-    return html`<a href=${link('peer', id)}><bdi>${this.nameOf(id)}</bdi></a>`;
+    return id ? html`<a href=${link('peer', id)}><bdi>${nameOf(id)}</bdi></a>` : 'an unknown peer';
   }
-}
-
-/**
- * Returns a page of the topics that the node knows, and the chosen one.
- * @param {string} chosen
- * @param {string} match
- * @param {number} page
- * @returns {Promise<Listing>}
- */
-async function loadTopics(chosen, match, page) {
-  const query = new URLSearchParams({ match, page: String(page), limit: String(PAGE_SIZE) });
-  /** @type {Listing} */
-  const listing = await (await read(`api/durable?${query}`)).json();
-  if (listing.topics.some(({ name }) => name === chosen) || !chosen) {
-    return listing;
-  }
-  return { ...listing, topics: [...listing.topics, await loadTopic(chosen)] };
-}
-
-/**
- * @param {string} name
- * @returns {Promise<Topic>}
- */
-async function loadTopic(name) {
-  let path;
-  try {
-    path = actions.pathOf(name);
-  } catch (failure) {
-    return { name, status: null, error: /** @type {Error} */ (failure).message };
-  }
-  const response = await read(path);
-  const body = await response.json();
-  return response.ok ? { name, status: body, error: null } : { name, status: null, error: body.error };
 }
 
 /** @param {SubmitEvent} submitted */
@@ -422,7 +415,7 @@ function topicTable(topics, chosen, match) {
         <th scope="row">
           <a href=${link('durable', name) + (match && `&match=${encodeURIComponent(match)}`)} aria-current=${name === chosen}><bdi>${name}</bdi></a>
         </th>
-        ${status ? summary(status) : html`<td colspan="7" class="serious"><bdi>${inWordsOfPage(String(error))}</bdi></td>`}
+        ${status ? summary(status) : html`<td colspan="7" class="serious"><bdi>${error}</bdi></td>`}
       </tr>`,
   );
   const numbers = ['Events', 'Size', 'Subscriptions', 'Largest lag', 'Dead letters'];
@@ -434,15 +427,16 @@ function siteTable({ site, otherSites }) {
   if (!site) {
     return '';
   }
+  // During an outage, this site does not hear of the events that it lacks.
   const rows = otherSites.map(
     ({ name, lag, oldestMs, awaited, problem }) =>
       html`<tr>
         <th scope="row"><bdi>${name}</bdi></th>
-        <td class=${problem ? 'serious' : ''}><bdi>${problem ?? 'in contact'}</bdi></td>
-        ${cell(count(lag))} ${cell(age(oldestMs))} ${cell(count(awaited))}
+        <td class=${problem ? 'serious' : ''}><bdi>${withNames(problem ?? 'in contact')}</bdi></td>
+        ${cell(count(lag))} ${cell(age(oldestMs))} ${cell(count(problem && !awaited ? null : awaited))}
       </tr>`,
   );
-  return html`<h3>Sites</h3>
+  return html`<h3 id="sites" tabindex="-1">Sites</h3>
     <p>The topic is replicated. This page shows its offsets, subscriptions and keepers in the site <bdi>${site}</bdi>.</p>
     ${table('Other sites', ['Other site', 'State'], [`Lacks from ${site}`, 'Oldest of those', `${site} lacks`], rows)}`;
 }
@@ -458,20 +452,19 @@ function summary(status) {
   const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
   const troubled = otherSites.filter(({ problem }) => problem).length;
   const stalled = subscriptions.filter((it) => it.stalled).length;
-  const lacksLeader = status.order === 'topic' && !status.leader && !status.kafkaTopic;
   const notes = [
-    lacksLeader && 'no leader',
+    lacksLeader(status) && 'no leader',
     stalled && plural(stalled, 'stalled subscription'),
     commonProblem ?? (status.kafkaTopic ? 'on Kafka' : `${working} of ${plural(active.length, 'keeper')} in service`),
     unavailable && `${plural(unavailable, 'event')} unavailable`,
     troubled && `${plural(troubled, 'site')} with a problem`,
     warnings && plural(warnings, 'warning'),
   ];
-  return html`<td class=${lacksLeader || stalled || unavailable || troubled || warnings || working < active.length ? 'serious' : ''}>
+  return html`<td class=${lacksLeader(status) || stalled || unavailable || troubled || warnings || working < active.length ? 'serious' : ''}>
       ${notes.filter(Boolean).join(', ')}
     </td>
-    <td>${status.order}</td>
-    ${cell(count(highest(keepers, 'events')))} ${cell(status.kafkaTopic ? '' : bytes(highest(keepers, 'bytes')))}
+    <td>${status.order}${status.site ? ', in each site' : ''}</td>
+    ${cell(`${status.kafkaTopic ? '≤ ' : ''}${count(highest(keepers, 'events'))}`)} ${cell(status.kafkaTopic ? '' : bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}
     ${cell(count(deadLetters), (status.openDeadLetters ?? deadLetters) > 0)}`;
 }

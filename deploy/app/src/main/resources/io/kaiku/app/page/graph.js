@@ -99,7 +99,7 @@ class OverlayGraph extends HTMLElement {
           class=${wans.length > 10 ? 'crowded' : ''}
           @keydown=${goToNext}
         >
-          ${discs.map(discLabel)} ${wans.map((wan) => wanLabel(wan, discs))}
+          ${discs.map((disc) => discLabel(disc, this.#size.width))} ${wans.map((wan) => wanLabel(wan, discs))}
           ${repeat(
             peers,
             ({ id }) => id,
@@ -233,9 +233,12 @@ function wanState({ isSplit, via, links, rttMs, bytes: { rate } }) {
   return links ? ['', millis(rttMs), `${bytes(rate ?? 0)}/s`] : ['cut', 'link', 'lost'];
 }
 
-function discLabel({ name, peers, x, y, radius }) {
-  return svg`<text class="data-centre" x=${x} y=${y - radius - 8}
-    >${name ?? 'unknown data centre'} <tspan>${plural(peers.length, 'peer')}</tspan></text>`;
+/** The label of a disc at an edge moves inwards, by an estimate of its width. */
+function discLabel({ name, peers, x, y, radius }, width) {
+  const title = name ?? 'unknown data centre';
+  const half = Math.min(width / 2, 4.2 * title.length + 30);
+  return svg`<text class="data-centre" x=${Math.min(Math.max(x, half), width - half)} y=${y - radius - 8}
+    >${title} <tspan>${plural(peers.length, 'peer')}</tspan></text>`;
 }
 
 function wanLine(wan, discs) {
@@ -250,7 +253,7 @@ function wanLine(wan, discs) {
 }
 
 function wanLabel(wan, discs) {
-  const aside = discs.length > 3 ? 0.38 : 0.5; // In the middle, many would cross.
+  const aside = discs.length > 3 ? 0.3 : 0.5; // In the middle, many would cross.
   const { x, y } = between(...rims(wan, discs), aside);
   const [kind, first, second] = wanState(wan);
   return svg`<g class="wan-label ${kind}" transform="translate(${x} ${y})">

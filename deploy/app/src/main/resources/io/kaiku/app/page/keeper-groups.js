@@ -1,5 +1,6 @@
 /** The keeper groups in the view of durable topics. */
 import { html } from './lit-html/lit-html.js';
+import { withNames } from './names.js';
 import { cell, table } from './table.js';
 import { count } from './words.js';
 
@@ -24,13 +25,15 @@ import { count } from './words.js';
  * @property {Member[]} members
  */
 
-/** @type {(groups: Group[], controls: Controls) => unknown} */
-export function groupSection(all, controls) {
+/** @type {(poller: import('./poller.js').Poller<Group[]>, controls: Controls) => unknown} */
+export function groupSection({ value, error, warning }, controls) {
+  const all = value ?? [];
   const groups = all.filter(({ role }) => role !== 'waiting');
   const waiting = all.filter(({ role }) => role === 'waiting').flatMap(({ members }) => members);
-  return all.length
+  return all.length || error
     ? html`<section aria-labelledby="keeper-groups">
-        <h2 id="keeper-groups">Keeper groups</h2>
+        <h2 id="keeper-groups" tabindex="-1">Keeper groups</h2>
+        <p class="outdated" role="status">${error ? `Their state is unknown: ${error}.` : warning}</p>
         ${groups.map((group) => groupTable(group, controls))} ${waiting.length ? waitingNote(waiting, controls) : ''}
       </section>`
     : '';
@@ -45,7 +48,7 @@ const waitingNote = (keepers, { peer }) =>
 
 /** @type {(group: Group, controls: Controls) => unknown} */
 const groupTable = ({ summary, healthy, warnings, members }, controls) =>
-  html`<p class=${healthy ? '' : 'serious'}><bdi>${sentence(summary)}</bdi></p>
+  html`<p class=${healthy ? 'group' : 'group serious'}><bdi>${sentence(summary)}</bdi></p>
     ${warnings.map((warning) => html`<p class="serious"><bdi>${sentence(warning)}</bdi></p>`)}
     ${table(
       'Members',
@@ -59,9 +62,9 @@ const memberRow = ({ id, dataCentre, state, applied, laggingTopics, problem }, {
   html`<tr>
     <th scope="row">${peer(id)}</th>
     <td><bdi>${dataCentre}</bdi></td>
-    <td class=${problem ? 'serious' : ''}>${state}<bdi>${problem ? `: ${problem}` : ''}</bdi></td>
+    <td class=${problem ? 'serious' : ''}><bdi>${[applied !== null && state, problem].filter(Boolean).join(': ')}</bdi></td>
     ${cell(count(applied))} ${cell(count(laggingTopics))}
   </tr>`;
 
 /** @param {string} clause */
-const sentence = (clause) => `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`;
+const sentence = (clause) => `${clause.charAt(0).toUpperCase()}${withNames(clause).slice(1)}.`;

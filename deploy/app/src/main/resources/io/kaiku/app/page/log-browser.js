@@ -1,9 +1,10 @@
 /** Searches the stored events or the dead letters of a topic by time and key, a page at a time. */
 import { html } from './lit-html/lit-html.js';
 import { remember, route } from './address.js';
-import { fieldsOf, messageOf, sendAsAdmin } from './admin-request.js';
+import { fieldsOf, inWordsOfPage, messageOf, sendAsAdmin } from './admin-request.js';
+import { nowMs } from './clock.js';
 import { pathOf } from './durable-actions.js';
-import { plural } from './words.js';
+import { plural, time } from './words.js';
 
 const PAGE_SIZE = 20;
 
@@ -20,6 +21,7 @@ export class LogBrowser {
   #cursors = [];
   #problem = '';
   #lastLoad = 0;
+  #loadedMs = 0;
   #topic;
   #log;
   #noun;
@@ -54,7 +56,7 @@ export class LogBrowser {
     let problem;
     try {
       page = await (await sendAsAdmin(`${pathOf(this.#topic, this.#log, 'page')}?${parameters}`)).json();
-      problem = page.error ? `The page may be incomplete: ${page.error}.` : '';
+      problem = page.error ? `The page may be incomplete: ${inWordsOfPage(page.error)}.` : '';
     } catch (failure) {
       problem = messageOf(failure);
     }
@@ -62,6 +64,7 @@ export class LogBrowser {
       Object.assign(this, { query, page, isLoading: false });
       this.#cursors = cursors;
       this.#problem = problem;
+      this.#loadedMs = nowMs();
       this.#draw();
     }
   }
@@ -94,6 +97,7 @@ export class LogBrowser {
         ${this.#pageButton('Previous', this.#cursors.length ? this.#cursors.slice(0, -1) : null)}
         ${this.#pageButton('Next', next ? [...this.#cursors, next] : null)}
         <small role="status">${this.isLoading ? 'Searching…' : this.#summary()}</small>
+        ${this.page ? html`<small>Searched at ${time(this.#loadedMs)}.</small>` : ''}
       </div>`;
   }
 

@@ -1,17 +1,11 @@
 /** What the members of the overlay tell, indexed and grouped as the page shows it. */
+import { knownName, labelOf, nameOf, rememberName } from './names.js';
 
 const RATE_MS = 10_000; // Members report at their own pace, so a rate is the mean over a while.
 const POINTS = 300; // Of a line: five minutes, as the node tells news once a second at most.
 const EVENTS = 100; // Kept here, so that the page of an event outlives its place in the sample.
-const NAMES = 5000;
 
 const names = new Intl.Collator('en', { numeric: true });
-
-/** A peer chooses its own name, so the verified service name comes first. */
-function labelOf({ id, name, service }) {
-  const own = name || shortId(id);
-  return service ? `${service} (${own === service ? shortId(id) : own})` : own;
-}
 
 export class Overlay {
   document = null;
@@ -23,7 +17,6 @@ export class Overlay {
   borderLinks = new Map();
   topics = new Map();
   events = new Map();
-  #names = new Map(); // Also of the peers that have gone.
   lines = { deliveredPercent: new Line(), p99Ms: new Line(), missed: new Line() };
 
   /** Takes a document as `GET api/overlay` gives it. */
@@ -33,7 +26,7 @@ export class Overlay {
     this.sites = sites;
     const peers = document.peers.map((peer) => ({
       ...peer,
-      name: (!peer.reports && this.#names.get(peer.id)) || labelOf(peer),
+      name: (!peer.reports && knownName(peer.id)) || labelOf(peer),
       dataCentre: peer.dataCentre || null,
       reportedMs: peer.reportedMs ?? document.atMs,
       border: borders.find((it) => it.peer === peer.id) ?? null,
@@ -42,11 +35,14 @@ export class Overlay {
     this.peers = new Map(peers.map((peer) => [peer.id, peer]));
     for (const { id, name, reports } of peers) {
       if (reports) {
-        this.#names.delete(id);
-        this.#names.set(id, name);
+        rememberName(id, name);
       }
     }
-    [...this.#names.keys()].slice(0, -NAMES).forEach((id) => this.#names.delete(id));
+    // The node calls a peer by the last eight characters of its PeerId until it has reported.
+    const reported = new Map(peers.filter((it) => it.reports).map(({ id, name }) => [id.slice(-8), name]));
+    for (const note of document.notes ?? []) {
+      note.text = note.text.replace(/\b\w{8}\b/g, (word) => reported.get(word) ?? word);
+    }
     this.dataCentres = groupBy(this.peers.values(), (peer) => peer.dataCentre);
     this.links = linksOf(this.peers);
     this.#followBorderLinks(document.atMs);
@@ -59,7 +55,7 @@ export class Overlay {
   }
 
   nameOf(id) {
-    return this.peers.get(id)?.name ?? this.#names.get(id) ?? shortId(id);
+    return this.peers.get(id)?.name ?? nameOf(id);
   }
 
   /** The pairs of peers that send one another the events of a topic. */
@@ -157,13 +153,15 @@ export class Overlay {
 
 /** What is known of each two connected peers, from one of them or from both. */
 function linksOf(peers) {
+  // The neighbours of a frozen peer repeat the last round trip until their connections time out.
+  const hasFallenSilent = (id) => !peers.get(id).reports && knownName(id);
   const links = new Map();
   for (const { id, connections, reports, reportedMs } of peers.values()) {
     for (const { peer: other, transport, rttMs, bytesIn, bytesOut } of connections) {
       if (peers.has(other)) {
         const pair = pairOf(id, other);
         const link = links.get(pair) ?? { pair, ends: [id, other], rttMs: null };
-        link.rttMs ??= rttMs;
+        link.rttMs ??= link.ends.some(hasFallenSilent) ? null : rttMs;
         link.isRelayed = transport === 'relay';
         if (reports) {
           link.traffic ??= { key: `${id}\0${other}`, count: bytesIn + bytesOut, reportedMs };
@@ -237,9 +235,6 @@ const byPlaceAndName = (a, b) =>
   (a.dataCentre === null) - (b.dataCentre === null) ||
   names.compare(a.dataCentre, b.dataCentre) ||
   names.compare(a.name, b.name);
-
-/** PeerIds begin alike, so their ends tell them apart. */
-const shortId = (id) => `…${id.slice(-6)}`;
 
 const pairOf = (a, b) => (a < b ? `${a}\0${b}` : `${b}\0${a}`);
 

@@ -2,6 +2,8 @@
 import { html, render } from './lit-html/lit-html.js';
 import { remember, route } from './address.js';
 import { read } from './admin-request.js';
+import { setClock } from './clock.js';
+import { knownName, labelOf, rememberName } from './names.js';
 import { Overlay } from './overlay.js';
 import { servicesView } from './services.js';
 import { splitBanner } from './sites.js';
@@ -30,9 +32,26 @@ let refusal = ''; // Why the node sends no overlay. The other views work without
 let asTable = route().view === 'table';
 let heardMs = 0;
 let refreshing = 0;
+let stream = new AbortController();
+let pause = null;
+
+// A browser opens at most six connections to a node, so hidden tabs give theirs up to a newer tab.
+const tabs = new BroadcastChannel('console');
+tabs.addEventListener('message', () => document.hidden && pauseStream());
+tabs.postMessage('opened');
+addEventListener('pagehide', pauseStream);
+document.addEventListener('visibilitychange', () => {
+  if (!document.hidden) {
+    tabs.postMessage('shown');
+    pause?.resolve();
+    pause = null;
+  }
+});
 
 takeToken();
 follow();
+addEventListener('error', ({ error }) => error && onScriptError(error));
+addEventListener('unhandledrejection', ({ reason }) => onScriptError(reason));
 addEventListener('hashchange', () => {
   if (takeToken() && needsToken) {
     connect();
@@ -45,6 +64,20 @@ addEventListener('hashchange', () => {
   const event = overlay.events.get(route().event);
   document.querySelector('overlay-graph')?.travel(event ? [event] : []);
 });
+
+/** A view whose script has failed keeps its old content. The banner needs no rendering, which may be what fails. */
+function onScriptError(error) {
+  if (!document.getElementById('script-error')) {
+    const textContent = `The console has failed, so this page may be outdated. Reload it. ${error}`;
+    document.body.prepend(Object.assign(document.createElement('p'), { id: 'script-error', className: 'outage', role: 'alert', textContent }));
+  }
+}
+
+/** Learns the names of the peers that have failed before this page was opened. */
+async function loadNames() {
+  const { peers = [] } = await read('api/peers').then((response) => response.json()).catch(() => ({}));
+  peers.filter(({ id, name }) => name && !knownName(id)).forEach((peer) => rememberName(peer.id, labelOf(peer)));
+}
 
 /** The demo hands its token over in the address, of which nobody else learns this part. */
 function takeToken() {
@@ -63,9 +96,16 @@ function rememberView() {
   }
 }
 
+function pauseStream() {
+  pause ??= Promise.withResolvers();
+  stream.abort();
+}
+
 /** The node skips documents that we are too slow for, and we draw once a frame at most. */
 async function follow() {
+  await pause?.promise;
   const silence = new AbortController();
+  stream = silence;
   let timer = setTimeout(() => silence.abort(), SILENCE_MS);
   const onHeard = () => {
     heardMs = Date.now();
@@ -83,6 +123,7 @@ async function follow() {
       return;
     }
     if (response.ok) {
+      loadNames();
       await readEvents(response.body, onHeard, show);
     } else if (response.status === 503) {
       refusal = (await response.json()).error;
@@ -95,7 +136,7 @@ async function follow() {
   } catch (failure) {
     console.warn(failure);
   }
-  connection = LOST;
+  connection = pause ? CONNECTING : LOST;
   refresh();
   setTimeout(follow, RETRY_MS);
 }
@@ -121,6 +162,7 @@ function show(data) {
   refusal = '';
   const before = overlay.document?.atMs;
   overlay.update(JSON.parse(data));
+  setClock(overlay.document.atMs);
   refresh();
   travel(before ?? overlay.document.atMs);
 }
@@ -209,7 +251,7 @@ const seenFrom = (self) =>
 
 const durableMain = () =>
   html`<main class="durable">
-    <durable-view .nameOf=${(id) => overlay.nameOf(id)}></durable-view>
+    <durable-view></durable-view>
   </main>`;
 
 const telemetryMain = () => html`<main class="telemetry"><telemetry-view></telemetry-view></main>`;

@@ -1,9 +1,10 @@
 /** The subscriptions of a durable topic, and their consumers. */
 import { html } from './lit-html/lit-html.js';
 import { repeat } from './lit-html/directives/repeat.js';
+import { ageMs } from './clock.js';
 import * as actions from './durable-actions.js';
 import { age, cell, table } from './table.js';
-import { count, plural } from './words.js';
+import { count, duration, plural } from './words.js';
 
 /**
  * @typedef {import('./durable.js').Controls} Controls
@@ -34,10 +35,16 @@ import { count, plural } from './words.js';
  * @property {Consumer[]} members
  */
 
-/** @typedef {Subscription & { label: string, ofDeadLetters: boolean }} ListedSubscription */
+/** @typedef {Subscription & { label: string, ofDeadLetters: boolean, isLeaderless: boolean, expiresSoon: boolean }} ListedSubscription */
 
 /** The share of the retention from which an unhandled event is highlighted. */
 const NEAR_RETENTION = 0.8;
+
+/** The age of its oldest unhandled event from which a subscription is slow, although it makes progress. */
+const SLOW_MS = 60_000;
+
+/** @param {Status} status */
+export const lacksLeader = ({ order, leader, kafkaTopic }) => order === 'topic' && !leader && !kafkaTopic;
 
 /** @type {(subscription: string, ofDeadLetters: boolean) => string} */
 export const labelOf = (subscription, ofDeadLetters) => (ofDeadLetters ? `${subscription} (dead letters)` : subscription);
@@ -48,35 +55,54 @@ export const labelOf = (subscription, ofDeadLetters) => (ofDeadLetters ? `${subs
  * @returns {ListedSubscription[]}
  */
 export function allSubscriptions(status) {
+  if (!status) {
+    return [];
+  }
   /** @type {(subscriptions: Subscription[], ofDeadLetters: boolean) => ListedSubscription[]} */
   const list = (subscriptions, ofDeadLetters) =>
-    subscriptions.map((it) => ({ ...it, label: labelOf(it.name, ofDeadLetters), ofDeadLetters }));
-  return status ? [...list(status.subscriptions, false), ...list(status.deadLetterSubscriptions, true)] : [];
+    subscriptions.map((it) => ({
+      ...it,
+      label: labelOf(it.name, ofDeadLetters),
+      ofDeadLetters,
+      isLeaderless: lacksLeader(status),
+      expiresSoon: !status.autoMaxAge && it.oldestMs !== null && ageMs(it.oldestMs) > NEAR_RETENTION * status.maxAgeMs,
+    }));
+  return [...list(status.subscriptions, false), ...list(status.deadLetterSubscriptions, true)];
 }
 
-/** @param {Subscription} subscription */
-export function causeOfStall({ consumers, blockedCount, members }) {
+/**
+ * Returns why a subscription needs attention, or null. Without a leader, keepers do not know the running consumers.
+ * @param {ListedSubscription} subscription
+ */
+export function troubleOf({ stalled, consumers, blockedCount, members, oldestMs, isLeaderless }) {
   const stuck = members.filter((member) => member.stuck).length;
-  const causes = [
+  const cause = [
     blockedCount && plural(blockedCount, 'blocked event'),
     stuck && plural(stuck, 'stuck consumer'),
-    !consumers && 'no running consumer',
-  ];
-  return causes.filter(Boolean).join(', ') || 'no progress for over a minute';
+    isLeaderless ? 'the topic has no leader' : !consumers && 'no running consumer',
+  ]
+    .filter(Boolean)
+    .join(', ');
+  if (stalled || blockedCount) {
+    return { state: stalled ? 'stalled' : 'blocked', cause: cause || 'no progress for over a minute' };
+  }
+  const waitedMs = oldestMs === null ? 0 : ageMs(oldestMs);
+  return waitedMs > SLOW_MS ? { state: 'slow', cause: cause || `an event has waited for ${duration(waitedMs)}` } : null;
 }
 
-/** @param {Subscription} subscription */
+/** @param {ListedSubscription} subscription */
 function stateOf(subscription) {
   if (subscription.reported === false) {
     return 'unknown: Kafka denies access to its group';
   }
-  const { stalled, blockedCount, pendingRetries, consumers, members } = subscription;
+  const { pendingRetries, consumers, members, isLeaderless } = subscription;
+  const trouble = troubleOf(subscription);
   const notes = [
-    stalled ? `stalled: ${causeOfStall(subscription)}` : blockedCount && plural(blockedCount, 'blocked event'),
+    trouble ? `${trouble.state}: ${trouble.cause}` : isLeaderless ? 'the topic has no leader' : !consumers && 'no running consumer',
     pendingRetries && `retrying ${plural(pendingRetries, 'dead letter')}`,
   ];
   // Beyond its limit of rows, a keeper only counts the consumers.
-  return notes.filter(Boolean).join('; ') || (consumers && !members.length ? 'unknown' : 'ok');
+  return notes.filter(Boolean).join('; ') || (members.length ? 'ok' : 'unknown');
 }
 
 /**
@@ -84,17 +110,16 @@ function stateOf(subscription) {
  * @param {Controls} controls
  */
 export function subscriptionTable(status, { button }) {
-  const { name: topic, maxAgeMs, autoMaxAge } = status;
+  const { name: topic } = status;
   const subscriptions = allSubscriptions(status);
   /** @param {ListedSubscription} subscription */
   const row = (subscription) => {
-    const { name, label, ofDeadLetters, consumers, lag, oldestMs, stalled } = subscription;
-    const isAtRisk = !autoMaxAge && oldestMs !== null && Date.now() - oldestMs > NEAR_RETENTION * maxAgeMs;
+    const { name, label, ofDeadLetters, consumers, lag, oldestMs, isLeaderless, expiresSoon } = subscription;
     return html`<tr>
       <th scope="row"><bdi>${label}</bdi></th>
-      <td class=${stalled ? 'serious' : ''}>${stateOf(subscription)}</td>
-      ${cell(count(consumers), !consumers && lag > 0)} ${cell(count(lag))}
-      ${cell(isAtRisk ? `${age(oldestMs)}, expires soon` : age(oldestMs), isAtRisk)}
+      <td class=${troubleOf(subscription) ? 'serious' : ''}>${stateOf(subscription)}</td>
+      ${isLeaderless ? cell(count(null)) : cell(count(consumers), !consumers && lag > 0)} ${cell(count(lag))}
+      ${cell(expiresSoon ? `${age(oldestMs)}, expires soon` : age(oldestMs), expiresSoon)}
       ${cell(
         ofDeadLetters
           ? ''
@@ -105,7 +130,7 @@ export function subscriptionTable(status, { button }) {
   };
   const rows = repeat(subscriptions, (/** @type {ListedSubscription} */ { label }) => label, row);
   return html`<div class="buttons">
-      <h3>Subscriptions</h3>
+      <h3 id="subscriptions" tabindex="-1">Subscriptions</h3>
       ${button('Create…', () => actions.create(topic), 'a subscription')}
     </div>
     ${
@@ -133,5 +158,5 @@ export function consumerTable(status, controls) {
     ),
   );
   const texts = ['Consumer', 'Subscription', 'Data centre', 'State'];
-  return rows.length ? html`<h3>Consumers</h3> ${table('Consumers', texts, ['Buckets (of 64)', 'Running', 'Queued'], rows)}` : '';
+  return rows.length ? html`<h3>Consumers</h3> ${table('Consumers', texts, [status.kafkaTopic ? 'Partitions' : 'Buckets (of 64)', 'Running', 'Queued'], rows)}` : '';
 }

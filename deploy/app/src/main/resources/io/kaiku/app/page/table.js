@@ -1,9 +1,10 @@
 /** The tables of the views of durable topics and of services. */
 import { html } from './lit-html/lit-html.js';
+import { ageMs } from './clock.js';
 import { duration } from './words.js';
 
 /** @param {number | null} timeMs */
-export const age = (timeMs) => (timeMs === null ? 'none' : `${duration(Math.max(0, Date.now() - timeMs))} old`);
+export const age = (timeMs) => (timeMs === null ? 'none' : `${duration(ageMs(timeMs))} old`);
 
 /** @param {unknown} content */
 export const cell = (content, isSerious = false) => html`<td class=${isSerious ? 'number serious' : 'number'}>${content}</td>`;

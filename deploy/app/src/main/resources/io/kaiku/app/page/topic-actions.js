@@ -4,7 +4,10 @@ import { segmentOf } from './admin-request.js';
 import { input, queryOf } from './durable-actions.js';
 import { bytes, duration, link, plural } from './words.js';
 
-/** @typedef {import('./action-dialog.js').Action} Action */
+/**
+ * @typedef {import('./action-dialog.js').Action} Action
+ * @typedef {import('./durable.js').Status} Status
+ */
 
 /**
  * @typedef {object} Settings
@@ -15,6 +18,8 @@ import { bytes, duration, link, plural } from './words.js';
  * @property {number} deduplicationWindowMs
  * @property {string[]} sites
  */
+
+export const UNLIMITED_AGE_MS = 1000 * 365 * 86_400_000;
 
 /** @param {unknown} topic */
 const pathOf = (topic) => `api/catalogue/${segmentOf(String(topic))}`;
@@ -33,9 +38,9 @@ const quantity = (label, name, placeholder) =>
   </label>`;
 
 /** @param {Settings | null} now */
-function settingsFields(now) {
+function settingsFields(now, isOnKafka = false) {
   const size = now?.maxBytes ? bytes(now.maxBytes) : 'none';
-  const age = now?.autoMaxAge === false ? duration(now.maxAgeMs) : 'auto';
+  const age = now?.autoMaxAge === false && now.maxAgeMs < UNLIMITED_AGE_MS ? duration(now.maxAgeMs) : 'auto';
   return html`${quantity('Delete even unhandled events after, such as 30d, or auto to keep them', 'maxAgeMs', now ? age : '')}
     ${quantity('Size limit, such as 10GB, or 0 for none', 'maxBytes', now ? size : '')}
     <label>
@@ -46,7 +51,12 @@ function settingsFields(now) {
         <option value="discard-oldest">Discard the oldest events</option>
       </select>
     </label>
-    ${quantity('Remember event IDs for, such as 2m', 'deduplicationWindowMs', now ? duration(now.deduplicationWindowMs) : '')}
+    ${isOnKafka ? '' : keeperFields(now)}`;
+}
+
+/** @param {Settings | null} now */
+function keeperFields(now) {
+  return html`${quantity('Remember event IDs for, such as 2m', 'deduplicationWindowMs', now ? duration(now.deduplicationWindowMs) : '')}
     <label>
       Sites that each keep a copy, such as eu,us
       <input name="sites" placeholder=${now?.sites.join(',') ?? ''} autocomplete="off" />
@@ -71,28 +81,38 @@ export const createTopic = () => ({
   },
 });
 
-/** @type {(topic: string, now: Settings | null) => Action} */
-export const changeTopic = (topic, now) => ({
+/** @type {(status: Status) => Action} */
+export const changeTopic = ({ name: topic, settings, kafkaTopic }) => ({
   title: html`Change <bdi>${topic}</bdi>`,
   consequence: 'Empty fields stay as they are. Lower limits can delete stored events at once, also unhandled ones.',
   verb: 'Change',
-  fields: settingsFields(now),
+  fields: settingsFields(settings, Boolean(kafkaTopic)),
   request: (form) => ({ method: 'PATCH', path: pathOf(topic) + settingsIn(form) }),
   onSuccess: () => 'The topic has been changed.',
 });
 
-/** @type {(topic: string, events: number, subscriptions: number) => Action} */
-export const deleteTopic = (topic, events, subscriptions) => ({
-  title: html`Delete the topic <bdi>${topic}</bdi>?`,
-  consequence: `This deletes ${plural(events, 'event')}, ${plural(subscriptions, 'subscription')} and all dead letters at every keeper, in every site. It cannot be undone.`,
+/** @type {(status: Status, events: number) => string} */
+function lossOf({ kafkaTopic, site, otherSites, subscriptions }, events) {
+  const content = `${plural(events, 'event')}, ${plural(subscriptions.length, 'subscription')} and all dead letters`;
+  if (kafkaTopic) {
+    return `the Kafka topic ${kafkaTopic} for all its clients, with up to ${content}`;
+  }
+  return site ? `${content} in the site ${site}, and all that the topic has in ${otherSites.map(({ name }) => name).join(', ')}` : `${content} at every keeper`;
+}
+
+/** @type {(status: Status, events: number) => Action} */
+export const deleteTopic = (status, events) => ({
+  title: html`Delete the topic <bdi>${status.name}</bdi>?`,
+  consequence: `This deletes ${lossOf(status, events)}. It cannot be undone.`,
   verb: 'Delete',
   isDestructive: true,
   fields: input('Type its name to confirm', 'name', true),
   request: (form) => {
-    if (form.get('name') !== topic) {
+    // A field of one line cannot hold line breaks.
+    if (form.get('name') !== status.name.replace(/[\r\n]/g, '')) {
       throw new Error('that is not the name of this topic');
     }
-    return { method: 'DELETE', path: pathOf(topic) };
+    return { method: 'DELETE', path: pathOf(status.name) };
   },
   onSuccess: () => {
     location.hash = 'durable';

@@ -18,7 +18,7 @@ import { bytes, plural } from './words.js';
 /**
  * @typedef {object} StoredEvent
  * @property {string} id
- * @property {string} from
+ * @property {string | null} from
  * @property {string} epoch
  * @property {number} sequence
  * @property {number | null} offset
@@ -82,6 +82,7 @@ export class TopicEvents {
       this.#updateLetters(status);
     } catch (failure) {
       this.#problem = messageOf(failure);
+      this.#blocked.events = [];
       if (isDenial(failure)) {
         this.#rejectedToken = token;
         this.#isUnlocked = false;
@@ -103,8 +104,8 @@ export class TopicEvents {
   }
 
   /** @param {Status} status */
-  #updateLetters({ deadLetters, subscriptions }) {
-    const counts = [deadLetters, ...subscriptions.map((it) => it.pendingRetries)].join();
+  #updateLetters({ deadLetters, openDeadLetters, subscriptions }) {
+    const counts = [deadLetters, openDeadLetters, ...subscriptions.map((it) => it.pendingRetries)].join();
     const items = this.#letters.page?.items ?? [];
     // A keeper counts a new dead letter shortly before it can be read.
     const lacksSome = this.#letters.hasWholeLog() && items.length < deadLetters;
@@ -113,6 +114,11 @@ export class TopicEvents {
       this.#letterCounts = counts;
       this.#letters.load();
     }
+  }
+
+  /** Returns whether a part has yet to get its size. */
+  isLoading() {
+    return this.#isUpdating || (this.#letters.isLoading && !this.#letters.page);
   }
 
   /** Loads the shown pages again, after an action that may have changed them. */
@@ -146,8 +152,8 @@ export class TopicEvents {
       this.#rejectedToken = '';
       this.update(status, fieldsOf(submitted).token);
     };
-    if (this.#isUpdating && !this.#problem) {
-      return html`<p class="buttons">Waiting for the keepers…</p>`;
+    if ((this.#isUpdating || sessionStorage.token) && !this.#problem) {
+      return html`<p class="buttons">Waiting for the node…</p>`;
     }
     return html`<form class="buttons" aria-label="Admin token" @submit=${unlock}>
       <label for="admin-token">Blocked keys, errors and events need the admin token</label>
@@ -167,9 +173,10 @@ export class TopicEvents {
         <h3 id="dead-letters" tabindex="-1">Dead letters</h3>
         ${deadLetters && subscriptions.length ? this.#controls.button('Retry all…', retryAll) : ''}
       </div>
-      <p>The keepers hold ${plural(deadLetters, 'dead letter')}${openDeadLetters ? `, with ${openDeadLetters} open` : ''}.${deadLetters ? ' Resolved ones stay until they expire.' : ''}</p>
+      <p>The topic has ${plural(deadLetters, 'dead letter')}${openDeadLetters ? `, with ${openDeadLetters} open` : ''}.${deadLetters ? ' Resolved ones stay until they expire.' : ''}</p>
       ${deadLetterProblems.map((problem) => html`<p class="serious">Keepers refuse, because ${problem}.</p>`)}
-      ${deadLetters && this.#isUnlocked ? this.#letters.render(tableOf, filter) : ''}`;
+      ${deadLetters && this.#isUnlocked ? this.#letters.render(tableOf, filter) : ''}
+      ${deadLetters && !this.#isUnlocked ? html`<p><button @click=${() => document.getElementById('admin-token')?.focus()}>Enter the admin token to see them</button></p>` : ''}`;
   }
 
   /** @param {DeadLetter} letter */
@@ -242,7 +249,7 @@ export class TopicEvents {
 }
 
 /** @param {StoredEvent} event */
-const eventIdOf = ({ from, epoch, sequence, offset }) => (offset ? String(offset) : `${from}/${epoch}/${sequence}`);
+const eventIdOf = ({ from, epoch, sequence, offset }) => (offset ? String(offset) : `${from || 'kafka'}/${epoch}/${sequence}`);
 
 /**
  * Writes a time in a form that the filters accept.

@@ -138,7 +138,7 @@ function publish({ topics }, topic) {
 
 function whoHasIt({ stored, received, sent, dataCentres }) {
   if (stored) {
-    return 'Stored by the keepers of the topic.';
+    return 'Stored in the durable topic.';
   }
   return received.length
     ? `Acknowledged by ${plural(received.length, 'peer')} in ${dataCentres.join(', ')}.`
@@ -151,6 +151,7 @@ export function peerPage(overlay, id) {
     return html`<section>
       <h2 tabindex="-1">${overlay.nameOf(id)}</h2>
       <p>This peer is not in the overlay. It may have left, or restarted with a different key.</p>
+      <p class="code">${id}</p>
     </section>`;
   }
   const { name, dataCentre, version, startedMs, reports, addresses, protocols, border } = peer;

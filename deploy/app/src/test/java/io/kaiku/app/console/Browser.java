@@ -176,7 +176,11 @@ public final class Browser implements AutoCloseable {
 
   void press(String key, int code) {
     for (var type : List.of("keyDown", "keyUp")) {
-      var event = Map.of("type", type, "key", key, "code", key, "windowsVirtualKeyCode", code);
+      // Without its text, Enter does not activate a button.
+      String text = key.equals("Enter") && type.equals("keyDown") ? "\r" : "";
+      var event =
+          Map.of(
+              "type", type, "key", key, "code", key, "text", text, "windowsVirtualKeyCode", code);
       call("Input.dispatchKeyEvent", event);
     }
   }

@@ -1,5 +1,7 @@
 package io.kaiku.app.console;
 
+import static io.kaiku.app.console.ConsolePage.labelled;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -12,10 +14,12 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -49,10 +53,12 @@ class DurableConsoleTest {
   private static DurableTopic<String> topic;
   private static URI url;
   private static Browser browser;
+  private static ConsolePage page;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws Exception {
     browser = Browser.start();
+    page = new ConsolePage(browser);
     admin = new AdminService();
     var token = Files.writeString(directory.resolve("token"), TOKEN);
     new CommandLine(admin)
@@ -94,27 +100,27 @@ class DurableConsoleTest {
     assertThat(browser.evaluate("document.activeElement.id").asText()).isEqualTo("durable");
     browser.evaluate("document.querySelector('[href=\"#durable=orders\"]').click()");
 
-    submit("Publish…", Map.of("event", "one", "token", "wrong"));
-    awaitText("rejected this token");
-    submitDialog(Map.of("token", TOKEN));
-    awaitText("Stored at offset 1.");
-    submit("Create… a subscription", Map.of("name", "billing"));
-    awaitRow("Subscriptions", "billing ok 0 1 [0-9.]+ (s|min) old");
+    page.submit("Publish…", Map.of("event", "one", "token", "wrong"));
+    page.awaitText("rejected this token");
+    page.submitDialog(Map.of("token", TOKEN));
+    page.awaitText("Stored at offset 1.");
+    page.submit("Create… a subscription", Map.of("name", "billing"));
+    page.awaitRow("Subscriptions", "billing no running consumer 0 1 [0-9.]+ (s|min) old");
 
-    click("Delete… billing");
+    page.click("Delete… billing");
     assertThat(browser.evaluate("document.activeElement.innerText").asText()).isEqualTo("Cancel");
     browser.press("Escape", 27);
     browser.await(
         "!document.querySelector('dialog') && document.activeElement.innerText === 'Delete…'");
-    submit("Reset… billing", Map.of("from", "now"));
-    awaitRow("Subscriptions", "billing ok 0 0 none");
-    submit("Delete… billing", Map.of());
-    awaitText("The topic has no subscriptions.");
+    page.submit("Reset… billing", Map.of("from", "now"));
+    page.awaitRow("Subscriptions", "billing no running consumer 0 0 none");
+    page.submit("Delete… billing", Map.of());
+    page.awaitText("The topic has no subscriptions.");
 
     browser.evaluate(
         "Object.assign(document.getElementById('other-topic'), { value: 'other'"
             + " }).form.requestSubmit()");
-    awaitRow("Durable topics", "other no keeper");
+    page.awaitRow("Durable topics", "other no keeper");
   }
 
   @Test
@@ -149,25 +155,25 @@ class DurableConsoleTest {
     findTheBlockedEvent();
     browseTheStoredEvents();
     assertThat(billed).doesNotContain(1L, 2L);
-    click("Skip… for billing");
-    inspect("skip");
-    submitDialog(Map.of());
-    awaitRow("Dead letters", "billing .*secret .* open");
-    awaitRow("Subscriptions", "billing ok 1 0 none");
-    assertThat(textOf("Dead letters")).contains("declined " + MARKUP);
-    inspect("dead-letter");
+    page.click("Skip… for billing");
+    page.inspect("skip");
+    page.submitDialog(Map.of());
+    page.awaitRow("Dead letters", "billing .*secret .* open");
+    page.awaitRow("Subscriptions", "billing ok 1 0 none");
+    assertThat(page.textOf("Dead letters")).contains("declined " + MARKUP);
+    page.inspect("dead-letter");
     followTheOpenLetterFromTheFrontPage();
     skipABlockedDeadLetter();
 
-    submit("Publish again…", Map.of());
-    awaitText("Stored at offset 26.");
+    page.submit("Publish again…", Map.of());
+    page.awaitText("Stored at offset 26.");
     isFixed.set(true);
-    submit("Retry…", Map.of());
-    awaitRow("Dead letters", "resolved");
-    submit("Retry all…", Map.of("subscription", "billing"));
-    awaitText("Retrying 0 dead letters; 1 already resolved.");
+    page.submit("Retry…", Map.of());
+    page.awaitRow("Dead letters", "resolved");
+    page.submit("Retry all…", Map.of("subscription", "billing"));
+    page.awaitText("Retrying 0 dead letters; 1 already resolved.");
 
-    awaitRow("Subscriptions", "billing ok 1 0 none .* shipping ok 1 0 none");
+    page.awaitRow("Subscriptions", "billing ok 1 0 none .* shipping ok 1 0 none");
     assertThat(billed)
         .hasSize(26)
         .doesNotHaveDuplicates()
@@ -177,10 +183,11 @@ class DurableConsoleTest {
         topic.consumer("audit").subject("void").startAcknowledging(event -> event.giveUp("void"));
     try (audit) {
       Wait.value(topic.publish("{}", Meta.key("z").subject("void")));
-      submitForm(labelled("Search dead letters"), Map.of("from", "", "until", ""));
-      awaitRow("Dead letters", "audit .* open");
-      submit("Discard…", Map.of());
-      awaitRow("Dead letters", "audit .* resolved");
+      page.submitForm(labelled("Search dead letters"), Map.of("from", "", "until", ""));
+      page.awaitRow("Dead letters", "audit .* open");
+      page.submit("Discard…", Map.of());
+      page.awaitRow("Dead letters", "audit .* resolved");
+      browser.await("document.activeElement.id === 'dead-letters'");
     }
     Wait.value(topic.deleteSubscription("audit"));
   }
@@ -197,36 +204,36 @@ class DurableConsoleTest {
           .forEach(Wait::value);
     }
     browser.open(url.resolve("#durable"));
-    awaitText("Page 1 of 41, 1,002 topics");
-    click("Next topics");
-    awaitRow("Durable topics", "tenant-1030 1 of 1 keeper in service topic");
-    awaitRow("Members", "leader");
+    page.awaitText("Page 1 of 41, 1,002 topics");
+    page.click("Next topics");
+    page.awaitRow("Durable topics", "tenant-1030 1 of 1 keeper in service topic");
+    page.awaitRow("Members", "leader");
     assertThat(keeper.peer().topics()).as("inspected topics").hasSizeLessThan(200);
-    inspect("many-topics");
-    submitForm(labelled("Search topics"), Map.of("match", "-177"));
-    awaitText("Page 1 of 1, 10 topics");
+    page.inspect("many-topics");
+    page.submitForm(labelled("Search topics"), Map.of("match", "-177"));
+    page.awaitText("Page 1 of 1, 10 topics");
 
-    click("Create… a topic");
-    inspect("create-topic");
-    submitDialog(Map.of("name", "zones", "maxAgeMs", "30d", "token", TOKEN));
-    awaitText("kept for 30 d");
-    submit("Publish…", Map.of("event", "one", "eventId", "a"));
-    awaitText("Stored at offset 1.");
-    submit("Publish…", Map.of("event", "one", "eventId", "a"));
-    awaitText("already has an event with this ID");
-    submit("Change… the topic", Map.of("maxBytes", "2GB"));
-    awaitText("kept for 30 d, within 2 GB");
-    awaitRow("Stored events", "Z 1 one");
-    inspect("ordered-topic");
+    page.click("Create… a topic");
+    page.inspect("create-topic");
+    page.submitDialog(Map.of("name", "zones", "maxAgeMs", "30d", "token", TOKEN));
+    page.awaitText("kept for 30 d");
+    page.submit("Publish…", Map.of("event", "one", "eventId", "a"));
+    page.awaitText("Stored at offset 1.");
+    page.submit("Publish…", Map.of("event", "one", "eventId", "a"));
+    page.awaitText("already has an event with this ID");
+    page.submit("Change… the topic", Map.of("maxBytes", "2GB"));
+    page.awaitText("kept for 30 d, within 2 GB");
+    page.awaitRow("Stored events", "Z 1 one");
+    page.inspect("ordered-topic");
 
-    submit("Delete… the topic", Map.of("name", "zone"));
-    awaitText("not the name of this topic");
-    submitDialog(Map.of("name", "zones"));
+    page.submit("Delete… the topic", Map.of("name", "zone"));
+    page.awaitText("not the name of this topic");
+    page.submitDialog(Map.of("name", "zones"));
     browser.await("location.hash === '#durable'");
     assertThat(Wait.value(catalogue.find("zones"))).isEmpty();
 
-    for (int page = 1; page <= 21; page++) {
-      String listing = "fetch('api/durable?limit=50&page=" + page + "').then((it) => it.json())";
+    for (int number = 1; number <= 21; number++) {
+      String listing = "fetch('api/durable?limit=50&page=" + number + "').then((it) => it.json())";
       assertThat(browser.evaluate(listing).findValues("error"))
           .isNotEmpty()
           .allMatch(JsonNode::isNull);
@@ -258,8 +265,8 @@ class DurableConsoleTest {
             (field, expected) -> {
               Wait.value(catalogue.change("edited", current -> original));
               browser.open(url.resolve("#durable=edited"));
-              submit("Change… the topic", Map.ofEntries(field, Map.entry("token", TOKEN)));
-              awaitText("The topic has been changed.");
+              page.submit("Change… the topic", Map.ofEntries(field, Map.entry("token", TOKEN)));
+              page.awaitText("The topic has been changed.");
               assertThat(Wait.value(catalogue.find("edited"))).contains(expected);
             });
     browser.open(url);
@@ -268,27 +275,28 @@ class DurableConsoleTest {
 
   private static void findTheBlockedEvent() throws IOException {
     browser.open(url);
-    awaitText("is stalled: 1 blocked event.");
-    inspect("front-page");
+    page.awaitText("is stalled: 1 blocked event.");
+    page.inspect("front-page");
     browser.evaluate("sessionStorage.clear(); document.querySelector('problem-list a').click()");
-    awaitRow("Subscriptions", "billing stalled: 1 blocked event 1 2 ");
-    awaitRow("Consumers", "billing .*ok 64 .* shipping");
-    submitForm(labelled("Admin token"), Map.of("token", "wrong"));
-    awaitText("rejected this token");
+    page.awaitRow("Subscriptions", "billing stalled: 1 blocked event 1 2 ");
+    page.awaitRow("Consumers", "billing .*ok 64 .* shipping");
+    page.submitForm(labelled("Admin token"), Map.of("token", "wrong"));
+    page.awaitText("rejected this token");
     assertThat(browser.evaluate("document.body.textContent").asText())
         .doesNotContain("secret", "declined", "customer");
 
-    submitForm(labelled("Admin token"), Map.of("token", TOKEN));
-    awaitRow("Blocked events", "[0-9]+ failures");
-    assertThat(textOf("Blocked events")).contains("key " + MARKUP, "declined " + MARKUP);
+    page.submitForm(labelled("Admin token"), Map.of("token", TOKEN));
+    page.awaitRow("Blocked events", "[0-9]+ failures");
+    assertThat(page.textOf("Blocked events")).contains("key " + MARKUP, "declined " + MARKUP);
   }
 
   private static void followTheOpenLetterFromTheFrontPage() {
     browser.await("document.activeElement !== document.body");
     browser.evaluate("location.hash = ''");
-    awaitRow("Problems", "has 1 open dead letter: retry or discard");
-    browser.evaluate("document.querySelector('problem-list a').click()");
-    awaitRow("Dead letters", "billing .*secret .* open");
+    page.awaitRow("Problems", "has 1 open dead letter: retry or discard");
+    page.activate("open dead letter");
+    page.awaitFocus("dead-letters");
+    page.awaitRow("Dead letters", "billing .*secret .* open");
   }
 
   private static void skipABlockedDeadLetter() {
@@ -299,34 +307,35 @@ class DurableConsoleTest {
                 letter ->
                     letter.retryAfter(Duration.ofHours(letter.attempt() < 3 ? 0 : 1), "no mail"));
     try (notifier) {
-      awaitRow("Durable topics", "1 stalled subscription");
-      awaitRow("Blocked events", "billing .dead letters. waits .* no mail");
-      click("Show event");
+      page.awaitRow("Durable topics", "1 stalled subscription");
+      page.awaitRow("Blocked events", "billing .dead letters. waits .* no mail");
+      page.click("Show event");
       browser.await("document.activeElement.id === 'dead-letters'");
-      submit("Skip… for billing (dead letters)", Map.of());
-      awaitRow("Subscriptions", "billing .dead letters. ok 1 0 none");
+      page.submit("Skip… for billing (dead letters)", Map.of());
+      page.awaitRow("Subscriptions", "billing .dead letters. ok 1 0 none");
     }
   }
 
   private static void browseTheStoredEvents() throws IOException {
-    awaitText("Page 1: 20 stored events");
-    click("Next stored events");
-    awaitText("Page 2: 5 stored events");
-    click("Previous stored events");
-    awaitText("Page 1: 20 stored events");
-    submitForm(labelled("Search stored events"), Map.of("from", "yesterday"));
-    awaitText("from must be");
-    submitForm(labelled("Search stored events"), Map.of("from", "1h", "key", "customer-1"));
-    awaitText("Page 1: 4 stored events");
+    page.awaitText("Page 1: 20 stored events");
+    page.click("Next stored events");
+    page.awaitText("Page 2: 5 stored events");
+    page.click("Previous stored events");
+    page.awaitText("Page 1: 20 stored events");
+    page.submitForm(labelled("Search stored events"), Map.of("from", "yesterday"));
+    page.awaitText("from must be");
+    page.submitForm(labelled("Search stored events"), Map.of("from", "1h", "key", "customer-1"));
+    page.awaitText("Page 1: 4 stored events");
     browser.open(URI.create(browser.evaluate("location.href").asText() + "&token=" + TOKEN));
-    awaitText("Page 1: 4 stored events");
+    page.awaitText("Page 1: 4 stored events");
     assertThat(browser.evaluate("location.hash").asText()).doesNotContain(TOKEN);
 
-    click("Show event");
-    awaitText("Page 1: 1 stored event.");
-    assertThat(textOf("Stored events")).contains("secret " + MARKUP, "note=" + MARKUP, "Skip…");
-    inspect("blocked");
-    submitForm(labelled("Search stored events"), Map.of("from", "", "until", ""));
+    page.click("Show event");
+    page.awaitText("Page 1: 1 stored event.");
+    assertThat(page.textOf("Stored events"))
+        .contains("secret " + MARKUP, "note=" + MARKUP, "Skip…");
+    page.inspect("blocked");
+    page.submitForm(labelled("Search stored events"), Map.of("from", "", "until", ""));
   }
 
   @Test
@@ -337,7 +346,7 @@ class DurableConsoleTest {
     try (subscription) {
       List.of("a", "b", "c").forEach(event -> Wait.value(news.publish(event)));
       browser.open(url);
-      awaitRow("Problems", "is a slow subscriber of news: events wait for");
+      page.awaitRow("Problems", "is a slow subscriber of news: events wait for");
 
       gate.countDown();
       browser.await("!document.body.innerText.includes('slow subscriber')");
@@ -347,26 +356,127 @@ class DurableConsoleTest {
   @Test
   void dialogsSpeakTheWordsOfThePageAndKeepTheGoodToken() {
     browser.open(url.resolve("#durable&token=" + TOKEN));
-    submit("Create… a topic", Map.of("name", ".."));
-    awaitText("cannot be a name");
-    submitDialog(Map.of("name", "brief", "maxAgeMs", "10m"));
+    page.submit("Create… a topic", Map.of("name", ".."));
+    page.awaitText("cannot be a name");
+    page.submitDialog(Map.of("name", "brief", "maxAgeMs", "10m"));
     browser.await("/Error: .*(age|hour|1h)/.test(document.querySelector('dialog output').value)");
     assertThat(browser.evaluate("document.querySelector('dialog output').value").asText())
         .doesNotContain("maxAgeMs", "PT10M", "[");
-    submitDialog(Map.of("maxAgeMs", "", "token", "wrong"));
-    awaitText("rejected this token");
+    page.submitDialog(Map.of("maxAgeMs", "", "token", "wrong"));
+    page.awaitText("rejected this token");
     assertThat(browser.evaluate("sessionStorage.token").asText()).isEqualTo(TOKEN);
 
-    submitDialog(Map.of("token", TOKEN));
-    awaitText("The topic has no subscriptions.");
-    awaitText("The topic has been created.");
-    click("Delete… the topic");
+    page.submitDialog(Map.of("token", TOKEN));
+    page.awaitText("The topic has no subscriptions.");
+    page.awaitText("The topic has been created.");
+    page.click("Delete… the topic");
     browser.evaluate("history.back()");
     browser.await("location.hash === '#durable' && !document.querySelector('dialog')");
     browser.evaluate("history.forward()");
-    submit("Delete… the topic", Map.of("name", "brief"));
-    awaitText("The topic has been deleted.");
+    page.submit("Delete… the topic", Map.of("name", "brief"));
+    page.awaitText("The topic has been deleted.");
     browser.await("!document.querySelector('[href=\"#durable=brief\"]')");
+  }
+
+  @Test
+  void duplicatesAreNotCountedAndPayloadsAreNotRounded() {
+    var bus = EventBus.of(keeper.peer());
+    Wait.value(bus.catalogue().declare(TopicDefinition.of("counted")));
+    var counted = bus.topic("counted", Codec.utf8()).durable();
+    Wait.value(counted.createSubscription("audit", Start.beginning()));
+    for (int i = 0; i < 3; i++) {
+      Wait.value(counted.publish("{\"id\":23958446825181076828}", Meta.none().eventId("e1")));
+    }
+    browser.open(url.resolve("#token=" + TOKEN));
+    browser.await("document.getElementById('event')");
+    page.submitForm(
+        "document.getElementById('event').form", Map.of("topic", "counted", "event", "form"));
+    page.awaitText("Stored in the durable topic.");
+
+    page.goTo("durable=counted");
+
+    page.awaitRow("Stored events", " 1 ..id.:23958446825181076828. .* form ");
+    page.awaitRow("Subscriptions", "audit no running consumer 0 2 ");
+    page.click("Delete… the topic");
+    page.awaitText("This deletes 2 events, 1 subscription");
+    page.submitDialog(Map.of("name", "counted"));
+    page.awaitText("The topic has been deleted.");
+  }
+
+  @Test
+  void aTopicCanBeDeletedWhateverItsName() {
+    var catalogue = EventBus.of(keeper.peer()).catalogue();
+    for (String name : List.of("50% a+b;c\\d%2F", "line\nbreak")) {
+      Wait.value(catalogue.declare(TopicDefinition.of(name)));
+      browser.open(url.resolve("#durable=" + URLEncoder.encode(name, UTF_8) + "&token=" + TOKEN));
+
+      page.submit("Delete… the topic", Map.of("name", name.replace("\n", "")));
+
+      page.awaitText("The topic has been deleted.");
+      assertThat(Wait.value(catalogue.find(name))).isEmpty();
+    }
+    String statusOf = "fetch('%s').then(({ status }) => status)";
+    assertThat(browser.evaluate(statusOf.replace("%s", "api/catalogue/a%0A")).asInt())
+        .isEqualTo(400);
+    assertThat(browser.evaluate(statusOf.replace("%s", "uplot%5C..%5Cpage.js")).asInt())
+        .isEqualTo(404);
+  }
+
+  /** The browser's clock is a day ahead, and jumps again to make a response overdue. */
+  @Test
+  void aStateThatIsNotRenewedIsMarkedUntilItIs() {
+    browser.open(url);
+    browser.await("document.querySelector('nav')");
+    browser.evaluate(
+        """
+        const realNow = Date.now;
+        const realFetch = fetch;
+        let leadMs = 864e5;
+        let gate;
+        Date.now = () => realNow() + leadMs;
+        fetch = async (path, request) => (await gate?.promise, realFetch(path, request));
+        """);
+    page.goTo("durable=orders");
+    page.awaitRow("Keepers", "in service");
+    Wait.untilAsserted(
+        () ->
+            assertThat(
+                    browser
+                        .evaluate("import('./clock.js').then(({ nowMs }) => Date.now() - nowMs())")
+                        .asLong())
+                .isGreaterThan(Duration.ofHours(23).toMillis()));
+
+    browser.evaluate("gate = Promise.withResolvers(); leadMs += 60e3; location.hash += '&match=o'");
+    page.awaitText("The node is slow to report a new state, so this is the state of ");
+    browser.evaluate("gate.resolve()");
+
+    browser.await("!document.body.innerText.includes('slow to report')");
+  }
+
+  @Test
+  @Tag("long")
+  void aFullTopicSaysSoAndLeavesTheFrontPageWhenItIsDeleted() {
+    var bus = EventBus.of(keeper.peer());
+    Wait.value(bus.catalogue().declare(TopicDefinition.of("full").withMaxBytes(1_000_000)));
+    var full = bus.topic("full", Codec.utf8()).durable();
+    for (int i = 0; i < 2; i++) {
+      Wait.value(full.publish("x".repeat(600_000)));
+    }
+    browser.open(url.resolve("#token=" + TOKEN));
+    page.awaitRow("Problems", "of full needs attention: the topic has reached its size limit");
+    page.activate("of full needs attention");
+    page.awaitFocus("keepers");
+    page.awaitRow("Durable topics", "full the topic has reached its size limit");
+
+    page.submit("Delete… the topic", Map.of("name", "full"));
+    page.awaitText("The topic has been deleted.");
+    browser.await("!document.querySelector('.result').innerText");
+    page.goTo("");
+
+    browser.await(
+        "document.querySelector('#topics') &&"
+            + " !/Checking|\\bfull\\b/.test([...document.querySelectorAll('problem-list,"
+            + " [aria-labelledby=topics]')].map((it) => it.innerText).join(' '))");
   }
 
   /** The page receives the real status with a second keeper that is down, and with lost events. */
@@ -391,15 +501,16 @@ class DurableConsoleTest {
         location.hash = 'durable=orders';\
         """);
 
-    awaitRow(
+    page.awaitRow(
         "Durable topics",
         "orders 1 stalled subscription, 1 of 2 keepers in service, 3 events unavailable, 1"
             + " warning");
-    awaitRow("Keepers", "in service the topic uses 7,000 of 8,192 streams");
-    awaitRow("Keepers", "it does not respond");
-    awaitRow("Subscriptions", "audit stalled: no running consumer 0 12,000 6 d old, expires soon");
-    submit("Give up…", Map.of("token", TOKEN));
-    awaitText("The events are given up if");
+    page.awaitRow("Keepers", "in service the topic uses 7,000 of 8,192 streams");
+    page.awaitRow("Keepers", "it does not respond");
+    page.awaitRow(
+        "Subscriptions", "audit stalled: no running consumer 0 12,000 6 d old, expires soon");
+    page.submit("Give up…", Map.of("token", TOKEN));
+    page.awaitText("The events are given up if");
   }
 
   /** The page receives the real status with the other sites of a replicated topic. */
@@ -425,83 +536,9 @@ class DurableConsoleTest {
         location.hash = 'durable=orders';\
         """);
 
-    awaitRow("Durable topics", "orders .*1 site with a problem");
-    awaitRow(
-        "Other sites", "ap in contact 0 none 7 us its keepers do not respond 12,000 2 d old 0");
-  }
-
-  /**
-   * Checks that the page is accessible, fits a phone, and has interpreted no markup. The system
-   * property {@code screenshots.directory} makes it save what it sees.
-   */
-  private static void inspect(String name) throws IOException {
-    assertThat(browser.evaluate("document.images.length").asInt()).as("only the logo").isEqualTo(1);
-    String directory = System.getProperty("screenshots.directory");
-    for (var variant : List.of("narrow", "dark", "light")) {
-      boolean isNarrow = variant.equals("narrow");
-      browser.call(
-          "Emulation.setDeviceMetricsOverride",
-          Map.of(
-              "width",
-              isNarrow ? 390 : 1280,
-              "height",
-              1400,
-              "deviceScaleFactor",
-              1,
-              "mobile",
-              false));
-      browser.emulate("prefers-color-scheme", isNarrow ? "light" : variant);
-      if (isNarrow) {
-        browser.await("document.documentElement.scrollWidth <= innerWidth");
-      } else {
-        assertThat(browser.accessibilityViolations()).as("%s, %s", name, variant).isEmpty();
-      }
-      if (directory != null) {
-        browser.evaluate("scrollTo(0, 0)");
-        browser.saveScreenshot(Path.of(directory, name + "-" + variant + ".png"));
-      }
-    }
-  }
-
-  private static String labelled(String label) {
-    return "document.querySelector('[aria-label=\"" + label + "\"]')";
-  }
-
-  private static String textOf(String label) {
-    return browser.evaluate(labelled(label) + ".innerText").asText();
-  }
-
-  private static void click(String label) {
-    var button = "document.querySelector('button[aria-label=\"" + label + "\"]')";
-    browser.await(button);
-    browser.evaluate(button + ".focus(); " + button + ".click()");
-  }
-
-  private static void submit(String label, Map<String, String> fields) {
-    click(label);
-    submitDialog(fields);
-  }
-
-  private static void submitDialog(Map<String, String> fields) {
-    submitForm("document.querySelector('dialog[open] form')", fields);
-  }
-
-  private static void submitForm(String form, Map<String, String> fields) {
-    fields.forEach(
-        (name, value) -> browser.evaluate(form + ".elements." + name + ".value = '" + value + "'"));
-    browser.evaluate(form + ".requestSubmit()");
-  }
-
-  private static void awaitText(String text) {
-    browser.await("document.body.innerText.includes('" + text + "')");
-  }
-
-  private static void awaitRow(String table, String pattern) {
-    browser.await(
-        "/"
-            + pattern
-            + "/.test(document.querySelector('[aria-label=\""
-            + table
-            + "\"]')?.innerText.replace(/\\s+/g, ' '))");
+    page.awaitRow("Durable topics", "orders .*1 site with a problem");
+    page.awaitRow(
+        "Other sites",
+        "ap in contact 0 none 7 us its keepers do not respond 12,000 2 d old unknown");
   }
 }

@@ -92,6 +92,12 @@ final class FakeAdminServer implements AutoCloseable {
     return URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/");
   }
 
+  /** Returns whether a stream is open, which it finds out by writing to each. */
+  boolean hasStreamClients() {
+    streamClients.forEach(client -> write(client, ":\n\n"));
+    return !streamClients.isEmpty();
+  }
+
   /** Replaces the overlay and sends it to all event stream clients. */
   void push(JsonNode overlay) {
     this.overlay = overlay;

@@ -105,7 +105,7 @@ class ProtectedNodeTest {
     browser.evaluate("location.hash += '&token=" + READ_TOKEN + "'");
     browser.await("document.querySelector('caption') && document.querySelector('.live')");
 
-    signal("STOP");
+    node.signal("STOP");
     try {
       for (String view : List.of("", "services", "durable", "telemetry")) {
         browser.evaluate("location.hash = '" + view + "'");
@@ -113,16 +113,11 @@ class ProtectedNodeTest {
             "document.querySelector('.outage').innerText.includes('not responded since')");
       }
     } finally {
-      signal("CONT");
+      node.signal("CONT");
     }
 
     browser.await(
         "document.querySelector('.live') && !document.querySelector('.outage').innerText");
-  }
-
-  private static void signal(String name) throws Exception {
-    assertThat(new ProcessBuilder("kill", "-" + name, "" + node.handle().pid()).start().waitFor())
-        .isZero();
   }
 
   @AfterEach

@@ -102,6 +102,12 @@ class ServicesConsoleTest {
         Map.of("width", 1280, "height", 1000, "deviceScaleFactor", 1, "mobile", false));
     browser.saveScreenshot(Path.of("target/services.png"));
     browser.assertIsAccessibleAndFits();
+    // A table that is wider than a phone scrolls, also by keyboard, and has a shadow at its edge.
+    browser.await(
+        "((it) => it.scrollWidth > it.clientWidth && it.tabIndex === 0"
+            + " && getComputedStyle(it).backgroundImage.includes('gradient'))("
+            + ConsolePage.labelled("Calls")
+            + ")");
     browser.saveScreenshot(Path.of("target/services-narrow.png"));
   }
 

@@ -209,6 +209,9 @@ class WebConsoleTest {
       assertThat(count(".border-link")).isEqualTo(2);
       assertThat(count(".border-link.down")).isEqualTo(1);
       assertThat(count(".wan-label.detour")).isEqualTo(1);
+      assertThat(
+              browser.evaluate("document.querySelector('.wan-label.detour').textContent").asText())
+          .doesNotContain("ms");
       assertThat(innerText(".split")).isEmpty();
       assertThat(browser.accessibilityViolations()).isEmpty();
     }
@@ -396,6 +399,116 @@ class WebConsoleTest {
     }
   }
 
+  @Test
+  void aFaultTakesItsTokenInPlaceAndItsResultStaysWithItsPeer() throws Exception {
+    var page = new ConsolePage(browser);
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW).put("demo", true))) {
+      browser.open(node.address().resolve("#peer=" + SyntheticOverlay.id(1)));
+      browser.await("document.forms.length");
+      browser.evaluate("document.forms[0].token.value = '" + FakeAdminServer.TOKEN + "'");
+      browser.evaluate("document.forms[0].querySelectorAll('button')[1].click()");
+      page.awaitText("Slowed down.");
+
+      page.goTo("peer=" + SyntheticOverlay.id(2));
+
+      page.awaitText(SyntheticOverlay.id(2));
+      assertThat(innerText("body")).doesNotContain("Slowed down.");
+    }
+  }
+
+  @Test
+  void aPeerKeepsItsNameWhenItHasGoneAndGetsItInEarlierActivity() throws Exception {
+    String id = SyntheticOverlay.id(1);
+    var first = SIX_PEERS.at(NOW);
+    ((ObjectNode) first.path("notes").path(0))
+        .put("text", id.substring(id.length() - 8) + " is new");
+    var less = SIX_PEERS.at(NOW + 1000);
+    ((ArrayNode) less.path("peers")).remove(1);
+    var page = new ConsolePage(browser);
+    try (var node = new FakeAdminServer(0, first)) {
+      browser.open(node.address().resolve("#peer=" + id));
+      page.awaitText("us-1 is new");
+
+      node.push(less);
+
+      page.awaitText("This peer is not in the overlay.");
+      assertThat(innerText(".side")).startsWith("us-1").contains(id);
+    }
+  }
+
+  @Test
+  void aFrozenPeerIsMissingAlthoughItsConnectionsAreOpen() throws Exception {
+    var frozen = SIX_PEERS.at(NOW + 1000);
+    for (int peer : List.of(1, 4)) {
+      ((ObjectNode) frozen.path("peers").path(peer)).put("reports", false);
+    }
+    var note = frozen.putArray("notes").addObject().put("atMs", NOW).put("kind", "lost");
+    note.put("peer", SyntheticOverlay.id(1)).put("text", "us-1 stopped reporting");
+    var page = new ConsolePage(browser);
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address().resolve("#view=table"));
+      page.awaitRow("The overlay as tables", "eu and us \\d+ [0-9.]+ ms");
+
+      node.push(frozen);
+
+      page.awaitRow("Problems", "A peer is missing: us-1 stopped reporting");
+      page.awaitRow("The overlay as tables", "eu and us \\d+ unknown");
+    }
+  }
+
+  /** A browser has six connections to a host, and each tab would keep one for its stream. */
+  @Test
+  void hiddenTabsLeaveTheirConnectionsToTheNewestOne() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('.live')");
+
+      browser.evaluate(
+          """
+          Object.defineProperty(document, 'hidden', { value: true, configurable: true });
+          new BroadcastChannel('console').postMessage('opened');\
+          """);
+      browser.await("document.body.innerText.includes('Connecting to the node')");
+      Wait.until("the stream is closed", () -> !node.hasStreamClients());
+
+      browser.evaluate(
+          "delete document.hidden; document.dispatchEvent(new Event('visibilitychange'))");
+      browser.await("document.querySelector('.live')");
+    }
+  }
+
+  @Test
+  void anAddressRestoresItsViewOrSaysWhatIsMissing() throws Exception {
+    var page = new ConsolePage(browser);
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      page.awaitNoProblem();
+      page.activate("Table view");
+      browser.await("document.querySelector('caption')");
+      browser.open(URI.create(browser.evaluate("location.href").asText()));
+      page.awaitText("Between data centres");
+
+      page.goTo("event=orders/expired");
+      page.awaitText("keeps the latest 50 traces for at most a minute");
+      page.goTo("services=eu-1");
+      page.awaitText("No service of this name has reported");
+    }
+  }
+
+  @Test
+  void aFailedScriptDoesNotLeaveThePageLookingCurrent() throws Exception {
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
+      browser.open(node.address());
+      browser.await("document.querySelector('.live')");
+
+      node.push(SIX_PEERS.at(NOW + 1000).putNull("notes"));
+
+      new ConsolePage(browser).awaitText("The console has failed, so this page may be outdated.");
+      Wait.until("the error is reported", () -> !browser.errors.isEmpty());
+      browser.open(URI.create("about:blank"));
+    }
+  }
+
   private static void publish(String token) {
     browser.evaluate(
         String.format(
@@ -425,6 +538,13 @@ class WebConsoleTest {
           .isEqualTo(2);
     }
     browser.await("document.body.innerText.includes('Connection to the node lost')");
+    browser.evaluate("document.forms[0].topic.value = 'orders'");
+    publish(FakeAdminServer.TOKEN);
+    browser.await("document.forms[0].answer.value.includes('does not respond, so the outcome')");
+    browser.evaluate("scrollTo(0, document.body.scrollHeight)");
+    browser.await(
+        "scrollY > 0 && document.querySelector('.outage').getBoundingClientRect().top === 0");
+    browser.await("getComputedStyle(document.querySelector('main')).opacity < 1");
     try (var node = new FakeAdminServer(port, SIX_PEERS.at(NOW))) {
       assertThat(node.address().getPort()).isEqualTo(port);
       browser.await("document.body.innerText.includes('Live')");

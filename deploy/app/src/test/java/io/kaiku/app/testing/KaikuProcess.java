@@ -121,6 +121,12 @@ public final class KaikuProcess implements AutoCloseable {
     return child.process().toHandle();
   }
 
+  /** Sends a signal such as STOP or CONT. */
+  public void signal(String name) throws IOException, InterruptedException {
+    assertThat(new ProcessBuilder("kill", "-" + name, "" + handle().pid()).start().waitFor())
+        .isZero();
+  }
+
   public InputStream bytes() {
     return child.process().getInputStream();
   }

@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The topics in catalogues that this peer has heard of. Keepers announce only a filter of them, so
@@ -44,6 +45,12 @@ public final class KnownTopics {
 
   public boolean contains(String topic) {
     return names.contains(topic) || module.mirror.manifestOf(topic).isPresent();
+  }
+
+  /** Returns their names, possibly with repeats. */
+  public Stream<String> names() {
+    return Stream.concat(names.stream(), module.mirror.names().stream())
+        .filter(topic -> !DeadLetterRecord.isDeadLetters(topic));
   }
 
   /**

@@ -73,6 +73,11 @@ public final class KeeperGroups {
     return peer.runtime().durableModule().configuredTopics().anyMatch(topic::equals);
   }
 
+  /** Returns the ordered topics that this peer keeps or has heard of, without asking a keeper. */
+  public List<String> knownTopics() {
+    return peer.runtime().durableModule().knownTopics().names().toList();
+  }
+
   /** Returns the view of one keeper, or for an empty string all groups of the network. */
   public List<GroupReport> status(String via) {
     return via.isEmpty()
