@@ -213,6 +213,7 @@
               <includes>
                 <include>io/kaiku/app/console/Browser.class</include>
                 <include>io/kaiku/app/console/Browser$*</include>
+                <include>io/kaiku/app/console/ConsolePage.class</include>
               </includes>
             </configuration>
           </execution>

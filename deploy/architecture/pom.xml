@@ -219,6 +219,20 @@
           <type>test-jar</type>
           <scope>test</scope>
         </dependency>
+        <!-- The console of a topic on Kafka is tested here, with the broker. -->
+        <dependency>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-app</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.webjars.npm</groupId>
+          <artifactId>axe-core</artifactId>
+          <version>4.6.3</version>
+          <scope>test</scope>
+        </dependency>
       </dependencies>
     </profile>
   </profiles>

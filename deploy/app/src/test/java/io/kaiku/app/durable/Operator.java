@@ -19,15 +19,15 @@ import java.util.StringJoiner;
 import org.assertj.core.api.AbstractStringAssert;
 
 /** Runs keepers and commands as real processes, with their files in one directory. */
-final class Operator implements AutoCloseable {
-  private static final String TOKEN = "0123456789abcdef";
+public final class Operator implements AutoCloseable {
+  public static final String TOKEN = "0123456789abcdef";
 
   private final Path directory;
   private final Path token;
   private final Map<String, KaikuProcess> running = new HashMap<>();
   private final Map<String, String> ids = new HashMap<>();
 
-  Operator(Path directory) throws IOException {
+  public Operator(Path directory) throws IOException {
     this.directory = directory;
     this.token = Files.writeString(directory.resolve("token"), TOKEN);
   }
@@ -37,7 +37,7 @@ final class Operator implements AutoCloseable {
   }
 
   /** Returns the PeerId of a keeper, whose key is created on first use. */
-  String id(String name) {
+  public String id(String name) {
     return ids.computeIfAbsent(
         name,
         key ->
@@ -48,7 +48,7 @@ final class Operator implements AutoCloseable {
   }
 
   /** Starts a node in the data centre of its name, with all running nodes as seeds. */
-  void start(String name, String options, String... listed) {
+  public void start(String name, String options, String... listed) {
     var unused = id(name);
     var line =
         new StringJoiner(" ")
@@ -67,10 +67,15 @@ final class Operator implements AutoCloseable {
     node.await("admin");
   }
 
-  void kill(String name) {
+  public void kill(String name) {
     var node = running.remove(name);
     node.close();
     node.exitCode();
+  }
+
+  /** Sends a signal such as STOP or CONT to a node. */
+  public void signal(String name, String signal) throws IOException, InterruptedException {
+    running.get(name).signal(signal);
   }
 
   /** Moves the data directory of a stopped keeper away. */
@@ -82,16 +87,16 @@ final class Operator implements AutoCloseable {
     return " --seed " + running.get(name).address();
   }
 
-  String admin(String name) {
+  public String admin(String name) {
     return " --admin " + url(name) + " --admin-token-file " + token;
   }
 
-  private String url(String name) {
+  public String url(String name) {
     return running.get(name).await("admin").path("url").asText();
   }
 
   /** Posts an event to a node, and returns the response. */
-  String post(String name, String path) {
+  public String post(String name, String path) {
     var request =
         HttpRequest.newBuilder(URI.create(url(name)).resolve(path))
             .header("Authorization", "Bearer " + TOKEN)
@@ -102,7 +107,7 @@ final class Operator implements AutoCloseable {
   }
 
   /** Runs a command that must have an exit code, and returns an assertion on all its output. */
-  AbstractStringAssert<?> run(int exitCode, String line) {
+  public AbstractStringAssert<?> run(int exitCode, String line) {
     try (var command = KaikuProcess.run(line.split(" "))) {
       String output = (command.stderr() + "\n" + String.join("\n", command.lines())).strip();
 

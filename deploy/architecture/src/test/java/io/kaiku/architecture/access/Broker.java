@@ -33,11 +33,15 @@ final class Broker implements AutoCloseable {
       group.initial.rebalance.delay.ms=0
       offsets.topic.num.partitions=1
       offsets.topic.replication.factor=1
+      transaction.state.log.num.partitions=1
+      transaction.state.log.replication.factor=1
+      transaction.state.log.min.isr=1
       log.cleaner.dedupe.buffer.size=2000000
       """;
 
   final String address;
-  private final KafkaRaftServer server;
+  private final KafkaConfig config;
+  private KafkaRaftServer server;
   private final KafkaProducer<String, String> producer;
   private final Admin admin;
 
@@ -56,11 +60,28 @@ final class Broker implements AutoCloseable {
     var unused =
         StorageTool.execute(
             new String[] {"format", "-t", new Uuid(1, 1).toString(), "-c", file}, System.out);
-    server = new KafkaRaftServer(KafkaConfig.fromProps(Utils.loadProps(file)), Time.SYSTEM);
-    server.startup();
+    config = KafkaConfig.fromProps(Utils.loadProps(file));
+    server = launch(config);
     Map<String, Object> client = Map.of("bootstrap.servers", address);
     producer = new KafkaProducer<>(client, new StringSerializer(), new StringSerializer());
     admin = Admin.create(client);
+  }
+
+  private static KafkaRaftServer launch(KafkaConfig config) {
+    var started = new KafkaRaftServer(config, Time.SYSTEM);
+    started.startup();
+    return started;
+  }
+
+  /** Stops the broker for the duration of an action. */
+  void whileDown(Runnable action) {
+    server.shutdown();
+    server.awaitShutdown();
+    try {
+      action.run();
+    } finally {
+      server = launch(config);
+    }
   }
 
   private static int freePort(int first) {
