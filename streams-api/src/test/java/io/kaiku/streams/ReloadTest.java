@@ -9,6 +9,7 @@ import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.AfterAll;
@@ -148,12 +149,15 @@ class ReloadTest {
   private void write(String settings) throws IOException {
     Files.writeString(
         directory.resolve("application.conf"),
-        """
-        here = "%s"
-        kaiku { trust.home = ${here}, node.listen = ["/ip4/127.0.0.1/tcp/0"] }
-        kaiku { %s }
-        """
-            .formatted(directory, settings));
+        String.format(
+            Locale.ROOT,
+            """
+            here = "%s"
+            kaiku { trust.home = ${here}, node.listen = ["/ip4/127.0.0.1/tcp/0"] }
+            kaiku { %s }
+            """,
+            directory,
+            settings));
     ConfigFactory.invalidateCaches();
   }
 

@@ -45,6 +45,7 @@ const RECENT_MS = 300_000;
 /** The parts of a topic's page for the causes of a keeper's warning that it holds back space. */
 const HOLDERS = new Map([
   ['because the subscription ', 'subscriptions'],
+  ['because no subscription ', 'subscriptions'],
   ['because the open dead letters ', 'dead-letters'],
   ['because the site ', 'sites'],
 ]);
