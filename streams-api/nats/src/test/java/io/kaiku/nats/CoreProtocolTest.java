@@ -177,6 +177,39 @@ class CoreProtocolTest extends GatewayFixture {
   }
 
   @Test
+  void aNewQueueSubscriberGetsItsFirstMessagesAtOnceAndOnlyOnce() throws Exception {
+    Connection client = connect(gateway("a"));
+    Subscription marker = subscribe(client, "marker");
+    Subscription worker = client.subscribe("jobs.a", "workers");
+    client.publish("jobs.a", bytes(1));
+    client.subscribe("jobs.b", "workers");
+    client.publish("jobs.a", bytes(2));
+    client.publish("marker", null);
+
+    assertThat(marker.nextMessage(TIMEOUT)).isNotNull();
+    assertThat(worker.getPendingMessageCount()).isPositive();
+    client.flush(TIMEOUT);
+    client.publish("jobs.a", bytes(3));
+    for (String number : numbers(3)) {
+      assertThat(text(worker.nextMessage(TIMEOUT))).isEqualTo(number);
+    }
+  }
+
+  @Test
+  void aJavaMemberSkipsWhatAGatewayHasGivenToItsGroup() throws Exception {
+    EventTopic<String> jobs = topic("java", "jobs");
+    List<String> handled = new CopyOnWriteArrayList<>();
+    Wait.value(jobs.consumer().group("workers").start(job -> handled.add(job.value())).ready());
+
+    for (String served : List.of("id audit workers", "workers audit")) {
+      Wait.value(jobs.publish(served, Meta.key("k").header("kaiku-gateway", served)));
+    }
+
+    Wait.until("one is handled", () -> !handled.isEmpty());
+    assertThat(handled).containsExactly("workers audit");
+  }
+
+  @Test
   void aQueueGroupFollowsThePatternsOfItsSubscribers() throws Exception {
     Connection client = connect(gateway("a"));
     Subscription first = client.subscribe("jobs.a", "workers");

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,13 +59,17 @@ final class LiveApplication<T> {
    * Creates the runner for a queue.
    *
    * @param elementOf returns the event of a job, or the gap of a notice
+   * @param isHandled returns whether an event has been handled elsewhere, and must be skipped
    */
   <J extends Job<J>> HandlerRunner<J> newRunner(
-      KeyedQueue<J> queue, Function<J, Element> elementOf, Runnable wakeSource) {
+      KeyedQueue<J> queue,
+      Function<J, Element> elementOf,
+      Predicate<EventAttributes> isHandled,
+      Runnable wakeSource) {
     Tools tools = consumer.topic().services().environment().peer().tools();
     return new HandlerRunner<>(
         queue,
-        runner -> new Calls<>(runner, elementOf),
+        runner -> new Calls<>(runner, elementOf, isHandled),
         wakeSource,
         consumer.failures(),
         tools.clock()::nowMs,
@@ -79,13 +84,18 @@ final class LiveApplication<T> {
   private final class Calls<J extends Job<J>> implements HandlerRunner.Handler<J> {
     private final HandlerRunner<J> runner;
     private final Function<J, Element> elementOf;
+    private final Predicate<EventAttributes> isHandled;
 
     /** Created on first use, because the codec must not be called under the runner's lock. */
     private @Nullable EventDecoder<T> decoder;
 
-    Calls(HandlerRunner<J> runner, Function<J, Element> elementOf) {
+    Calls(
+        HandlerRunner<J> runner,
+        Function<J, Element> elementOf,
+        Predicate<EventAttributes> isHandled) {
       this.runner = runner;
       this.elementOf = elementOf;
+      this.isHandled = isHandled;
     }
 
     @Override
@@ -125,13 +135,15 @@ final class LiveApplication<T> {
       List<Message<T>> messages = new ArrayList<>(jobs.size());
       for (J job : jobs) {
         Element element = elementOf.apply(job);
+        EventAttributes attributes = EventAttributes.decode(element.attributes());
+        if (isHandled.test(attributes)) {
+          continue;
+        }
         Delivery<T> decoded =
             jobs.size() == 1 ? current.decode(element) : current.tryDecode(element);
         if (decoded instanceof Event<T> event) {
           var turn = job.attempts() == 0 ? null : new ReceivedMessage.Turn(job.attempts() + 1, 0);
-          messages.add(
-              ReceivedMessage.of(
-                  current, event, EventAttributes.decode(element.attributes()), element, turn));
+          messages.add(ReceivedMessage.of(current, event, attributes, element, turn));
         } else if (jobs.size() == 1) {
           runCallback(
               task, () -> consumer.reportUnreadable((Delivery.Unreadable<T>) decoded, element));

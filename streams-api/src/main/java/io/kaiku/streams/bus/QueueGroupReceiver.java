@@ -27,6 +27,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.spi.RepeatHeaders;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
@@ -233,7 +234,10 @@ final class QueueGroupReceiver implements ElementReceiver, QueueGroup.Applicatio
   public HandlerRunner<QueueGroupJob<Element>> newRunner(
       KeyedQueue<QueueGroupJob<Element>> queue, Runnable wakeSource) {
     return application.newRunner(
-        queue, job -> job.isNotice() ? new Element.Gap(job.missed()) : job.event(), wakeSource);
+        queue,
+        job -> job.isNotice() ? new Element.Gap(job.missed()) : job.event(),
+        attributes -> RepeatHeaders.isServed(attributes.headers(), name),
+        wakeSource);
   }
 
   @Override

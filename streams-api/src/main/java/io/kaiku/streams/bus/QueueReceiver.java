@@ -96,7 +96,8 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
   QueueReceiver(LiveApplication<?> application) {
     this.application = application;
     this.queue = new KeyedQueue<>(application.policy(), this);
-    this.runner = application.newRunner(queue, job -> job.element, this::onWakeUp);
+    this.runner =
+        application.newRunner(queue, job -> job.element, attributes -> false, this::onWakeUp);
   }
 
   @Override

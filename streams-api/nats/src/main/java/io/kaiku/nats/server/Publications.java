@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -237,7 +238,13 @@ final class Publications {
   private void publishLive(
       Client client, Command.Publish message, HeaderBlock headers, Route route) {
     HeaderMapping mapping = HeaderMapping.of(headers);
+    List<QueueGroupFeed> groups =
+        gateway.subscribers.startingGroups(route.address.topic(), message.subject());
     Meta meta = liveMetaOf(client, mapping, route);
+    if (!groups.isEmpty()) {
+      String names = groups.stream().map(group -> " " + group.name).collect(Collectors.joining());
+      meta = meta.header(HeaderMapping.GATEWAY, gateway.id + names);
+    }
     Burst current = burstOf(client, route.topic);
     if (!route.topic.unheard.take(message.payload(), meta, message.size())) {
       CompletableFuture<?> result =
@@ -253,7 +260,7 @@ final class Publications {
       }
     }
     List<Subscriber> subscribers = subscribersOf(route, message.subject());
-    if (subscribers.isEmpty()) {
+    if (subscribers.isEmpty() && groups.isEmpty()) {
       return;
     }
     HeaderBlock shown =
@@ -261,6 +268,7 @@ final class Publications {
             ? HeaderBlock.NONE
             : mapping.toBlock(client.service());
     var event = ConvertedEvent.of(message.subject(), shown, message.payload());
+    groups.forEach(group -> group.deliver(event));
     for (Subscriber subscriber : subscribers) {
       if ((client.session.options().echoes() || !subscriber.client.equals(client))
           && event.sendTo(subscriber)

@@ -3,6 +3,7 @@ package io.kaiku.nats.server;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.internal.spi.RepeatHeaders;
 import io.kaiku.streams.topic.Subscription;
 import java.util.Collection;
 import java.util.HashSet;
@@ -23,6 +24,7 @@ final class QueueGroupBridge {
   private static final long DRAIN_POLL_MS = 1;
 
   private final Gateway gateway;
+  private final String group;
   private final Subscription subscription;
   private final Map<Bytes, Message<Bytes>> collected = new LinkedHashMap<>();
 
@@ -33,8 +35,9 @@ final class QueueGroupBridge {
   private long dropped;
 
   /** Starts to collect the events that a consumer's filter accepts. */
-  QueueGroupBridge(Gateway gateway, ConsumerBuilder<Bytes> consumer) {
+  QueueGroupBridge(Gateway gateway, String group, ConsumerBuilder<Bytes> consumer) {
     this.gateway = gateway;
+    this.group = group;
     this.subscription =
         consumer
             .onMissed(count -> gateway.execute(() -> dropped += count))
@@ -43,7 +46,9 @@ final class QueueGroupBridge {
 
   private void collect(Message<Bytes> event) {
     // A group ignores the events that have no position.
-    if (!event.ordered() || delivered.remove(event.id())) {
+    if (!event.ordered()
+        || RepeatHeaders.isServed(event.headers(), group)
+        || delivered.remove(event.id())) {
       return;
     } else if (bytes > MAX_BYTES) {
       dropped++;

@@ -20,13 +20,18 @@ import org.jspecify.annotations.Nullable;
  * The gateway's member of one queue group, which passes each event of its share to one of the
  * group's subscribers here. A member's filter is fixed, so it joins again when the set of their
  * patterns changes.
+ *
+ * <p>The first member of a group waits half a second for others. Meanwhile, the gateway serves its
+ * subscribers directly with the events of its own clients, and marks those so that no member
+ * repeats them.
  */
 final class QueueGroupFeed {
   private static final int MAX_BATCH = 256;
 
+  final String name;
+
   private final Gateway gateway;
   private final EventTopic<Bytes> topic;
-  private final String name;
   private final Runnable onUnused;
   private final List<Subscriber> subscribers = new ArrayList<>();
   private @Nullable Subscription member;
@@ -42,6 +47,12 @@ final class QueueGroupFeed {
 
   /** The events that the last bridge has delivered, which the new member may receive too. */
   private Set<Bytes> bridged = Set.of();
+
+  /**
+   * Whether it serves directly. This never becomes true again, because an event could then overtake
+   * one that waits in the group.
+   */
+  private boolean isStarting = true;
 
   QueueGroupFeed(Gateway gateway, EventTopic<Bytes> topic, String name, Runnable onUnused) {
     this.gateway = gateway;
@@ -69,6 +80,27 @@ final class QueueGroupFeed {
     return change == null ? CompletableFuture.completedFuture(null) : change;
   }
 
+  boolean isStarting() {
+    isStarting = isStarting && !hasOtherMembers();
+    return isStarting;
+  }
+
+  private boolean hasOtherMembers() {
+    return gateway.bus.peer().runtime().services().hasOtherMembers(topic.name(), name);
+  }
+
+  /** Returns whether a subscriber wants the events on a subject. */
+  boolean wants(String topicName, String subject) {
+    return topic.name().equals(topicName)
+        && matching(subject).stream().anyMatch(one -> !one.isLeaving);
+  }
+
+  private List<Subscriber> matching(String subject) {
+    return subscribers.stream()
+        .filter(one -> Subjects.matches(one.interest.pattern(), subject))
+        .toList();
+  }
+
   private Set<String> wanted() {
     return subscribers.stream()
         .filter(subscriber -> !subscriber.isLeaving)
@@ -85,9 +117,8 @@ final class QueueGroupFeed {
         gateway.execute(this::join);
         return settled();
       }
-      if (!wanted().isEmpty()
-          && !gateway.bus.peer().runtime().services().hasOtherMembers(topic.name(), name)) {
-        bridge = new QueueGroupBridge(gateway, consumerOf(patterns));
+      if (!wanted().isEmpty() && !hasOtherMembers()) {
+        bridge = new QueueGroupBridge(gateway, name, consumerOf(patterns));
       }
       // The old member takes its share of what the clients have already published.
       gateway.after(
@@ -113,6 +144,10 @@ final class QueueGroupFeed {
           .forEach(subscriber -> gateway.subscribers.refuse(subscriber, e.getMessage()));
     }
     patterns = wanted();
+    Subscription joined = member;
+    if (joined != null) {
+      gateway.after(joined.ready(), (done, failure) -> isStarting &= !joined.equals(member));
+    }
     QueueGroupBridge used = bridge;
     if (used == null) {
       bridgeEnded.complete(true);
@@ -180,12 +215,8 @@ final class QueueGroupFeed {
     subscribers.forEach(subscriber -> subscriber.missed += count);
   }
 
-  private void deliver(ConvertedEvent event) {
-    String subject = event.message().subject();
-    List<Subscriber> matching =
-        subscribers.stream()
-            .filter(one -> Subjects.matches(one.interest.pattern(), subject))
-            .toList();
+  void deliver(ConvertedEvent event) {
+    List<Subscriber> matching = matching(event.message().subject());
     if (!matching.isEmpty() && !Subscriber.offerToOne(matching, event::sendTo)) {
       gateway.report(
           "group.missed",

@@ -10,9 +10,11 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventTopic;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -23,11 +25,17 @@ final class Subscribers {
   private static final int MAX_CLIENT_TOKENS = 32_768;
   static final int MAX_TOKENS = 262_144;
 
+  /** The starting groups that get one event directly. Their names must fit into its headers. */
+  private static final int MAX_STARTING = 16;
+
   private final Gateway gateway;
   private final SubjectIndex<Subscriber> index = new SubjectIndex<>();
   private final Map<Session.Interest, Subscriber> all = new LinkedHashMap<>();
   private final Map<String, TopicFeed> topics = new HashMap<>();
   private final Map<List<String>, QueueGroupFeed> groups = new HashMap<>();
+
+  /** The groups that may still be starting. */
+  private final Set<QueueGroupFeed> starting = new LinkedHashSet<>();
 
   /** Rises with each change of the subscriptions to topics. */
   private long revision;
@@ -104,11 +112,14 @@ final class Subscribers {
         var unused = live.consumer().subject(subscriber.address.subject());
       }
       subscriber.getsEvents = true;
-      groups
-          .computeIfAbsent(
+      QueueGroupFeed group =
+          groups.computeIfAbsent(
               List.of(topic, queue),
-              key -> new QueueGroupFeed(gateway, live, queue, () -> groups.remove(key)))
-          .add(subscriber);
+              key ->
+                  new QueueGroupFeed(
+                      gateway, live, queue, () -> starting.remove(groups.remove(key))));
+      starting.add(group);
+      group.add(subscriber);
     } else {
       topics.computeIfAbsent(topic, name -> new TopicFeed(gateway, name)).add(subscriber);
       subscriber.getsEvents = true;
@@ -203,6 +214,20 @@ final class Subscribers {
     List<Subscriber> found = matching(subject);
     found.removeIf(one -> !one.getsEvents || one.isQueued() || one.isLeaving);
     return found;
+  }
+
+  /**
+   * Returns the queue groups that take a client's live event directly, because they are starting.
+   */
+  List<QueueGroupFeed> startingGroups(String topic, String subject) {
+    if (starting.isEmpty()) {
+      return List.of();
+    }
+    starting.removeIf(group -> !group.isStarting());
+    return starting.stream()
+        .filter(group -> group.wants(topic, subject))
+        .limit(MAX_STARTING)
+        .toList();
   }
 
   /** Returns whether it subscribes to a topic on the bus, outside queue groups. */

@@ -88,7 +88,7 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
   /** Returns whether the gateway has already given an own event to its subscribers. */
   @Override
   public boolean ignoresOwn(Map<String, String> headers) {
-    return gateway.id.equals(headers.get(HeaderMapping.GATEWAY));
+    return headers.getOrDefault(HeaderMapping.GATEWAY, "").startsWith(gateway.id);
   }
 
   /** Runs on the subscription's thread. */
