@@ -95,6 +95,46 @@ class SeveralGatewaysTest extends GatewayFixture {
   }
 
   @Test
+  void aQueueGroupGetsTheMessagesOfAMemberWithoutEchoAtItsOtherMembers() throws Exception {
+    Connection publisher = connect(gateway("a"), Options.Builder::noEcho);
+    Connection worker = connect(gateway("b"));
+    Subscription own = publisher.subscribe("jobs", "q");
+    Subscription other = worker.subscribe("jobs", "q");
+    worker.flush(TIMEOUT);
+    publisher.flush(TIMEOUT);
+
+    numbers(200).forEach(number -> publisher.publish("jobs", bytes(number)));
+
+    Set<String> received = new HashSet<>();
+    for (int i = 0; i < 200; i++) {
+      Message job = other.nextMessage(TIMEOUT);
+      assertThat(job.getReplyTo()).isNull();
+      assertThat(job.hasHeaders()).isFalse();
+      received.add(text(job));
+    }
+    assertThat(received).containsExactlyInAnyOrderElementsOf(numbers(200));
+    assertThat(own.getPendingMessageCount()).isZero();
+  }
+
+  @Test
+  void aMessageThatOnlyItsEchoCouldGiveToAQueueGroupIsRefusedByName() throws Exception {
+    Wait.value(topic("java", "jobs").consumer().group("q").start(job -> {}).ready());
+    Connection publisher = connect(gateway("a"), Options.Builder::noEcho);
+    Subscription own = publisher.subscribe("jobs", "q");
+    publisher.flush(TIMEOUT);
+
+    Wait.until(
+        "the gateway has a share",
+        () -> {
+          publisher.publish("jobs", bytes(1));
+          return !errors.isEmpty();
+        });
+
+    assertThat(nextError()).contains("does not support echo: false");
+    assertThat(own.getPendingMessageCount()).isZero();
+  }
+
+  @Test
   void aQueueGroupLosesNothingToAMemberOnItsBareTopic() throws Exception {
     Connection first = connect(gateway("a"));
     Connection second = connect(gateway("b"));

@@ -66,8 +66,9 @@ public final class LinkFrames {
             <= ProtocolParser.MAX_PAYLOAD_BYTES;
   }
 
-  /** Unlike a client's subject, a reply token can have any number of tokens. */
-  private static boolean isSubject(String text) {
-    return Stream.of(Subjects.split(text)).allMatch(Subjects::isLiteral);
+  /** Returns whether a text is a subject or a reply token, which can have any number of tokens. */
+  public static boolean isSubject(String text) {
+    return Bytes.utf8(text).size() <= MAX_TEXT_BYTES
+        && Stream.of(Subjects.split(text)).allMatch(Subjects::isLiteral);
   }
 }

@@ -47,6 +47,11 @@ final class Client implements Session.Host, Link.Listener {
   /** How long a publisher pauses after each read while one of its subscribers is behind. */
   private static final long YIELD_MS = 5;
 
+  final Gateway gateway;
+
+  /** Identifies it among the clients of all gateways of this peer. */
+  final String uniqueId;
+
   final Session session;
   final Link link;
   final long connectedMs = Gateway.nowMs();
@@ -59,7 +64,6 @@ final class Client implements Session.Host, Link.Listener {
   /** Completes when the gateway is a member of the queue groups that it has joined. */
   CompletableFuture<?> joined = CompletableFuture.completedFuture(true);
 
-  private final Gateway gateway;
   private final long id;
   private final InputBudget.Share input;
   private final Set<JetStreamConsumer> waitingConsumers = new HashSet<>();
@@ -77,6 +81,7 @@ final class Client implements Session.Host, Link.Listener {
     this.gateway = gateway;
     this.link = link;
     this.id = id;
+    this.uniqueId = gateway.id + "." + id;
     this.input = InputBudget.SHARED.newShare(() -> gateway.execute(() -> drop(InputBudget.CAUSE)));
     this.session = new Session(this, connectedMs);
   }

@@ -6,16 +6,37 @@ import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
 import io.kaiku.streams.bus.Message;
+import java.util.function.Supplier;
 
-/** A live event in the form in which clients get it. */
-record ConvertedEvent(ClientMessage message, HeaderBlock headers) {
+/**
+ * A live event in the form in which clients get it.
+ *
+ * @param from the publishing peer, if one of the following values is set
+ * @param noEcho the ID of the client that has published it and must not receive it, or empty
+ * @param reply the reply subject as the publishing gateway has sealed it, or empty
+ */
+record ConvertedEvent(
+    ClientMessage message, HeaderBlock headers, String from, String noEcho, String reply) {
 
   static ConvertedEvent of(Message<Bytes> event) {
-    return of(subjectOf(event), HeaderMapping.of(event).toBlock(event.service()), event.value());
+    return of(
+        subjectOf(event), HeaderMapping.of(event), event.service(), event::from, event.value());
   }
 
-  static ConvertedEvent of(String subject, HeaderBlock headers, Bytes payload) {
-    return new ConvertedEvent(new ClientMessage(subject, "", headers.encode(), payload), headers);
+  static ConvertedEvent of(
+      String subject, HeaderMapping mapping, String service, Supplier<String> from, Bytes payload) {
+    HeaderBlock headers =
+        mapping.headers().isEmpty() && mapping.key().isEmpty() && service.isEmpty()
+            ? HeaderBlock.NONE
+            : mapping.toBlock(service);
+    String noEcho = mapping.note(HeaderMapping.NO_ECHO);
+    String reply = mapping.note(HeaderMapping.REPLY);
+    return new ConvertedEvent(
+        new ClientMessage(subject, "", headers.encode(), payload),
+        headers,
+        noEcho.isEmpty() && reply.isEmpty() ? "" : from.get(),
+        noEcho,
+        reply);
   }
 
   /**
@@ -31,11 +52,28 @@ record ConvertedEvent(ClientMessage message, HeaderBlock headers) {
 
   ConvertedEvent with(Bytes payload) {
     return new ConvertedEvent(
-        new ClientMessage(message.subject(), "", message.headers(), payload), headers);
+        new ClientMessage(message.subject(), "", message.headers(), payload),
+        headers,
+        from,
+        noEcho,
+        reply);
   }
 
-  /** Sends it, and returns false if the subscriber takes no more. */
+  /** Returns whether a subscriber belongs to its publisher, which has asked for no echo. */
+  boolean isEchoFor(Subscriber subscriber) {
+    return noEcho.equals(subscriber.client.uniqueId)
+        && from.equals(subscriber.client.gateway.bus.id());
+  }
+
+  /** Sends it, and returns false if it would be an echo, or the subscriber takes no more. */
   boolean sendTo(Subscriber subscriber) {
-    return subscriber.sendEvent(message, headers);
+    if (isEchoFor(subscriber)) {
+      return false;
+    } else if (reply.isEmpty()) {
+      return subscriber.sendEvent(message, headers);
+    }
+    String inbox = subscriber.client.gateway.requests.replySubjectOf(this, subscriber);
+    return subscriber.sendEvent(
+        new ClientMessage(message.subject(), inbox, message.headers(), message.payload()), headers);
   }
 }

@@ -44,6 +44,7 @@ final class GatewayLink {
 
   final String id = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
   final PeerId peer;
+  final String peerName;
 
   /** Completes when it has ended. */
   final CompletableFuture<Boolean> closed = new CompletableFuture<>();
@@ -79,6 +80,7 @@ final class GatewayLink {
   GatewayLink(Gateway gateway, PeerId peer, BiConsumer<GatewayLink, Wire.Frame> receiver) {
     this.gateway = gateway;
     this.peer = peer;
+    this.peerName = peer.toString();
     this.receiver = receiver;
   }
 

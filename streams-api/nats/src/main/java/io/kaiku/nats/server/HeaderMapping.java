@@ -21,13 +21,20 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Kaiku's header names are in lower case and have one value each. If the conversion would lose
  * information, the header {@value #LAYOUT} has a line for each NATS header. The line is the
- * original name if a Kaiku header holds the value, and otherwise {@code name:value}.
+ * original name if a Kaiku header holds the value, and otherwise {@code name:value}. Lines with a
+ * reserved name are notes for the receiving gateways, which no release shows to its clients.
  */
 record HeaderMapping(String key, Map<String, String> headers) {
   static final HeaderMapping NONE = new HeaderMapping("", Map.of());
 
   /** Marks an event that its gateway has already delivered to its own clients. */
   static final String GATEWAY = RepeatHeaders.GATEWAY;
+
+  /** The note that names a publisher which must not receive its own message. */
+  static final String NO_ECHO = "Kaiku-No-Echo";
+
+  /** The note with the sealed reply subject of a message that a stream stores. */
+  static final String REPLY = "Kaiku-Reply";
 
   private static final String LAYOUT = "kaiku-nats-headers";
   private static final String KEY = "Kaiku-Key";
@@ -70,6 +77,25 @@ record HeaderMapping(String key, Map<String, String> headers) {
 
   static HeaderMapping of(Message<?> event) {
     return new HeaderMapping(event.key(), event.headers());
+  }
+
+  HeaderMapping withNote(String name, String value) {
+    Map<String, String> all = new LinkedHashMap<>(headers);
+    all.merge(LAYOUT, name + ":" + value, (lines, note) -> lines + "\n" + note);
+    return new HeaderMapping(key, all);
+  }
+
+  /** Returns the value of a note, or an empty string. */
+  String note(String name) {
+    String layout = headers.getOrDefault(LAYOUT, "");
+    return !layout.contains(name)
+        ? ""
+        : layout
+            .lines()
+            .filter(line -> line.startsWith(name + ":"))
+            .map(line -> line.substring(name.length() + 1))
+            .findFirst()
+            .orElse("");
   }
 
   /**

@@ -252,6 +252,14 @@ final class Links {
     return called.values();
   }
 
+  /** Returns a link to a gateway, or null. */
+  @Nullable GatewayLink to(String peer) {
+    return called.values().stream()
+        .filter(link -> link.peerName.equals(peer))
+        .findAny()
+        .orElse(null);
+  }
+
   @Nullable GatewayLink get(String id) {
     return all.get(id);
   }

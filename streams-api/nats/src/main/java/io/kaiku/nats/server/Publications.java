@@ -207,6 +207,7 @@ final class Publications {
       Client client, Command.Publish message, HeaderBlock headers, Route route) {
     boolean isStoredInTopic = false;
     String inbox = message.reply();
+    HeaderMapping mapping = mappingOf(client, message, headers);
     for (StreamConfig stream : streamsOf(route, message.subject())) {
       isStoredInTopic |= stream.topic.equals(route.address.topic());
       String denial =
@@ -224,20 +225,37 @@ final class Publications {
             inbox,
             new ApiError(400, 10_054, "message size exceeds maximum allowed"));
       } else {
-        store(client, message, headers, stream.topic, stream.name, inbox);
+        boolean isOwnTopic = stream.topic.equals(route.address.topic());
+        store(
+            client,
+            message,
+            isOwnTopic ? mapping : HeaderMapping.of(headers),
+            stream.topic,
+            stream.name,
+            inbox);
       }
       inbox = "";
     }
     if (!isStoredInTopic && route.topic.isKept()) {
-      store(client, message, headers, route.address.topic(), "", "");
+      store(client, message, mapping, route.address.topic(), "", "");
     } else if (!isStoredInTopic) {
-      publishLive(client, message, headers, route);
+      publishLive(client, message, mapping, route);
     }
   }
 
-  private void publishLive(
-      Client client, Command.Publish message, HeaderBlock headers, Route route) {
+  /** Converts the headers, and adds what the gateways of the subscribers must know. */
+  private HeaderMapping mappingOf(Client client, Command.Publish message, HeaderBlock headers) {
     HeaderMapping mapping = HeaderMapping.of(headers);
+    if (!client.session.options().echoes()) {
+      mapping = mapping.withNote(HeaderMapping.NO_ECHO, client.uniqueId);
+    }
+    String reply =
+        message.reply().isEmpty() ? "" : gateway.requests.sealForSubscribers(client, message);
+    return reply.isEmpty() ? mapping : mapping.withNote(HeaderMapping.REPLY, reply);
+  }
+
+  private void publishLive(
+      Client client, Command.Publish message, HeaderMapping mapping, Route route) {
     List<QueueGroupFeed> groups =
         gateway.subscribers.startingGroups(route.address.topic(), message.subject());
     Meta meta = liveMetaOf(client, mapping, route);
@@ -263,16 +281,12 @@ final class Publications {
     if (subscribers.isEmpty() && groups.isEmpty()) {
       return;
     }
-    HeaderBlock shown =
-        headers.fields().isEmpty() && client.service().isEmpty()
-            ? HeaderBlock.NONE
-            : mapping.toBlock(client.service());
-    var event = ConvertedEvent.of(message.subject(), shown, message.payload());
+    var event =
+        ConvertedEvent.of(
+            message.subject(), mapping, client.service(), gateway.bus::id, message.payload());
     groups.forEach(group -> group.deliver(event));
     for (Subscriber subscriber : subscribers) {
-      if ((client.session.options().echoes() || !subscriber.client.equals(client))
-          && event.sendTo(subscriber)
-          && subscriber.client.link.isBusy()) {
+      if (event.sendTo(subscriber) && subscriber.client.link.isBusy()) {
         client.yieldToSubscriber();
       }
     }
@@ -349,12 +363,11 @@ final class Publications {
   private void store(
       Client client,
       Command.Publish message,
-      HeaderBlock headers,
+      HeaderMapping mapping,
       String topic,
       String stream,
       String inbox) {
-    Meta meta =
-        metaOf(client, HeaderMapping.of(headers), gateway.names.storedIn(topic, message.subject()));
+    Meta meta = metaOf(client, mapping, gateway.names.storedIn(topic, message.subject()));
     client.track(
         gateway.topics.get(topic).durable().publishInTurn(message.payload(), meta),
         Client.weightOf(message),

@@ -217,7 +217,16 @@ final class QueueGroupFeed {
 
   void deliver(ConvertedEvent event) {
     List<Subscriber> matching = matching(event.message().subject());
-    if (!matching.isEmpty() && !Subscriber.offerToOne(matching, event::sendTo)) {
+    if (!matching.isEmpty() && matching.stream().allMatch(event::isEchoFor)) {
+      Client publisher = matching.getFirst().client;
+      if (!gateway.requests.passOn(publisher, event, name) && hasOtherMembers()) {
+        publisher.refuse(
+            event.message().subject(),
+            "the Kaiku gateway does not support echo: false for a member of the queue group "
+                + name
+                + " that cannot send requests to another one, so the group has missed the message");
+      }
+    } else if (!matching.isEmpty() && !Subscriber.offerToOne(matching, event::sendTo)) {
       gateway.report(
           "group.missed",
           1,

@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -47,6 +48,9 @@ final class RequestRouter {
 
   /** Begins a reply subject that has the ID of a link, and a token of the gateway at its end. */
   private static final String LINK_PREFIX = ReplyTokens.PREFIX + "link.";
+
+  /** Stands for no reply subject, because release 1.2 refuses a request without one. */
+  private static final String NO_REPLY = ReplyTokens.PREFIX + "none";
 
   final ServedSubjects served;
   final OpenRequests open;
@@ -196,6 +200,62 @@ final class RequestRouter {
     return reached;
   }
 
+  /**
+   * Returns the sealed reply subject of a message that a stream stores, or an empty string if no
+   * subscriber could respond. The stream stores it with the message, so it is left out if possible.
+   */
+  String sealForSubscribers(Client client, Command.Publish message) {
+    String subject = message.subject();
+    return (!respondersOf(subject).isEmpty() || gateway.links.remote.hasResponder(subject))
+            && gateway.access.allows(client.service(), new Permission(Right.CALL, subject))
+        ? tokens.seal(new ReplyTokens.Inbox(client.service(), message.reply()))
+        : "";
+  }
+
+  /** Returns the subject on which a subscriber can respond to an event, or an empty string. */
+  String replySubjectOf(ConvertedEvent event, Subscriber subscriber) {
+    String token = event.reply();
+    String service = subscriber.client.service();
+    if (!isReplyToken(token)
+        || !LinkFrames.isSubject(token)
+        || !gateway.access.allows(
+            service, new Permission(Right.SERVE, event.message().subject()))) {
+      return "";
+    }
+    GatewayLink link = gateway.links.to(event.from());
+    if (link != null) {
+      return LINK_PREFIX + link.id + "." + token;
+    }
+    ReplyTokens.Inbox inbox = event.from().equals(gateway.bus.id()) ? tokens.open(token) : null;
+    return inbox == null ? "" : inbox.service().equals(service) ? inbox.subject() : token;
+  }
+
+  /**
+   * Sends a client's event to a queue group at another gateway, and returns whether there is one.
+   * It travels as a request, and so needs the rights of one.
+   */
+  boolean passOn(Client client, ConvertedEvent event, String queue) {
+    ClientMessage message = event.message();
+    if (!gateway.access.allows(client.service(), new Permission(Right.CALL, message.subject()))) {
+      return false;
+    }
+    var request = new Command.Publish(message.subject(), "", message.headers(), message.payload());
+    Optional<GatewayLink> link =
+        gateway.links.remote.choose(message.subject(), Set.of()).entrySet().stream()
+            .filter(chosen -> chosen.getValue().contains(queue))
+            .map(Map.Entry::getKey)
+            .findAny();
+    link.ifPresent(
+        found ->
+            found.send(
+                Wire.Frame.newBuilder()
+                    .setRequest(
+                        toWire(client, message.subject(), request)
+                            .setReply(event.reply().isEmpty() ? NO_REPLY : event.reply())
+                            .addQueues(queue))));
+    return link.isPresent();
+  }
+
   private Wire.Message.Builder toWire(Client sender, String subject, Command.Publish message) {
     return Wire.Message.newBuilder()
         .setSubject(subject)
@@ -212,7 +272,9 @@ final class RequestRouter {
   private static Command.Publish fromWire(GatewayLink link, String subject, Wire.Message message) {
     return new Command.Publish(
         subject,
-        message.getReply().isEmpty() ? "" : LINK_PREFIX + link.id + "." + message.getReply(),
+        message.getReply().isEmpty() || message.getReply().equals(NO_REPLY)
+            ? ""
+            : LINK_PREFIX + link.id + "." + message.getReply(),
         Bytes.EMPTY,
         ProtoBytes.fromByteString(message.getPayload()));
   }

@@ -69,7 +69,7 @@ final class Subscriber {
             ? message
             : new ClientMessage(
                 message.subject(),
-                "",
+                message.reply(),
                 HeaderMapping.withMissed(headers, gap).encode(),
                 message.payload()));
   }
