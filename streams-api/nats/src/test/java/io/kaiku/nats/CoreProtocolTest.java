@@ -187,12 +187,15 @@ class CoreProtocolTest extends GatewayFixture {
     client.publish("marker", null);
 
     assertThat(marker.nextMessage(TIMEOUT)).isNotNull();
-    assertThat(worker.getPendingMessageCount()).isPositive();
-    client.flush(TIMEOUT);
-    client.publish("jobs.a", bytes(3));
+    assertThat(worker.getPendingMessageCount()).isEqualTo(2);
+    // An event of another publisher passes through the group, behind any repeat of those.
+    Wait.value(topic("a", "jobs").publish("3", Meta.none().subject("a")));
     for (String number : numbers(3)) {
       assertThat(text(worker.nextMessage(TIMEOUT))).isEqualTo(number);
     }
+    client.publish("jobs.a", bytes(4));
+    client.flush(TIMEOUT);
+    assertThat(worker.getPendingMessageCount()).isEqualTo(1);
   }
 
   @Test

@@ -34,6 +34,9 @@ final class Publications {
   private static final int MAX_ROUTES = 4_096;
   private static final int MAX_CACHED_SUBSCRIBERS = 64;
 
+  /** The queue groups that get one event directly. Their names must fit into its headers. */
+  private static final int MAX_DIRECT_GROUPS = 16;
+
   /** The live events whose results are awaited together. */
   private static final long MAX_BURST_WEIGHT = 256 << 10;
 
@@ -53,6 +56,8 @@ final class Publications {
     final Permission permission;
     List<Subscriber> subscribers = List.of();
     long revision = -1;
+    List<QueueGroupFeed> groups = List.of();
+    long groupsRevision = -1;
     List<StreamConfig> streams = List.of();
     long streamsRevision = -1;
 
@@ -256,8 +261,7 @@ final class Publications {
 
   private void publishLive(
       Client client, Command.Publish message, HeaderMapping mapping, Route route) {
-    List<QueueGroupFeed> groups =
-        gateway.subscribers.startingGroups(route.address.topic(), message.subject());
+    List<QueueGroupFeed> groups = directGroupsOf(route, message.subject());
     Meta meta = liveMetaOf(client, mapping, route);
     if (!groups.isEmpty()) {
       String names = groups.stream().map(group -> " " + group.name).collect(Collectors.joining());
@@ -284,12 +288,28 @@ final class Publications {
     var event =
         ConvertedEvent.of(
             message.subject(), mapping, client.service(), gateway.bus::id, message.payload());
-    groups.forEach(group -> group.deliver(event));
+    for (QueueGroupFeed group : groups) {
+      group.deliver(event);
+      if (group.isBehind()) {
+        client.yieldToSubscriber();
+      }
+    }
     for (Subscriber subscriber : subscribers) {
       if (event.sendTo(subscriber) && subscriber.client.link.isBusy()) {
         client.yieldToSubscriber();
       }
     }
+  }
+
+  private List<QueueGroupFeed> directGroupsOf(Route route, String subject) {
+    if (route.groupsRevision != gateway.subscribers.revision()) {
+      route.groupsRevision = gateway.subscribers.revision();
+      route.groups = gateway.subscribers.groupsOf(subject);
+      route.groups.stream().skip(MAX_DIRECT_GROUPS).forEach(QueueGroupFeed::stopServingDirectly);
+    }
+    return route.groups.isEmpty()
+        ? route.groups
+        : route.groups.stream().filter(QueueGroupFeed::isAlone).toList();
   }
 
   private List<Subscriber> subscribersOf(Route route, String subject) {

@@ -21,12 +21,14 @@ import org.jspecify.annotations.Nullable;
  * group's subscribers here. A member's filter is fixed, so it joins again when the set of their
  * patterns changes.
  *
- * <p>The first member of a group waits half a second for others. Meanwhile, the gateway serves its
- * subscribers directly with the events of its own clients, and marks those so that no member
- * repeats them.
+ * <p>Until the group has another member, the gateway gives the live events of its own clients
+ * directly to the subscribers, and marks them so that no member repeats them.
  */
 final class QueueGroupFeed {
   private static final int MAX_BATCH = 256;
+
+  /** How often it looks for other members. A late discovery only delays their share. */
+  private static final long CHECK_MS = 10;
 
   final String name;
 
@@ -52,7 +54,9 @@ final class QueueGroupFeed {
    * Whether it serves directly. This never becomes true again, because an event could then overtake
    * one that waits in the group.
    */
-  private boolean isStarting = true;
+  private boolean isAlone = true;
+
+  private long checkedMs = Gateway.nowMs() - CHECK_MS;
 
   QueueGroupFeed(Gateway gateway, EventTopic<Bytes> topic, String name, Runnable onUnused) {
     this.gateway = gateway;
@@ -68,7 +72,8 @@ final class QueueGroupFeed {
     CompletableFuture<Void> adjusted = adjust();
     subscriber.client.joined = CompletableFuture.allOf(subscriber.client.joined, adjusted);
     subscriber.client.confirmAfter(
-        adjusted.thenCompose(done -> member == null ? adjusted : member.ready().thenRun(() -> {})));
+        adjusted.thenCompose(
+            done -> member == null || isAlone() ? adjusted : member.ready().thenRun(() -> {})));
   }
 
   /** Removes a subscriber. The future completes when it has got its last event. */
@@ -80,25 +85,24 @@ final class QueueGroupFeed {
     return change == null ? CompletableFuture.completedFuture(null) : change;
   }
 
-  boolean isStarting() {
-    isStarting = isStarting && !hasOtherMembers();
-    return isStarting;
+  boolean isAlone() {
+    if (isAlone && Gateway.nowMs() - checkedMs >= CHECK_MS) {
+      checkedMs = Gateway.nowMs();
+      isAlone = !hasOtherMembers();
+    }
+    return isAlone;
+  }
+
+  void stopServingDirectly() {
+    isAlone = false;
+  }
+
+  boolean isBehind() {
+    return subscribers.stream().allMatch(one -> one.client.link.isBusy());
   }
 
   private boolean hasOtherMembers() {
     return gateway.bus.peer().runtime().services().hasOtherMembers(topic.name(), name);
-  }
-
-  /** Returns whether a subscriber wants the events on a subject. */
-  boolean wants(String topicName, String subject) {
-    return topic.name().equals(topicName)
-        && matching(subject).stream().anyMatch(one -> !one.isLeaving);
-  }
-
-  private List<Subscriber> matching(String subject) {
-    return subscribers.stream()
-        .filter(one -> Subjects.matches(one.interest.pattern(), subject))
-        .toList();
   }
 
   private Set<String> wanted() {
@@ -144,10 +148,6 @@ final class QueueGroupFeed {
           .forEach(subscriber -> gateway.subscribers.refuse(subscriber, e.getMessage()));
     }
     patterns = wanted();
-    Subscription joined = member;
-    if (joined != null) {
-      gateway.after(joined.ready(), (done, failure) -> isStarting &= !joined.equals(member));
-    }
     QueueGroupBridge used = bridge;
     if (used == null) {
       bridgeEnded.complete(true);
@@ -216,12 +216,16 @@ final class QueueGroupFeed {
   }
 
   void deliver(ConvertedEvent event) {
-    List<Subscriber> matching = matching(event.message().subject());
+    String subject = event.message().subject();
+    List<Subscriber> matching =
+        subscribers.stream()
+            .filter(one -> Subjects.matches(one.interest.pattern(), subject))
+            .toList();
     if (!matching.isEmpty() && matching.stream().allMatch(event::isEchoFor)) {
       Client publisher = matching.getFirst().client;
       if (!gateway.requests.passOn(publisher, event, name) && hasOtherMembers()) {
         publisher.refuse(
-            event.message().subject(),
+            subject,
             "the Kaiku gateway does not support echo: false for a member of the queue group "
                 + name
                 + " that cannot send requests to another one, so the group has missed the message");

@@ -10,11 +10,9 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventTopic;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -25,17 +23,11 @@ final class Subscribers {
   private static final int MAX_CLIENT_TOKENS = 32_768;
   static final int MAX_TOKENS = 262_144;
 
-  /** The starting groups that get one event directly. Their names must fit into its headers. */
-  private static final int MAX_STARTING = 16;
-
   private final Gateway gateway;
   private final SubjectIndex<Subscriber> index = new SubjectIndex<>();
   private final Map<Session.Interest, Subscriber> all = new LinkedHashMap<>();
   private final Map<String, TopicFeed> topics = new HashMap<>();
   private final Map<List<String>, QueueGroupFeed> groups = new HashMap<>();
-
-  /** The groups that may still be starting. */
-  private final Set<QueueGroupFeed> starting = new LinkedHashSet<>();
 
   /** Rises with each change of the subscriptions to topics. */
   private long revision;
@@ -112,14 +104,11 @@ final class Subscribers {
         var unused = live.consumer().subject(subscriber.address.subject());
       }
       subscriber.getsEvents = true;
-      QueueGroupFeed group =
-          groups.computeIfAbsent(
+      groups
+          .computeIfAbsent(
               List.of(topic, queue),
-              key ->
-                  new QueueGroupFeed(
-                      gateway, live, queue, () -> starting.remove(groups.remove(key))));
-      starting.add(group);
-      group.add(subscriber);
+              key -> new QueueGroupFeed(gateway, live, queue, () -> groups.remove(key)))
+          .add(subscriber);
     } else {
       topics.computeIfAbsent(topic, name -> new TopicFeed(gateway, name)).add(subscriber);
       subscriber.getsEvents = true;
@@ -216,17 +205,15 @@ final class Subscribers {
     return found;
   }
 
-  /**
-   * Returns the queue groups that take a client's live event directly, because they are starting.
-   */
-  List<QueueGroupFeed> startingGroups(String topic, String subject) {
-    if (starting.isEmpty()) {
-      return List.of();
-    }
-    starting.removeIf(group -> !group.isStarting());
-    return starting.stream()
-        .filter(group -> group.wants(topic, subject))
-        .limit(MAX_STARTING)
+  /** Returns the queue groups whose subscribers get the events on a subject. */
+  List<QueueGroupFeed> groupsOf(String subject) {
+    return matching(subject).stream()
+        .filter(one -> one.getsEvents && one.isQueued() && !one.isLeaving)
+        .map(
+            one ->
+                Objects.requireNonNull(
+                    groups.get(List.of(one.address.topic(), one.interest.queue()))))
+        .distinct()
         .toList();
   }
 
