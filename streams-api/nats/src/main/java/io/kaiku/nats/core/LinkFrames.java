@@ -49,6 +49,7 @@ public final class LinkFrames {
             case REMOVED -> Subjects.isPattern(frame.getRemoved().getPattern());
             case REQUEST -> isValid(frame.getRequest()) && !frame.getRequest().getReply().isEmpty();
             case REPLY -> isValid(frame.getReply());
+            case PUSH -> isValid(frame.getPush());
             default -> true;
           };
       if (!isValid) {
@@ -59,11 +60,21 @@ public final class LinkFrames {
     return frames;
   }
 
+  /** A copy has the size of a stored event, which a Java service may have published. */
+  private static boolean isValid(Wire.Push push) {
+    return (!push.hasCopy() || hasSubjects(push.getCopy()))
+        && (!push.hasAcknowledgement() || isValid(push.getAcknowledgement()));
+  }
+
   private static boolean isValid(Wire.Message message) {
-    return isSubject(message.getSubject())
-        && (message.getReply().isEmpty() || isSubject(message.getReply()))
+    return hasSubjects(message)
         && message.getHeaders().size() + message.getPayload().size()
             <= ProtocolParser.MAX_PAYLOAD_BYTES;
+  }
+
+  private static boolean hasSubjects(Wire.Message message) {
+    return isSubject(message.getSubject())
+        && (message.getReply().isEmpty() || isSubject(message.getReply()));
   }
 
   /** Returns whether a text is a subject or a reply token, which can have any number of tokens. */

@@ -54,6 +54,7 @@ final class Consumers {
   private static final int MAX_ENDED_OPEN = 64;
 
   final Pushes pushes;
+  final PushCopies copies;
   private final ConsumerSurvey survey;
   private final Gateway gateway;
   private final ConsumerApi api;
@@ -88,6 +89,7 @@ final class Consumers {
 
   Consumers(Gateway gateway, ConsumerApi api) {
     this.pushes = new Pushes(gateway, this);
+    this.copies = new PushCopies(gateway, this);
     this.survey = new ConsumerSurvey(gateway, api);
     this.gateway = gateway;
     this.api = api;
@@ -412,6 +414,9 @@ final class Consumers {
     JsonNode given =
         text.matches("\\d+") ? Json.object().put("batch", Long.parseLong(text)) : Json.parse(body);
     ApiFields.PULL.check(given);
+    if (Json.positive(given, "idle_heartbeat") > Json.positive(given, "expires") / 2) {
+      throw ApiError.invalid("heartbeat value too large");
+    }
     return new PullQueue.Limits(
         Math.max(1, Json.positive(given, "batch")),
         Json.positive(given, "max_bytes"),
@@ -424,6 +429,8 @@ final class Consumers {
     AckSubject subject = AckSubject.parse(message.subject());
     if (subject == null) {
       client.refuse(message.subject(), "no message has had this reply subject");
+      return;
+    } else if (copies.forward(client, message)) {
       return;
     }
     JetStreamConsumer known = find(client, subject.stream(), subject.consumer());
@@ -459,8 +466,7 @@ final class Consumers {
       client.refuse(message.subject(), Causes.describe(e));
       return;
     }
-    String body =
-        message.payload().slice(0, Math.min(message.payload().size(), 1_024)).utf8().strip();
+    String body = bodyOf(message.payload());
     boolean pulls = body.startsWith("+NXT");
     CompletionStage<?> stored = null;
     if (consumer.settle(subject, pulls ? "+ACK" : body)) {
@@ -489,6 +495,10 @@ final class Consumers {
           subject.consumer(),
           new Command.Publish(message.subject(), message.reply(), Bytes.EMPTY, next));
     }
+  }
+
+  static String bodyOf(Bytes acknowledgement) {
+    return acknowledgement.slice(0, Math.min(acknowledgement.size(), 1_024)).utf8().strip();
   }
 
   void onFlowControl(Client client, String stream, String name, String subject) {

@@ -62,6 +62,9 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   /** Its further subscribers outside queue groups, which get a copy of everything. */
   private List<Subscriber> copies = List.of();
 
+  /** The last message of its subscribers, if another gateway has delivered that. */
+  private @Nullable AckSubject copy;
+
   private long delivered;
   private long streamSequence;
   private long missed;
@@ -232,6 +235,11 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     }
   }
 
+  /** Records the copy of another gateway's delivery, which clients compare with a heartbeat. */
+  final void onCopy(AckSubject subject) {
+    copy = subject;
+  }
+
   final void onFlowControl(String subject) {
     flow.onReply(subject);
     wake();
@@ -272,7 +280,10 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   private boolean deliverNext(long nowMs) {
     Message<Bytes> event =
-        pulls.size() > 0 && !flow.isStalled() && gateway.jetStream.consumers.mayDeliver()
+        pulls.size() > 0
+                && !flow.isStalled()
+                && gateway.jetStream.consumers.mayDeliver()
+                && !(config.isPush() && gateway.jetStream.consumers.copies.isBusy(key))
             ? peek()
             : null;
     if (event == null) {
@@ -300,6 +311,10 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
       streamSequence = Math.max(streamSequence, event.offset());
       missed = 0;
       send(receiver, message);
+      copy = null;
+      if (config.isPush()) {
+        gateway.jetStream.consumers.copies.onDelivered(key, message);
+      }
       pulls.onDelivered(size, nowMs);
       if (config.hasFlowControl() && config.isPush()) {
         flow.onSent(receiver.inbox, size, request -> send(receiver, request));
@@ -382,8 +397,8 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   public final void sendHeartbeat(Receiver receiver) {
     HeaderBlock heartbeat =
         HeaderBlock.ofStatus("100 Idle Heartbeat")
-            .with("Nats-Last-Consumer", delivered)
-            .with("Nats-Last-Stream", streamSequence);
+            .with("Nats-Last-Consumer", copy == null ? delivered : copy.consumerSequence())
+            .with("Nats-Last-Stream", copy == null ? streamSequence : copy.streamSequence());
     send(receiver, ClientMessage.of(receiver.inbox, flow.addTo(heartbeat)));
   }
 

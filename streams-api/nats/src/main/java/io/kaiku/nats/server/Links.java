@@ -109,6 +109,7 @@ final class Links {
     called.put(offer.peer(), link);
     remote.open(link, offer.dataCentre());
     add(link);
+    gateway.jetStream.consumers.copies.onCalled(link);
     var unused = link.closed.thenRun(call::cancel);
     Thread.ofVirtual()
         .name("kaiku-nats-link")
@@ -159,6 +160,7 @@ final class Links {
           called.remove(link.peer, link);
           callers.remove(link);
           remote.close(link);
+          gateway.jetStream.consumers.copies.onClosed(link);
           link.endPings();
         });
   }
@@ -180,6 +182,7 @@ final class Links {
       case REQUEST -> gateway.requests.onRemoteRequest(link, frame.getRequest());
       case REPLY -> gateway.requests.onRemoteReply(link, frame.getReply());
       case CHANGE -> onChange(link, frame.getChange());
+      case PUSH -> gateway.jetStream.consumers.copies.onFrame(link, frame.getPush());
       default -> {}
     }
   }

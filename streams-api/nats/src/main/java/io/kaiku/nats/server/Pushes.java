@@ -35,15 +35,22 @@ final class Pushes {
 
   /** Takes note of the present configuration of a consumer. */
   void put(Consumers.Key key, String stream, ConsumerConfig config) {
-    remove(key);
+    forget(key);
     if (config.isPush()) {
       targets.put(key, new Target(stream, config));
       bySubject.computeIfAbsent(config.deliverSubject(), same -> new HashSet<>()).add(key);
       bind(key);
+    } else {
+      remove(key);
     }
   }
 
   void remove(Consumers.Key key) {
+    forget(key);
+    consumers.copies.setSubscribers(key, List.of());
+  }
+
+  private void forget(Consumers.Key key) {
     Target target = targets.remove(key);
     if (target != null) {
       bySubject.computeIfPresent(
@@ -74,10 +81,11 @@ final class Pushes {
     List.copyOf(targets.keySet()).forEach(this::bind);
   }
 
-  void bind(Consumers.Key key) {
+  /** Returns the subscribers that may receive the messages of a consumer. */
+  List<Subscriber> subscribersOf(Consumers.Key key) {
     Target target = targets.get(key);
-    if (target == null || !consumers.mayDeliver()) {
-      return;
+    if (target == null) {
+      return List.of();
     }
     String group = target.config.deliverGroup();
     List<Subscriber> subscribers = gateway.subscribers.matching(target.config.deliverSubject());
@@ -87,6 +95,19 @@ final class Pushes {
                 || !(group.isEmpty() || group.equals(one.interest.queue()))
                 || !(key.service() == null || key.service().equals(one.client.service()))
                 || !gateway.access.allows(one.client.service(), key.permission()));
+    return subscribers;
+  }
+
+  void bind(Consumers.Key key) {
+    Target target = targets.get(key);
+    if (target == null || !consumers.mayDeliver()) {
+      return;
+    }
+    List<Subscriber> subscribers = subscribersOf(key);
+    if (target.config.isStored()) {
+      consumers.copies.setSubscribers(
+          key, subscribers.stream().filter(one -> !one.isQueued()).toList());
+    }
     JetStreamConsumer running = consumers.running(key);
     if (running != null) {
       running.bind(subscribers);

@@ -256,7 +256,7 @@ final class RequestRouter {
     return link.isPresent();
   }
 
-  private Wire.Message.Builder toWire(Client sender, String subject, Command.Publish message) {
+  Wire.Message.Builder toWire(Client sender, String subject, Command.Publish message) {
     return Wire.Message.newBuilder()
         .setSubject(subject)
         .setReply(

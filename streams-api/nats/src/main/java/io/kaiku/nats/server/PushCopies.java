@@ -1,0 +1,186 @@
+package io.kaiku.nats.server;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.ClientMessage;
+import io.kaiku.nats.core.Command;
+import io.kaiku.nats.proto.Wire;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.Set;
+
+/**
+ * Gives all messages of a push consumer without a {@code deliver_group} to its subscribers at all
+ * gateways. Those gateways share the subscription, so each sends copies of its deliveries to the
+ * others, which return the acknowledgements of their clients.
+ */
+final class PushCopies {
+  /** The consumers that another gateway can announce. */
+  private static final int MAX_CONSUMERS = 16_384;
+
+  /** The acknowledgement of an older copy is treated as a late one. */
+  private static final int MAX_COPIES = 16_384;
+
+  private final Gateway gateway;
+  private final Consumers consumers;
+  private final Set<Consumers.Key> own = new HashSet<>();
+  private final Map<GatewayLink, Set<Consumers.Key>> remote = new HashMap<>();
+
+  /** The gateway of each recent copy, by the subject of its acknowledgement. */
+  private final SequencedMap<String, Origin> origins = new LinkedHashMap<>();
+
+  private record Origin(String link, Consumers.Key key) {}
+
+  PushCopies(Gateway gateway, Consumers consumers) {
+    this.gateway = gateway;
+    this.consumers = consumers;
+  }
+
+  /** Notifies the other gateways if a consumer has got its first subscriber, or lost its last. */
+  void setSubscribers(Consumers.Key key, List<Subscriber> subscribers) {
+    if (subscribers.isEmpty() ? own.remove(key) : own.add(key)) {
+      for (GatewayLink link : gateway.links.called()) {
+        send(link, key, Wire.Push.newBuilder().setSubscribed(!subscribers.isEmpty()));
+        subscribers.forEach(subscriber -> subscriber.client.confirmAfter(link.sync()));
+      }
+    }
+  }
+
+  void onCalled(GatewayLink link) {
+    own.forEach(key -> send(link, key, Wire.Push.newBuilder().setSubscribed(true)));
+  }
+
+  void onClosed(GatewayLink link) {
+    remote.remove(link);
+  }
+
+  private static void send(GatewayLink link, Consumers.Key key, Wire.Push.Builder push) {
+    link.send(
+        Wire.Frame.newBuilder().setPush(push.setTopic(key.topic()).setSubscription(key.name())));
+  }
+
+  private List<GatewayLink> receiversOf(Consumers.Key key) {
+    return remote.entrySet().stream()
+        .filter(entry -> entry.getValue().contains(key))
+        .map(Map.Entry::getKey)
+        .filter(link -> gateway.access.allowsGateway(link.peer, key.permission()))
+        .toList();
+  }
+
+  /** Returns whether a consumer must wait for another gateway, which still responds. */
+  boolean isBusy(Consumers.Key key) {
+    return receiversOf(key).stream().anyMatch(link -> link.isBusy() && !link.isSilent());
+  }
+
+  void onDelivered(Consumers.Key key, ClientMessage message) {
+    for (GatewayLink link : receiversOf(key)) {
+      send(
+          link,
+          key,
+          Wire.Push.newBuilder()
+              .setCopy(
+                  Wire.Message.newBuilder()
+                      .setSubject(message.subject())
+                      .setReply(message.reply())
+                      .setHeaders(ProtoBytes.toByteString(message.headers()))
+                      .setPayload(ProtoBytes.toByteString(message.payload()))));
+    }
+  }
+
+  /**
+   * Sends the acknowledgement of a copy to its gateway, and returns whether that is enough. A
+   * gateway without subscribers may have released the message, which then arrives here again.
+   */
+  boolean forward(Client client, Command.Publish acknowledgement) {
+    Origin origin = origins.get(acknowledgement.subject());
+    GatewayLink link = origin == null ? null : gateway.links.get(origin.link);
+    if (origin == null
+        || link == null
+        || !gateway.access.allows(client.service(), origin.key.permission())) {
+      return false;
+    }
+    send(
+        link,
+        origin.key,
+        Wire.Push.newBuilder()
+            .setAcknowledgement(
+                gateway.requests.toWire(client, acknowledgement.subject(), acknowledgement)));
+    return !acknowledgement.reply().isEmpty()
+        || receiversOf(origin.key).stream().anyMatch(other -> other.peer.equals(link.peer));
+  }
+
+  void onFrame(GatewayLink link, Wire.Push push) {
+    var key = Consumers.Key.durable(push.getTopic(), push.getSubscription());
+    if (push.hasSubscribed()) {
+      onSubscribed(link, key, push.getSubscribed());
+    } else if (push.hasCopy() && gateway.access.allowsGateway(link.peer, key.permission())) {
+      onCopy(link, key, push.getCopy());
+    } else if (push.hasAcknowledgement()
+        && gateway.access.allowsGateway(link.peer, key.permission())) {
+      onAcknowledgement(link, key, push.getAcknowledgement());
+    }
+  }
+
+  private void onSubscribed(GatewayLink link, Consumers.Key key, boolean isSubscribed) {
+    Set<Consumers.Key> keys = remote.computeIfAbsent(link, same -> new HashSet<>());
+    if (!isSubscribed) {
+      keys.remove(key);
+    } else if (keys.add(key) && keys.size() > MAX_CONSUMERS) {
+      link.fail("it announces too many push consumers");
+    }
+  }
+
+  private void onCopy(GatewayLink link, Consumers.Key key, Wire.Message copy) {
+    AckSubject subject = AckSubject.parse(copy.getReply());
+    if (subject == null
+        || !own.contains(key)
+        || !subject.consumer().equals(ConsumerConfig.nameOf(key.name()))) {
+      return;
+    }
+    // Another gateway must not choose the subject on which the subscribers then publish.
+    String reply = subject.text();
+    origins.putLast(reply, new Origin(link.id, key));
+    if (origins.size() > MAX_COPIES) {
+      origins.pollFirstEntry();
+    }
+    var message =
+        new ClientMessage(
+            copy.getSubject(),
+            reply,
+            ProtoBytes.fromByteString(copy.getHeaders()),
+            ProtoBytes.fromByteString(copy.getPayload()));
+    consumers.pushes.subscribersOf(key).stream()
+        .filter(one -> !one.isQueued())
+        .forEach(one -> one.send(message));
+    JetStreamConsumer running = consumers.running(key);
+    if (running != null) {
+      running.onCopy(subject);
+    }
+  }
+
+  private void onAcknowledgement(GatewayLink link, Consumers.Key key, Wire.Message message) {
+    AckSubject subject = AckSubject.parse(message.getSubject());
+    JetStreamConsumer consumer = consumers.running(key);
+    Bytes payload = ProtoBytes.fromByteString(message.getPayload());
+    if (subject == null
+        || consumer == null
+        || !consumer.settle(subject, Consumers.bodyOf(payload))) {
+      gateway.counters.count("acknowledgement.late");
+    } else if (!message.getReply().isEmpty()) {
+      gateway.after(
+          consumer.commit(),
+          (done, failure) -> {
+            if (failure == null) {
+              link.send(
+                  Wire.Frame.newBuilder()
+                      .setReply(Wire.Message.newBuilder().setSubject(message.getReply())));
+            }
+          });
+    }
+  }
+}
