@@ -1,5 +1,6 @@
 package io.kaiku.nats;
 
+import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -47,6 +49,70 @@ class ConsumersTest extends StreamFixture {
     Subscription inbox = subscribe(from, from.createInbox());
     from.publish("$JS.API.CONSUMER.MSG.NEXT.t.c", inbox.getSubject(), bytes("{\"no_wait\": true}"));
     return inbox.nextMessage(TIMEOUT);
+  }
+
+  @Test
+  void aRequestThatNatsServerRefusesGetsItsCode() throws Exception {
+    String push = "'deliver_subject': 'out', ";
+    Map<String, Integer> codes =
+        Map.ofEntries(
+            entry("'durable_name': 'other'", 10_017),
+            entry("'num_replicas': -1", 10_133),
+            entry("'ack_wait': -1", 10_183),
+            entry("'max_deliver': 1, 'backoff': [1000000, 2000000]", 10_116),
+            entry("'description': '" + "x".repeat(4_097) + "'", 10_107),
+            entry("'idle_heartbeat': 1000000000", 10_088),
+            entry("'flow_control': true", 10_089),
+            entry("'max_expires': 1000", 10_115),
+            entry("'deliver_subject': 'out.*'", 10_079),
+            entry("'deliver_subject': 'out..a'", 10_112),
+            entry("'deliver_subject': 't.a'", 10_081),
+            entry(push + "'max_waiting': 1", 10_080),
+            entry(push + "'max_ack_pending': 1", 10_082),
+            entry(push + "'idle_heartbeat': 99000000", 10_083),
+            entry(push + "'flow_control': true", 10_108),
+            entry("'filter_subject': 't.a', 'filter_subjects': ['t.b']", 10_136),
+            entry("'filter_subjects': ['t.a', '']", 10_139),
+            entry("'filter_subjects': ['t.a', 't.*']", 10_138),
+            entry("'deliver_policy': 'by_start_sequence'", 10_094));
+
+    for (Map.Entry<String, Integer> expected : codes.entrySet()) {
+      assertThat(codeOf("c", expected.getKey()))
+          .as(expected.getKey())
+          .isEqualTo(expected.getValue());
+    }
+    assertThat(codeOf("d", "'durable_name': 'd', 'name': 'ignored'")).isZero();
+    assertThat(codeOf("c.t.a", "'filter_subject': 't.b'")).isEqualTo(10_131);
+    assertThat(codeOf("c.t.a", "'filter_subjects': ['t.a']")).isEqualTo(10_137);
+    assertThat(codeOf("c", push + "'durable_name': 'c'")).isZero();
+    assertThat(codeOf("c", push + "'durable_name': 'c', 'idle_heartbeat': 100000000"))
+        .isEqualTo(10_012);
+    call(
+        "CONSUMER.CREATE.t.c",
+        json("{}").set("config", call("CONSUMER.INFO.t.c", "{}").get("config")));
+  }
+
+  private int codeOf(String subject, String fields) throws Exception {
+    return send("CONSUMER.CREATE.t." + subject, json("{'config': {" + fields + "}}"))
+        .at("/error/err_code")
+        .asInt();
+  }
+
+  @Test
+  void aPullWithTooRareHeartbeatsAndAnUnwantedAcknowledgementAreRefused() throws Exception {
+    publish("t.a", 1);
+    Message message = create(durable().ackPolicy(AckPolicy.None)).next(TIMEOUT);
+    Subscription inbox = subscribe(client, client.createInbox());
+
+    client.publish(message.getReplyTo(), inbox.getSubject(), bytes("+ACK"));
+    client.publish(
+        "$JS.API.CONSUMER.MSG.NEXT.t.c",
+        inbox.getSubject(),
+        bytes("{\"expires\": 3000000000, \"idle_heartbeat\": 2000000000}"));
+
+    assertThat(inbox.nextMessage(TIMEOUT).getStatus().getCode()).isEqualTo(503);
+    assertThat(inbox.nextMessage(TIMEOUT).getStatus().getMessage())
+        .contains("heartbeat value too large");
   }
 
   @Test
@@ -181,7 +247,10 @@ class ConsumersTest extends StreamFixture {
     Subscription first = client.subscribe("to.*", "g");
     publish("t.a", 1);
     for (int i = 0; i < 2; i++) {
-      first.nextMessage(TIMEOUT).ackSync(TIMEOUT);
+      Message message = first.nextMessage(TIMEOUT);
+      if (message.metaData().getConsumer().equals("explicit")) {
+        message.ackSync(TIMEOUT);
+      }
     }
     String rival =
         "{'config': {'durable_name': 'none', 'deliver_subject': 'other', 'deliver_group': 'g'}}";

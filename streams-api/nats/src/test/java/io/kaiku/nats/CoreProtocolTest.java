@@ -177,6 +177,19 @@ class CoreProtocolTest extends GatewayFixture {
   }
 
   @Test
+  void aMessageKeepsItsStatusAtAllGateways() throws Exception {
+    NatsGateway gateway = gateway("a");
+    List<Subscription> subscribers =
+        List.of(subscribe(connect(gateway), "news"), subscribe(connect(gateway("b")), "news"));
+
+    open(gateway, "HPUB news 18 18\r\nNATS/1.0 100 x\r\n\r\n\r\n");
+
+    for (Subscription subscriber : subscribers) {
+      assertThat(subscriber.nextMessage(TIMEOUT).getStatus().getCode()).isEqualTo(100);
+    }
+  }
+
+  @Test
   void aNewQueueSubscriberGetsItsFirstMessagesAtOnceAndOnlyOnce() throws Exception {
     Connection client = connect(gateway("a"));
     Subscription marker = subscribe(client, "marker");
@@ -312,7 +325,7 @@ class CoreProtocolTest extends GatewayFixture {
         .hasMessageContaining("503");
     client.subscribe("*.placed");
     assertThat(nextError())
-        .contains("Permissions Violation for Subscription", "cannot be a wildcard");
+        .contains("Permissions Violation for Subscription", "does not support a wildcard");
     client.publish("orders", new Headers().add("Kaiku-Key", "k".repeat(2_000)), null);
     assertThat(nextError()).contains("Permissions Violation for Publish", "the key has 2000 bytes");
 

@@ -112,7 +112,6 @@ class JetStreamUpdateTest extends StreamFixture {
             "'ack_wait': 5000000000",
             "'max_deliver': 9",
             "'max_ack_pending': 9",
-            "'max_waiting': 9",
             "'backoff': [5000000000]",
             "'description': 'd'",
             "'metadata': {'a': 'b'}")) {
@@ -132,7 +131,7 @@ class JetStreamUpdateTest extends StreamFixture {
         .contains("of_a_later_release");
     assertThat(
             errorOf("CONSUMER.CREATE.t.c", "{'config': {'durable_name': 'c', 'opt_start_seq': 5}}"))
-        .contains("10094", "opt_start_seq");
+        .contains("10094", "start sequence");
     client.publish("t", new Headers().add("Nats-TTL", "1s"), bytes("brief"));
     assertThat(nextError()).contains("Nats-TTL");
     assertThat(client.jetStream().publish("t", bytes("first")).getSeqno()).isEqualTo(1);

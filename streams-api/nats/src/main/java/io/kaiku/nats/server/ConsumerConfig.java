@@ -46,7 +46,15 @@ final class ConsumerConfig {
 
   /** The fields that cannot change after a consumer has been created. */
   private static final List<String> FIXED =
-      List.of("deliver_policy", "opt_start_seq", "opt_start_time", "ack_policy");
+      List.of(
+          "deliver_policy",
+          "mem_storage",
+          "opt_start_seq",
+          "opt_start_time",
+          "ack_policy",
+          "max_waiting");
+
+  private static final List<String> FIXED_FOR_PUSH = List.of("idle_heartbeat", "flow_control");
 
   static final String ORIGINS = "kaiku.origins";
 
@@ -117,6 +125,9 @@ final class ConsumerConfig {
           .filter(field -> Json.number(given, field) == 0)
           .forEach(json::remove);
     }
+    if (json.path("ack_policy").asText().equals("none") && Json.isSet(given, "deliver_subject")) {
+      json.remove("max_ack_pending"); // A client could not send it back in an update.
+    }
     for (String field : COPIED) {
       JsonNode value = given.path(field);
       if (!value.isEmpty() || !value.asText("").isEmpty()) {
@@ -163,8 +174,6 @@ final class ConsumerConfig {
   private ConsumerConfig checked() {
     if (isPush() && !Subjects.isLiteral(deliverSubject())) {
       throw ApiError.invalid("the deliver_subject is invalid");
-    } else if (hasFlowControl() && isPush() && isStored() && heartbeatMs() == 0) {
-      throw new ApiError(400, 10_108, "consumer with flow control also needs heartbeats");
     } else if (isAcknowledged()
         && IntStream.rangeClosed(1, Math.max(1, json.path("backoff").size()))
             .mapToLong(this::ackWaitMs)
@@ -314,12 +323,12 @@ final class ConsumerConfig {
     if (isPush() != existing.isPush()) {
       return Optional.of("deliver_subject");
     }
-    return FIXED.stream()
+    return Stream.concat(FIXED.stream(), isPush() ? FIXED_FOR_PUSH.stream() : Stream.empty())
         .filter(field -> !json.path(field).equals(existing.json.path(field)))
         .findFirst();
   }
 
-  /** Throws {@link ApiError} if it has a start that its delivery policy would not use. */
+  /** Throws {@link ApiError} unless it has exactly the start that its delivery policy uses. */
   void checkStart() {
     String used =
         switch (deliverPolicy()) {
@@ -328,11 +337,15 @@ final class ConsumerConfig {
           default -> "";
         };
     for (String field : List.of("opt_start_seq", "opt_start_time")) {
-      if (Json.isSet(json, field) && !field.equals(used)) {
+      if (field.equals(used) ? !json.has(field) : Json.isSet(json, field)) {
         throw new ApiError(
             400,
             10_094,
-            "consumer delivery policy is " + deliverPolicy() + ", but " + field + " is also set");
+            "consumer delivery policy is deliver "
+                + deliverPolicy().replace('_', ' ')
+                + ", but optional start "
+                + (field.equals("opt_start_seq") ? "sequence" : "time")
+                + (field.equals(used) ? " is not set" : " is also set"));
       }
     }
   }

@@ -469,7 +469,9 @@ final class Consumers {
     String body = bodyOf(message.payload());
     boolean pulls = body.startsWith("+NXT");
     CompletionStage<?> stored = null;
-    if (consumer.settle(subject, pulls ? "+ACK" : body)) {
+    if (!consumer.config.isAcknowledged() && !pulls) {
+      client.replyNoResponders(message.reply());
+    } else if (consumer.settle(subject, pulls ? "+ACK" : body)) {
       stored = pulls || message.reply().isEmpty() ? null : consumer.commit();
     } else if (!pulls) {
       // The message may be delivered again, so its acknowledgement must not be confirmed.

@@ -28,7 +28,8 @@ record ConvertedEvent(
     HeaderBlock headers =
         mapping.headers().isEmpty() && mapping.key().isEmpty() && service.isEmpty()
             ? HeaderBlock.NONE
-            : mapping.toBlock(service);
+            : new HeaderBlock(
+                mapping.note(HeaderMapping.STATUS), mapping.toBlock(service).fields());
     String noEcho = mapping.note(HeaderMapping.NO_ECHO);
     String reply = mapping.note(HeaderMapping.REPLY);
     return new ConvertedEvent(

@@ -36,6 +36,9 @@ record HeaderMapping(String key, Map<String, String> headers) {
   /** The note with the sealed reply subject of a message that a stream stores. */
   static final String REPLY = "Kaiku-Reply";
 
+  /** The note with the status that a client has put before the headers. */
+  static final String STATUS = "Kaiku-Status";
+
   private static final String LAYOUT = "kaiku-nats-headers";
   private static final String KEY = "Kaiku-Key";
   private static final String SERVICE = "Kaiku-Service";

@@ -100,7 +100,11 @@ final class JetStream {
           case "CONSUMER.LIST" -> consumerApi.list(client, stream, Json.parse(body));
           case "CONSUMER.INFO" -> consumerApi.info(client, stream, name);
           case "CONSUMER.CREATE", "CONSUMER.DURABLE.CREATE" ->
-              consumerApi.create(client, stream, name, Json.parse(body));
+              consumerApi.create(
+                  client,
+                  stream,
+                  name,
+                  ConsumerRules.check(Json.parse(body), names, streamApi.known(stream)));
           case "CONSUMER.DELETE" -> consumerApi.delete(client, stream, name);
           case "STREAM.MSG.GET" -> messages.get(client, stream, Json.parse(body));
           default -> throw ApiError.unsupported("the request " + operation);

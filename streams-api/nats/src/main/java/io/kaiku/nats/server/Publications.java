@@ -102,7 +102,11 @@ final class Publications {
     } else if (JetStream.owns(subject)) {
       gateway.jetStream.onMessage(client, message);
     } else if (known == null && !Subjects.isLiteral(subject)) {
-      client.refuse(subject, "the subject is invalid, or has a wildcard");
+      client.refuse(
+          subject,
+          Subjects.hasWildcard(subject)
+              ? "the Kaiku gateway does not support * and > in the subject of a message"
+              : "the subject is invalid");
     } else if (RequestRouter.isInbox(subject) || RequestRouter.isReplyToken(subject)) {
       guard(client, message, headers -> gateway.requests.onReply(client, message, headers));
     } else if (gateway.topics.isListedFor(client)) {
@@ -251,6 +255,9 @@ final class Publications {
   /** Converts the headers, and adds what the gateways of the subscribers must know. */
   private HeaderMapping mappingOf(Client client, Command.Publish message, HeaderBlock headers) {
     HeaderMapping mapping = HeaderMapping.of(headers);
+    if (!headers.status().isEmpty()) {
+      mapping = mapping.withNote(HeaderMapping.STATUS, headers.status());
+    }
     if (!client.session.options().echoes()) {
       mapping = mapping.withNote(HeaderMapping.NO_ECHO, client.uniqueId);
     }

@@ -57,8 +57,7 @@ final class StoredMessages {
       Message<Bytes> event = read(client, subject[4], Json.parse(request.payload()));
       ConvertedEvent converted = ConvertedEvent.of(event);
       HeaderBlock headers =
-          converted
-              .headers()
+          new HeaderBlock("", converted.headers().fields())
               .with("Nats-Stream", subject[4])
               .with("Nats-Subject", converted.message().subject())
               .with("Nats-Sequence", event.offset())

@@ -46,7 +46,9 @@ final class Subscribers {
     var subscriber = new Subscriber(client, interest, gateway.names.addressOf(interest.pattern()));
     String topic = subscriber.address.topic();
     if (Subjects.hasWildcard(topic)) {
-      refuse(subscriber, "the first token names a topic, and cannot be a wildcard");
+      refuse(
+          subscriber,
+          "the Kaiku gateway does not support a wildcard as the first token, which names a topic");
       return;
     } else if (RequestRouter.isReplyToken(interest.pattern())
         || JetStream.owns(interest.pattern())) {
