@@ -116,6 +116,25 @@ class ConsumersTest extends StreamFixture {
   }
 
   @Test
+  void aPullWithoutWaitingGetsAllThatItsGatewayHasAcknowledged() throws Exception {
+    create(durable());
+    Subscription inbox = subscribe(client, client.createInbox());
+
+    for (int round = 0; round < 40; round++) {
+      client.jetStream().publish("t.a", bytes(1));
+      client.jetStream().publish("t.a", bytes(2));
+      client.publish(
+          "$JS.API.CONSUMER.MSG.NEXT.t.c",
+          inbox.getSubject(),
+          bytes("{\"batch\": 2, \"no_wait\": true}"));
+
+      for (int i = 0; i < 2; i++) {
+        assertThat(inbox.nextMessage(TIMEOUT).getStatus()).isNull();
+      }
+    }
+  }
+
+  @Test
   void oneUnacknowledgedMessageKeepsTheOrderAlsoAcrossGateways() throws Exception {
     publish("t.a", 70);
     List<ConsumerContext> workers =

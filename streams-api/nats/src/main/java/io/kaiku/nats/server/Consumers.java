@@ -53,6 +53,12 @@ final class Consumers {
   /** Those of them whose unsettled deliveries it remembers too, for late acknowledgements. */
   private static final int MAX_ENDED_OPEN = 64;
 
+  /** The latest acknowledged publishes, which a pull with {@code no_wait} must not miss. */
+  private static final int MAX_STORED = 256;
+
+  /** How long after its publish such a pull waits for a message. */
+  private static final long ARRIVAL_MS = 2_000;
+
   final Pushes pushes;
   final PushCopies copies;
   private final ConsumerSurvey survey;
@@ -62,7 +68,10 @@ final class Consumers {
 
   private final SequencedMap<Key, Ended> ended = new LinkedHashMap<>();
   private final Deque<Map<?, ?>> lastOpen = new ArrayDeque<>();
+  private final Deque<Stored> stored = new ArrayDeque<>();
   private boolean isStopping;
+
+  private record Stored(String topic, String subject, long offset, long atMs) {}
 
   /**
    * The name of an ordered consumer, or of a subscription.
@@ -347,10 +356,35 @@ final class Consumers {
       PullQueue.Limits limits) {
     try {
       requireRight(client, key);
-      consumer.get().pull(client, request.reply(), limits);
+      JetStreamConsumer running = consumer.get();
+      if (limits.noWait()) {
+        expectStored(running);
+      }
+      running.pull(client, request.reply(), limits);
     } catch (ApiError | KaikuException e) {
       onPullFailed(client, request, ApiError.of(e));
     }
+  }
+
+  void onStored(String topic, String subject, long offset) {
+    stored.addFirst(new Stored(topic, subject, offset, Gateway.nowMs()));
+    if (stored.size() > MAX_STORED) {
+      stored.removeLast();
+    }
+  }
+
+  /**
+   * Keepers can acknowledge a publish before a running consumer has received it. A consumer that
+   * shares its subscription reads the lag instead, because the message may be another member's.
+   */
+  private void expectStored(JetStreamConsumer consumer) {
+    long sinceMs = Math.max(consumer.createdMs, Gateway.nowMs() - ARRIVAL_MS);
+    stored.stream()
+        .takeWhile(one -> one.atMs > sinceMs)
+        .filter(one -> one.topic.equals(consumer.key.topic) && consumer.config.accepts(one.subject))
+        .findFirst()
+        .filter(one -> consumer instanceof OrderedConsumer || api.outlookOf(consumer.key).ownsAll())
+        .ifPresent(one -> consumer.expect(one.offset, one.atMs + ARRIVAL_MS));
   }
 
   private void requireRight(Client client, Key key) {

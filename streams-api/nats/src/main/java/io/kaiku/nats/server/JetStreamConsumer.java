@@ -42,6 +42,8 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   /** Completes when it has ended, and the bus has released what it used. */
   final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
 
+  final long createdMs = Gateway.nowMs();
+
   ConsumerConfig config;
 
   /** When it last had a pull. */
@@ -68,6 +70,8 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   private long delivered;
   private long streamSequence;
   private long missed;
+  private long expectedOffset;
+  private long expectedUntilMs;
   private boolean isAwake;
   private boolean hasEnded;
   private @Nullable ScheduledFuture<?> timer;
@@ -187,6 +191,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     missed += count;
   }
 
+  /** Keeps pulls from ending early until it has delivered a message, or a time has passed. */
+  final void expect(long offset, long untilMs) {
+    expectedOffset = offset;
+    expectedUntilMs = untilMs;
+  }
+
   final void pull(Client client, String inbox, PullQueue.Limits limits) {
     usedMs = Gateway.nowMs();
     List<Subscriber> subscribers = gateway.subscribers.of(client, inbox);
@@ -268,6 +278,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     }
     usedMs = pulls.size() > 0 || turn > 0 ? nowMs : usedMs;
     PullQueue.Supply supply = supply(nowMs);
+    if (supply == PullQueue.Supply.DRAINED
+        && expectedOffset > streamSequence
+        && expectedOffset > purged()
+        && nowMs < expectedUntilMs) {
+      supply = PullQueue.Supply.EXPECTED;
+    }
     long sleepMs = supply == PullQueue.Supply.EXPECTED ? PullQueue.QUIET_MS : MAX_SLEEP_MS;
     long dueMs = Math.min(pulls.advance(supply, nowMs), nowMs + sleepMs);
     maintain(nowMs);

@@ -402,6 +402,9 @@ final class Publications {
           if (failure != null) {
             fail(client, message, inbox, ApiError.of(failure));
           } else if (!inbox.isEmpty()) {
+            if (!stored.duplicate()) {
+              gateway.jetStream.consumers.onStored(topic, message.subject(), stored.offset());
+            }
             ObjectNode response = Json.object().put("stream", stream).put("seq", stored.offset());
             reply(client, message, stored.duplicate() ? response.put("duplicate", true) : response);
           }
