@@ -20,8 +20,9 @@ HERE = Path(__file__).resolve().parent
 REFUSAL = re.compile(r"the Kaiku gateway does not support|of a consumer cannot change")
 OTHER_VERSION = "the test needs another version of the server"
 GO_STORES = {"kv_test.go", "object_test.go"}
-# It runs alone, because it panics if it fails, which would hide the results of the other subtests.
-GO_ALONE = "TestPullConsumerConsume/with_server_restart"
+# These subtests run alone, because they panic or hang if they fail, which would hide the results of the others.
+GO_PARENT = "TestPullConsumerConsume"
+GO_ALONE = ["with_server_restart", "no_messages_received_after_stop"]
 
 
 class Command(NamedTuple):
@@ -38,12 +39,12 @@ class Result(NamedTuple):
 
 def go_test(directory: Path, name: str) -> Command:
     arguments = ["./tests", "-test.v", "-test.timeout=120s", f"-test.run=^{name.replace('/', '$/^')}$"]
-    return Command(directory, [*arguments, f"-test.skip={GO_ALONE}"] if GO_ALONE.startswith(name + "/") else arguments)
+    return Command(directory, [*arguments, f"-test.skip={name}/({'|'.join(GO_ALONE)})"] if name == GO_PARENT else arguments)
 
 
 def of_nats_go(root: Path) -> Iterator[Command]:
     """Yields the tests that use one ordinary server."""
-    yield go_test(root / "jetstream/test", GO_ALONE)
+    yield from (go_test(root / "jetstream/test", f"{GO_PARENT}/{name}") for name in GO_ALONE)
     for file in [root / "test/js_test.go", *sorted((root / "jetstream/test").glob("*_test.go"))]:
         for body in re.split(r"^func ", file.read_text(), flags=re.MULTILINE):
             name = body.split("(")[0]
@@ -124,7 +125,7 @@ def count(client: str, expected: list[Result], actual: list[Result]) -> bool:
                 kind = "listed"
             else:
                 kind = "unexplained"
-                print(f"{name}: {output[-600:]}")
+                print(f"{name}: {output[:600]}")
             counts[kind] += 1
     later = f"{counts['later']} ask for a version after 2.10, " if counts["later"] else ""
     print(
