@@ -317,9 +317,9 @@ class TrimmingSimTest {
     SimPublisher publisher = world.addPublisher(it -> it.paddingBytes = 200);
     addMember(world, "a");
     for (int batch = 0; batch < 90; batch++) {
-      range(1, 20).forEach(number -> publisher.publish("", "a"));
-      if (batch % 30 == 0) {
-        publisher.publish("", "rare");
+      // A waiting event shares its record with handled ones on both sides.
+      for (int index = 0; index < 20; index++) {
+        publisher.publish("", batch % 30 == 0 && index == 10 ? "rare" : "a");
       }
       world.run(500);
     }
@@ -336,7 +336,7 @@ class TrimmingSimTest {
     }
     awaitHeld(world.run(60_000), 3);
 
-    assertThat(numbersOf(world.replayToEnd(TOPIC, BEGINNING))).containsExactly(21L, 622L, 1_223L);
+    assertThat(numbersOf(world.replayToEnd(TOPIC, BEGINNING))).containsExactly(11L, 611L, 1_211L);
     SimMember late = addMember(world, "rare");
     publisher.publish("", "rare");
     world.runUntil("it has its events", () -> late.handled.size() == 4);

@@ -102,7 +102,7 @@ final class TopicWriter {
   boolean write(KeptBatch record) {
     StreamId id = record.stream();
     StreamIndex.KeptStream stream = streams.get(id);
-    if (stream != null && stream.gone.contains(record.last())) {
+    if (stream != null && stream.gone.runEnd(record.first()) >= record.last()) {
       return true;
     }
     StoredBatch stored = context.store.read(id, record.first());

@@ -137,7 +137,7 @@ final class TrimLimits {
     next = stream.removed.previousAbsent(next);
     if (next <= stream.gone.runEnd(1)) {
       unmeasured.removeFirst();
-      next = unmeasured.isEmpty() ? 0 : unmeasured.getFirst().stable;
+      next = unmeasured.isEmpty() ? 0 : trimmer.judgedIn(unmeasured.getFirst());
       return 0;
     }
     if (stream.gone.contains(next)) {
