@@ -72,7 +72,7 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     try {
       line.parseArgs(arguments.toArray(String[]::new));
       defaults.checkEffects();
-      next = reparsed.checkedBuilder(live, needsRestart(line.getCommandSpec()));
+      next = reparsed.checkedBuilder(live, needingRestart(line.getCommandSpec()));
     } catch (RuntimeException e) {
       RuntimeException invalid =
           e instanceof ParameterException
@@ -99,10 +99,12 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     return changed;
   }
 
-  private boolean needsRestart(CommandSpec command) {
+  private List<String> needingRestart(CommandSpec command) {
     return values(command).entrySet().stream()
         .filter(option -> !List.of(SEED, LOG_LEVEL).contains(option.getKey()))
-        .anyMatch(option -> !Objects.equals(option.getValue(), effective.get(option.getKey())));
+        .filter(option -> !Objects.equals(option.getValue(), effective.get(option.getKey())))
+        .map(Map.Entry::getKey)
+        .toList();
   }
 
   private void applyOptions(

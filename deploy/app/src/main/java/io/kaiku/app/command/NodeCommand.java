@@ -150,13 +150,13 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   /**
    * Checks the options as {@link #call} does, and returns the builder that it would start.
    *
-   * @param hasChanged whether an option has changed that needs a restart. Otherwise their files are
-   *     in use, and a damaged one must not block the reload
+   * @param changed the changed options that need a restart. Without any, all their files are in
+   *     use, and a damaged one must not block the reload
    */
-  PeerBuilder checkedBuilder(CommandPeer running, boolean hasChanged) {
+  PeerBuilder checkedBuilder(CommandPeer running, List<String> changed) {
     Logging.checkLevels(logLevels);
-    options.checkOnly(hasChanged);
-    if (hasChanged) {
+    options.checkOnly(changed.contains("key") || changed.contains("password-file"));
+    if (!changed.isEmpty()) {
       topicOptions.validate();
       telemetry.prepare();
       nats.check(running);

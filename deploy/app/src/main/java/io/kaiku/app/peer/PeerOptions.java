@@ -311,11 +311,11 @@ public final class PeerOptions {
 
   /**
    * Makes the builder one that a running node only checks. It then neither prompts for a password
-   * nor reads the key of unchanged options, whose password may have come from a pipe.
+   * nor reads an unchanged key, whose password may have come from a pipe.
    */
-  public void checkOnly(boolean hasChanged) {
+  public void checkOnly(boolean hasNewKey) {
     var unused = createKeyIfMissing();
-    skipsKey = !hasChanged || password.prompts();
+    skipsKey = !hasNewKey || password.prompts();
   }
 
   /** Returns a builder with these options applied. Everything else comes from the settings. */

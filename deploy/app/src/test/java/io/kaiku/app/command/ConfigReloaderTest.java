@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.Kaiku;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
@@ -39,8 +40,8 @@ class ConfigReloaderTest {
     var arguments = new String[] {"node", "--proxy", url};
     var node = Kaiku.commandLine(arguments).parseArgs(arguments).asCommandLineList().getLast();
 
-    try (var peer = Peer.builder().proxy(url).startBlocking()) {
-      assertThat(new ConfigReloader(peer, node.getCommandSpec()).settings())
+    try (var live = CommandPeer.start(Peer.builder().proxy(url))) {
+      assertThat(new ConfigReloader(live, node.getCommandSpec()).settings())
           .contains("kaiku.options.proxy = socks5://***@127.0.0.1:1")
           .noneMatch(line -> line.contains("secret"));
     }
@@ -50,8 +51,9 @@ class ConfigReloaderTest {
   void appliesTheSettingsAlthoughTheMemberListIsDamaged() throws IOException {
     try (var other = startPeer()) {
       var command = configureMember(other);
-      try (var peer = startPeer()) {
-        var reloader = new ConfigReloader(peer, command);
+      try (var live = CommandPeer.start(Peer.builder().listen(KaikuProcess.LOOPBACK))) {
+        var peer = live.peer();
+        var reloader = new ConfigReloader(live, command);
         Files.writeString(directory.resolve("members"), "damaged");
         addSetting("kaiku.swarm.gater.deny-peers = [" + other.id() + "]");
         addSetting("kaiku.options.seed = [\"" + other.addresses().getFirst() + "\"]");
@@ -69,8 +71,9 @@ class ConfigReloaderTest {
   void appliesTheMemberListAlthoughASettingIsInvalid(String invalid) throws IOException {
     try (var other = startPeer()) {
       var command = configureMember(other);
-      try (var peer = startPeer()) {
-        var reloader = new ConfigReloader(peer, command);
+      try (var live = CommandPeer.start(Peer.builder().listen(KaikuProcess.LOOPBACK))) {
+        var peer = live.peer();
+        var reloader = new ConfigReloader(live, command);
         String address = other.addresses().getFirst().toString();
         Files.writeString(directory.resolve("members"), peer.id().toString());
         addSetting("kaiku.options.seed = [\"" + address + "\"]");
