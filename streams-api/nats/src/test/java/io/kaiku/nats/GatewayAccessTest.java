@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.CapturedLog;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
@@ -93,6 +94,41 @@ class GatewayAccessTest extends GatewayFixture {
 
   private void apply(String policy) throws MalformedException {
     admin.peer().runtime().trust().orElseThrow().trust().apply(Policy.parse(Bytes.utf8(policy)));
+  }
+
+  @Test
+  void theRightToConsumeDoesNotAllowCopiesOfPushMessages() throws Exception {
+    apply(POLICY + "billing may subscribe orders\n");
+    start("billing", "");
+    Connection untrusted = connect(gateway("billing", NatsGatewayBuilder::allowAnonymous));
+    Connection worker = withToken("billing-token");
+    worker
+        .jetStreamManagement()
+        .addOrUpdateConsumer(
+            "orders",
+            ConsumerConfiguration.builder()
+                .durable("billing")
+                .deliverSubject("_INBOX.all")
+                .build());
+    subscribe(worker, "_INBOX.all");
+    Subscription copies = subscribe(untrusted, "_INBOX.all");
+    var orders = admin.topic("orders", Codec.utf8()).durable();
+    Wait.until(
+        "both gateways have keys",
+        () ->
+            Wait.value(orders.status()).subscriptions().getFirst().members().stream()
+                    .filter(member -> member.buckets() == 32)
+                    .count()
+                == 2);
+
+    try (var log = new CapturedLog()) {
+      Connection shop = withToken("shop-token");
+      numbers(64).forEach(number -> shop.publish("orders.new", bytes(number)));
+      for (int i = 0; i < 64; i++) {
+        assertThat(copies.nextMessage(TIMEOUT)).isNotNull();
+      }
+      log.awaitLine("may not publish on orders");
+    }
   }
 
   private SSLContext tls(List<ServiceCertificate> identities) throws Exception {

@@ -162,6 +162,17 @@ class RetentionPoliciesTest extends StreamFixture {
   }
 
   @Test
+  void anUpdateIsRefusedWithTheCodesOfNats() throws Exception {
+    assertThat(createStream("'storage': 'memory'").at("/config/compression").asText())
+        .isEqualTo("none");
+
+    assertThat(errorOf(send("STREAM.UPDATE.jobs", json("{'storage': 'file'}")))).isEqualTo(10_052);
+    assertThat(
+            errorOf(send("STREAM.UPDATE.jobs", json("{'storage': 'memory', 'num_replicas': 3}"))))
+        .isEqualTo(10_074);
+  }
+
+  @Test
   void interestEndsWithTheLastAcknowledgementOrConsumer() throws Exception {
     createStream("'retention': 'interest'");
     store("jobs.a");

@@ -160,7 +160,7 @@ final class ConsumerApi {
           keepsFilter ? List.of() : othersThan(config, topic, status), gateway.names);
     }
     List<String> subjects =
-        keepsFilter && !stream.trimming().isWorkQueue()
+        existing != null && keepsFilter && !stream.trimming().isWorkQueue()
             ? existing.subjects()
             : config.subjectsIn(stream, gateway.names);
     // The position in a work queue is valid only for its filter, and handled messages are gone.
@@ -258,7 +258,7 @@ final class ConsumerApi {
 
   private static ApiError cannotChange(String field) {
     return new ApiError(
-        400,
+        500,
         10_012,
         "the " + field + " of a consumer cannot change; delete it, or use another name");
   }

@@ -41,7 +41,7 @@ record HeaderMapping(String key, Map<String, String> headers) {
 
   private static final String LAYOUT = "kaiku-nats-headers";
   private static final String KEY = "Kaiku-Key";
-  private static final String SERVICE = "Kaiku-Service";
+  static final String SERVICE = "Kaiku-Service";
   private static final String MISSED = "Kaiku-Missed";
   private static final String MESSAGE_ID = "Nats-Msg-Id";
 

@@ -1,10 +1,15 @@
 package io.kaiku.nats.server;
 
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
+import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.proto.Wire;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -142,6 +147,27 @@ final class PushCopies {
         || !subject.consumer().equals(ConsumerConfig.nameOf(key.name()))) {
       return;
     }
+    if (!mayPublish(link, key.topic())) {
+      gateway.report(
+          "copy.refused",
+          1,
+          () ->
+              "the gateway "
+                  + link.peer
+                  + " may not publish on "
+                  + key.topic()
+                  + ", so the subscribers of the push consumer "
+                  + key.name()
+                  + " here do not get its share of the messages");
+      return;
+    }
+    HeaderBlock headers;
+    try {
+      headers = attributed(link, HeaderBlock.parse(ProtoBytes.fromByteString(copy.getHeaders())));
+    } catch (MalformedException e) {
+      link.fail("it has sent malformed headers: " + e.getMessage());
+      return;
+    }
     // Another gateway must not choose the subject on which the subscribers then publish.
     String reply = subject.text();
     origins.putLast(reply, new Origin(link.id, key));
@@ -152,7 +178,7 @@ final class PushCopies {
         new ClientMessage(
             copy.getSubject(),
             reply,
-            ProtoBytes.fromByteString(copy.getHeaders()),
+            headers.encode(),
             ProtoBytes.fromByteString(copy.getPayload()));
     consumers.pushes.subscribersOf(key).stream()
         .filter(one -> !one.isQueued())
@@ -161,6 +187,27 @@ final class PushCopies {
     if (running != null) {
       running.onCopy(subject);
     }
+  }
+
+  /** A copy has no signature, so its sender must be able to publish such a message anyway. */
+  private boolean mayPublish(GatewayLink link, String topic) {
+    StreamConfig stream = gateway.topics.known(topic);
+    List<PeerId> publishers =
+        stream == null ? List.of() : stream.entry.spec().access().publishers();
+    return (publishers == null || publishers.contains(link.peer))
+        && gateway.access.allowsGateway(link.peer, new Permission(Right.PUBLISH, topic));
+  }
+
+  /** Removes a status, and the name of a service that the other gateway cannot vouch for. */
+  private HeaderBlock attributed(GatewayLink link, HeaderBlock headers) {
+    return new HeaderBlock(
+        "",
+        headers.fields().stream()
+            .filter(
+                field ->
+                    !field.name().equalsIgnoreCase(HeaderMapping.SERVICE)
+                        || gateway.access.mayActFor(link.peer, field.value()))
+            .toList());
   }
 
   private void onAcknowledgement(GatewayLink link, Consumers.Key key, Wire.Message message) {

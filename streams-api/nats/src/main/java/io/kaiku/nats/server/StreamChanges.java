@@ -113,6 +113,9 @@ final class StreamChanges {
           10_052,
           "stream configuration update can not change retention policy to/from workqueue");
     }
+    if (stream.isConfigured() && stream.isSet("storage") != ApiFields.isSet(config, "storage")) {
+      throw new ApiError(500, 10_052, "stream configuration update can not change storage type");
+    }
     boolean keepsLimits =
         StreamLimits.updated(config, stream.entry.spec()).equals(stream.entry.spec());
     if (!keepsLimits || !stream.has(options)) {
@@ -257,8 +260,8 @@ final class StreamChanges {
   private static void requireReplicas(ObjectNode config, ObjectNode description) {
     long keepers = description.at("/config/num_replicas").asLong();
     if (Json.positive(config, "num_replicas") > keepers) {
-      throw ApiError.invalid(
-          "the topic has " + keepers + " keepers, which is less than num_replicas");
+      throw new ApiError(
+          500, 10_074, "the topic has " + keepers + " keepers, which is less than num_replicas");
     }
   }
 

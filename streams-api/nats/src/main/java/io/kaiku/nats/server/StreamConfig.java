@@ -201,7 +201,8 @@ final class StreamConfig {
   ObjectNode describe(String requested, long replicas) {
     TopicSpec spec = entry.spec();
     long maxBytes = spec.retention().maxBytes();
-    ObjectNode config = Json.object().put("name", requested).put("storage", "file");
+    ObjectNode config =
+        Json.object().put("name", requested).put("storage", "file").put("compression", "none");
     List.of("max_consumers", "max_msgs_per_subject", "max_msg_size")
         .forEach(limit -> config.put(limit, -1));
     config.setAll(stored.deepCopy());
