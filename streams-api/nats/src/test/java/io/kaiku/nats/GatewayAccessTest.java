@@ -98,7 +98,7 @@ class GatewayAccessTest extends GatewayFixture {
 
   @Test
   void theRightToConsumeDoesNotAllowCopiesOfPushMessages() throws Exception {
-    apply(POLICY + "billing may subscribe orders\n");
+    apply(POLICY + "billing may subscribe orders\nbilling may serve invoices\n");
     start("billing", "");
     Connection untrusted = connect(gateway("billing", NatsGatewayBuilder::allowAnonymous));
     Connection worker = withToken("billing-token");

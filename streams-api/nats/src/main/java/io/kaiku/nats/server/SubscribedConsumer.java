@@ -5,7 +5,6 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.Generation;
-import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.PullQueue;
@@ -23,6 +22,7 @@ import java.util.Iterator;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,7 +65,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   Generation generation;
 
   /** The subjects of the subscription in the report from which the configuration is. */
-  private SubjectFilter subjects;
+  private Predicate<String> subjects;
 
   private boolean isSelective;
   private long startMs = Gateway.nowMs();
@@ -141,7 +141,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
         found.definition().generation().changes() == 1 && config.startsAfter(found.floor() + 1);
     this.revision = found.definition().options().revision();
     this.generation = found.definition().generation();
-    this.subjects = new SubjectFilter(found.definition().subjects());
+    this.subjects = found.definition().filter();
     this.isSelective = config.isSelectiveIn(found.stream());
     this.lastOffset = found.sequences().last();
     this.duplicates = found.sequences().duplicates();
@@ -420,7 +420,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
       return;
     }
     generation = definition.generation();
-    subjects = new SubjectFilter(definition.subjects());
+    subjects = definition.filter();
     if (hasNewFilter) {
       releaseHeld();
     }

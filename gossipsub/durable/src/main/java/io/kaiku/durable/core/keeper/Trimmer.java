@@ -8,13 +8,13 @@ import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
-import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,7 +72,7 @@ final class Trimmer {
   }
 
   private record Examined(
-      Definition definition, SubjectFilter filter, Map<StreamId, BucketOffsets> offsets) {
+      Definition definition, Predicate<String> filter, Map<StreamId, BucketOffsets> offsets) {
     long startIn(StreamId stream) {
       return definition.start().getOrDefault(stream, 0L);
     }
@@ -207,10 +207,7 @@ final class Trimmer {
         (definition, offsets) -> {
           Examined old = examined.get(definition);
           var next =
-              new Examined(
-                  definition,
-                  old == null ? new SubjectFilter(definition.subjects()) : old.filter,
-                  offsets);
+              new Examined(definition, old == null ? definition.filter() : old.filter, offsets);
           offsets.forEach(
               (stream, position) ->
                   markDue(

@@ -1,12 +1,14 @@
 package io.kaiku.durable.core.rpc;
 
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.gossipsub.core.rpc.SubjectFilter;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,6 +75,11 @@ public record Definition(
     return (options.subjectsChangedMs == 0 || subjects.equals(other.subjects))
         ? options.replaces(other.options)
         : subjects.toString().compareTo(other.subjects.toString()) > 0;
+  }
+
+  /** Returns a test for the subjects of the events that it receives. */
+  public Predicate<String> filter() {
+    return new SubjectFilter(subjects);
   }
 
   /** Returns a number other than 0 that changes with its subjects. */
