@@ -205,13 +205,15 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
             .put("topics", options.traffic().topics())
             .put("roundTripMs", options.traffic().roundTripMs())
             .put("border", options.traffic().border())
+            .put("linkMbit", options.linkMegabits)
+            .put("compressed", options.compressed)
             .put("awaiting", options.traffic().awaiting())
             .put("dataCentres", options.traffic().dataCentres())
             .put("rate", options.traffic().rate())
             .put("content", options.content().label())
             .put("warmUpSeconds", options.warmUpS)
-            .put("windowMiB", options.windowMiB)
-            .put("subscriberHeapMiB", options.subscriberHeapMiB)
+            .put("windowMiB", options.windowMiB())
+            .put("subscriberHeapMiB", options.subscriberHeapMiB())
             .put("optionalLibraries", options.optionalLibraries)
             .put("jvmOptions", options.jvmOptions)
             .put("jdk", System.getProperty("java.runtime.version"));
@@ -227,8 +229,8 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
             Locale.ROOT,
             "%s; window %d MiB; subscriber heap %d MiB; %s optional" + " libraries; %s events%s",
             runner.describe(options.seconds, options.warmUpS),
-            options.windowMiB,
-            options.subscriberHeapMiB,
+            options.windowMiB(),
+            options.subscriberHeapMiB(),
             options.optionalLibraries ? "with" : "no",
             options.content().label(),
             options.traffic().describe()));

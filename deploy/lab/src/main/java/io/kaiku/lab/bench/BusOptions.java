@@ -4,6 +4,8 @@ import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.lab.bench.bus.EventContent;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -43,18 +45,26 @@ final class BusOptions {
   @Option(
       names = "--window-mib",
       paramLabel = "N",
-      defaultValue = "16",
       description =
           "How far the publisher may be ahead of the slowest subscriber, 1 to 64. An event counts"
-              + " as at least 256 bytes (default: ${DEFAULT-VALUE}).")
-  int windowMiB;
+              + " as at least 256 bytes (default: 16, or 64 with --border).")
+  private @Nullable Integer windowMiB;
 
   @Option(
       names = "--subscriber-heap-mib",
       paramLabel = "N",
-      defaultValue = "256",
-      description = "Maximum heap of each subscriber, 32 to 65536 (default: ${DEFAULT-VALUE}).")
-  int subscriberHeapMiB;
+      description =
+          "Maximum heap of each subscriber, 32 to 65536 (default: 256, or 1024 with --border).")
+  private @Nullable Integer subscriberHeapMiB;
+
+  @Option(
+      names = "--link-mbit",
+      paramLabel = "N",
+      description = "Limit the link of --round-trip-ms to this many Mbit/s, up to 100000.")
+  int linkMegabits;
+
+  @Option(names = "--compressed", description = "Turn on Kaiku's compression between data centres.")
+  boolean compressed;
 
   @Option(
       names = "--optional-libraries",
@@ -117,13 +127,22 @@ final class BusOptions {
       names = "--border",
       description =
           "Connect the two data centres of --round-trip-ms only through a border node or a NATS"
-              + " gateway in each, and delay only the link between these.")
+              + " gateway in each, and delay only the link between these. Kaiku then has tickets"
+              + " and an observer, and latencies are those above the delay.")
   private boolean border;
 
   @Mixin final ObserverOption observer = new ObserverOption();
 
   BusWorkload.Traffic traffic() {
     return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate, dataCentres, border);
+  }
+
+  int windowMiB() {
+    return Objects.requireNonNullElse(windowMiB, border ? MAX_WINDOW_MIB : 16);
+  }
+
+  int subscriberHeapMiB() {
+    return Objects.requireNonNullElse(subscriberHeapMiB, border ? 1_024 : 256);
   }
 
   EventContent content() {
@@ -140,13 +159,16 @@ final class BusOptions {
         "--data-centres cannot be combined with --round-trip-ms, because the subscribers would"
             + " bypass the proxy");
     OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
+    OptionChecks.check(spec, "--link-mbit", linkMegabits, 0, 100_000);
+    OptionChecks.require(
+        spec, linkMegabits == 0 || roundTripMs > 0, "--link-mbit needs --round-trip-ms");
     OptionChecks.check(spec, "--awaiting", awaiting, 0, 1_024);
     OptionChecks.check(spec, "--rate", rate, 1, 20_000);
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_SECONDS);
-    OptionChecks.check(spec, "--window-mib", windowMiB, 1, MAX_WINDOW_MIB);
+    OptionChecks.check(spec, "--window-mib", windowMiB(), 1, MAX_WINDOW_MIB);
     OptionChecks.check(
-        spec, "--subscriber-heap-mib", subscriberHeapMiB, MIN_HEAP_MIB, MAX_HEAP_MIB);
+        spec, "--subscriber-heap-mib", subscriberHeapMiB(), MIN_HEAP_MIB, MAX_HEAP_MIB);
     OptionChecks.require(
         spec,
         rate * seconds <= MAX_TIMED_EVENTS,
@@ -156,6 +178,6 @@ final class BusOptions {
 
   /** Returns the credit window for events of a size, in events. */
   int window(int bytes) {
-    return (windowMiB << 20) / Math.max(bytes, MIN_CHARGED_BYTES);
+    return (windowMiB() << 20) / Math.max(bytes, MIN_CHARGED_BYTES);
   }
 }

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  */
 final class BusResults {
   private static final List<Metric> COSTS =
-      List.of(BusWorkload.PROXY_BYTES, BusWorkload.ABOVE_DIRECT, ObserverOption.PERCENT);
+      List.of(BusWorkload.PROXY_BYTES, BusWorkload.FIRST_RATE, ObserverOption.PERCENT);
 
   final Measurements<BusWorkload> table = new Measurements<>(BusWorkload::describe);
 

@@ -22,7 +22,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
@@ -48,11 +47,16 @@ final class BusRun {
 
   private final List<NatsServer> brokers = new ArrayList<>();
   private final LongAdder proxyBytes = new LongAdder();
+  private final DelayProxy.EmulatedLink link;
   private final ClosedSites sites;
 
   /** The state of a run at one time. */
   private record Sample(
-      long nanos, long position, long proxyBytes, Map<String, Double> cpuSeconds) {}
+      long nanos, long position, long proxyBytes, Map<String, Double> cpuSeconds) {
+    double rateSince(Sample earlier) {
+      return (position - earlier.position) * 1e9 / (nanos - earlier.nanos);
+    }
+  }
 
   private BusRun(
       BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
@@ -64,38 +68,20 @@ final class BusRun {
     this.directory = directory;
     this.progressFile = Files.createTempFile(directory, "progress", "");
     this.progress = new SharedProgress(progressFile, workload.subscribers());
-    this.sites = new ClosedSites(workload.traffic().roundTripMs(), proxyBytes);
+    this.link =
+        new DelayProxy.EmulatedLink(
+            TimeUnit.MILLISECONDS.toNanos(workload.traffic().roundTripMs()) / 2,
+            options.linkMegabits,
+            proxyBytes);
+    this.sites = new ClosedSites(link, directory);
   }
 
   /**
-   * Runs a workload. Kaiku's latency through border nodes is followed by a run without them.
+   * Runs a workload.
    *
    * @param directory a directory for temporary files, which has the rivals' {@link TlsCredentials}
    */
   static BusOutcome measure(
-      BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
-      throws IOException {
-    BusOutcome outcome = run(system, workload, options, warmUpS, directory);
-    if (system != BusSystem.KAIKU
-        || !workload.costs().contains(BusWorkload.ABOVE_DIRECT)
-        || !(outcome instanceof BusOutcome.Measured measured)) {
-      return outcome;
-    }
-    BusOutcome second = run(system, workload.direct(), options, warmUpS, directory);
-    if (!(second instanceof BusOutcome.Measured direct)) {
-      return new BusOutcome.Failed(
-          "without border nodes, " + BusResults.describe(workload, system, second));
-    }
-    var values = new HashMap<>(measured.values());
-    values.put(
-        BusWorkload.ABOVE_DIRECT,
-        Objects.requireNonNull(values.get(BusWorkload.P50))
-            - Objects.requireNonNull(direct.values().get(BusWorkload.P50)));
-    return new BusOutcome.Measured(
-        values, measured.cpuMicrosPerEvent(), measured.nativeSignatures());
-  }
-
-  private static BusOutcome run(
       BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
       throws IOException {
     var run = new BusRun(system, workload, options, warmUpS, directory);
@@ -127,14 +113,10 @@ final class BusRun {
     if (workload.traffic().border()) {
       address = sites.address(1);
     } else if (workload.traffic().roundTripMs() > 0) {
-      address =
-          DelayProxy.start(
-              address,
-              TimeUnit.MILLISECONDS.toNanos(workload.traffic().roundTripMs()) / 2,
-              proxyBytes);
+      address = DelayProxy.start(address, link);
     }
     int timedEvents = workload.kind() == BusWorkload.Kind.LATENCY ? timedEvents() : 0;
-    var heap = List.of("-Xmx" + options.subscriberHeapMiB + "m");
+    var heap = List.of("-Xmx" + options.subscriberHeapMiB() + "m");
     for (int i = 0; i < workload.subscribers(); i++) {
       startWorker(
               "subscriber" + (i + 1),
@@ -169,8 +151,14 @@ final class BusRun {
       command.addAll(WorkerProcess.plainJava());
       command.addAll(jvmOptions);
       command.addAll(jvmOptionsOf(role));
+      if (options.compressed) {
+        command.add("-Dkaiku.gossipsub.topic.compression=on");
+      }
+      String classPath = BusClassPath.of(system, options.optionalLibraries);
       command.addAll(
-          options.observer.jvmOptions(BusClassPath.of(system, options.optionalLibraries)));
+          system == BusSystem.KAIKU && workload.traffic().border()
+              ? sites.serviceOptions(classPath)
+              : options.observer.jvmOptions(classPath));
       command.add(BusWorker.class.getName());
     }
     command.addAll(
@@ -186,7 +174,8 @@ final class BusRun {
             Integer.toString(workload.traffic().streams()),
             workload.dataCentreOf(workload.subscribers()) == 0
                 ? ""
-                : "dc" + workload.dataCentreOf(workers.size())));
+                : "dc" + workload.dataCentreOf(workers.size()),
+            role));
     workers.add(WorkerProcess.start(List.of(), command));
     return workers.getLast();
   }
@@ -212,7 +201,10 @@ final class BusRun {
   private BusOutcome throughput() {
     int awaiting = workload.traffic().awaiting();
     publisher().send(awaiting == 0 ? "flood" : "flood-and-wait " + awaiting);
-    await(warmUpS);
+    Sample cold = sample();
+    await(Math.min(warmUpS, BusWorkload.FIRST_SECONDS));
+    Sample early = sample();
+    await(Math.max(0, warmUpS - BusWorkload.FIRST_SECONDS));
     Sample first = sample();
     var values = new HashMap<Metric, Double>();
     if (options.observer.isSet()) {
@@ -224,8 +216,10 @@ final class BusRun {
     Sample last = sample();
     progress.stop();
     JsonNode published = publisher().receive();
-    double rate = (last.position - first.position) * 1e9 / (last.nanos - first.nanos);
-    values.put(BusWorkload.RATE, rate);
+    values.put(BusWorkload.RATE, last.rateSince(first));
+    if (warmUpS >= BusWorkload.FIRST_SECONDS) {
+      values.put(BusWorkload.FIRST_RATE, early.rateSince(cold));
+    }
     return outcome(published, reports(published), values, first, last);
   }
 
@@ -244,6 +238,9 @@ final class BusRun {
               report.path("eachNanos").valueStream().map(nanos -> nanos.asLong() / 1e3).toList());
       slowest.merge(BusWorkload.P50, micros.percentile(50), Math::max);
       slowest.merge(BusWorkload.P99, micros.percentile(99), Math::max);
+    }
+    if (workload.traffic().border()) {
+      slowest.replaceAll((metric, micros) -> micros - link.delayNanos() / 1e3);
     }
     return outcome(published, reports, slowest, first, last);
   }
@@ -280,6 +277,9 @@ final class BusRun {
         (role, before) -> cpuMicros.merge(role, before, (to, from) -> (to - from) * 1e6 / events));
     var figures = new HashMap<>(values);
     figures.put(BusWorkload.CPU, cpuMicros.values().stream().reduce(0.0, Double::sum));
+    if (workload.traffic().border()) {
+      cpuMicros.forEach((role, micros) -> figures.put(BusWorkload.cpuOf(role), micros));
+    }
     if (workload.traffic().roundTripMs() > 0) {
       long bytes = last.proxyBytes - first.proxyBytes;
       if (bytes < events) {

@@ -14,7 +14,14 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
   static final Metric P99 = new Metric("p99Micros", "p99 µs", false);
   static final Metric CPU = new Metric("cpuMicrosPerEvent", "CPU µs/event", false);
   static final Metric PROXY_BYTES = new Metric("proxyBytesPerEvent", "bytes/event", false);
-  static final Metric ABOVE_DIRECT = new Metric("p50AboveDirectMicros", "µs > direct", false);
+  static final Metric SENDER_CPU = new Metric("senderCpuMicros", "  sender", false);
+  static final Metric BORDERS_CPU = new Metric("bordersCpuMicros", "  borders", false);
+  static final Metric RECEIVERS_CPU = new Metric("receiversCpuMicros", "  receivers", false);
+
+  /** The start of a run, whose rate is reported apart. */
+  static final int FIRST_SECONDS = 12;
+
+  static final Metric FIRST_RATE = new Metric("firstPerSecond", "  first 12 s", true);
 
   /** The size and the default rate of the events whose latency is measured. */
   static final int LATENCY_BYTES = 128;
@@ -65,21 +72,6 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
     this(kind, bytes, subscribers, Traffic.SIMPLE);
   }
 
-  /** Returns this workload with the same round trip, but without border nodes. */
-  BusWorkload direct() {
-    return new BusWorkload(
-        kind,
-        bytes,
-        subscribers,
-        new Traffic(
-            traffic.topics,
-            traffic.roundTripMs,
-            traffic.awaiting,
-            traffic.rate,
-            traffic.dataCentres,
-            false));
-  }
-
   /** Returns the index of a worker's data centre. The publisher is worker 0. */
   int dataCentreOf(int worker) {
     return traffic.roundTripMs > 0
@@ -89,10 +81,19 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   /** Returns the figures that explain the {@link #metrics}. */
   List<Metric> costs() {
-    if (traffic.border && kind == Kind.LATENCY) {
-      return List.of(ABOVE_DIRECT, CPU, PROXY_BYTES);
+    if (traffic.border) {
+      return List.of(FIRST_RATE, CPU, SENDER_CPU, BORDERS_CPU, RECEIVERS_CPU, PROXY_BYTES);
     }
     return traffic.roundTripMs > 0 ? List.of(CPU, PROXY_BYTES) : List.of(CPU);
+  }
+
+  /** Returns the figure for the CPU time of the processes of a role. */
+  static Metric cpuOf(String role) {
+    return switch (role) {
+      case "publisher" -> SENDER_CPU;
+      case "subscribers" -> RECEIVERS_CPU;
+      default -> BORDERS_CPU;
+    };
   }
 
   List<Metric> metrics() {
@@ -112,9 +113,10 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
       return OptionalDouble.empty();
     }
     if (traffic.border) {
-      return metric.equals(RATE) && bytes == 1_024
-          ? OptionalDouble.of(1.2)
-          : OptionalDouble.empty();
+      if (kind == Kind.LATENCY) {
+        return OptionalDouble.of(metric.equals(P50) ? 0.9 : 0.7);
+      }
+      return OptionalDouble.of(subscribers > 1 ? 1.2 : bytes < 1_024 ? 2 : 1.5);
     }
     if (rival == BusSystem.PEKKO) {
       return OptionalDouble.of(2);

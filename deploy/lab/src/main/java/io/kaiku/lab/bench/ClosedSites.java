@@ -5,34 +5,54 @@ import io.kaiku.app.cli.ChildJvm;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.ObserverSwitch;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.trust.NetworkDirectory;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 
 /**
  * The sites {@code dc0} and {@code dc1} of {@code --border}. Each has one border node or one NATS
  * gateway, which announces the address of a {@link DelayProxy} to the other site. Only the link
- * between these two processes is therefore delayed.
+ * between these two processes is therefore delayed. Kaiku's network is closed: each process has a
+ * ticket, and each service an observer.
  */
 final class ClosedSites implements AutoCloseable {
   private static final String TCP = "/ip4/127.0.0.1/tcp/";
 
-  private final int roundTripMs;
-  private final LongAdder linkBytes;
+  private final DelayProxy.EmulatedLink link;
+  private final Path directory;
   private final List<Integer> listenPorts = new ArrayList<>();
   private final List<Integer> proxyPorts = new ArrayList<>();
   private final List<WorkerProcess> borders = new ArrayList<>();
   private final List<NatsServer> gateways = new ArrayList<>();
 
-  /** Creates sites without processes, which will count the bytes between them. */
-  ClosedSites(int roundTripMs, LongAdder linkBytes) {
-    this.roundTripMs = roundTripMs;
-    this.linkBytes = linkBytes;
+  /** Creates sites without processes, whose tickets will be kept in a directory. */
+  ClosedSites(DelayProxy.EmulatedLink link, Path directory) {
+    this.link = link;
+    this.directory = directory;
+  }
+
+  /** Returns the JVM options of a Kaiku service in a site, including its class path. */
+  List<String> serviceOptions(String classPath) throws IOException {
+    return List.of(
+        "-Dkaiku.trust.ticket-file=" + ticket("service"),
+        "-D" + ObserverSwitch.PROPERTY + "=" + ObserverSwitch.ALWAYS,
+        "-cp",
+        BusClassPath.withLibrary(classPath, "kamon"));
+  }
+
+  private Path ticket(String service) throws IOException {
+    Path file = directory.resolve(service + ".ticket");
+    return Files.exists(file)
+        ? file
+        : Files.writeString(
+            file, NetworkDirectory.findOrCreate(directory, "bench").ownTicket(service));
   }
 
   /**
@@ -46,6 +66,7 @@ final class ClosedSites implements AutoCloseable {
       var options = new ArrayList<>(jvmOptions.apply("border" + (site + 1)));
       var node = new ArrayList<>(List.of("node", "--border", "--json"));
       node.add("--data-centre=dc" + site);
+      node.add("--ticket-file=" + ticket("border"));
       node.add("--listen=" + TCP + listenPorts.get(site));
       node.add("--announce=" + TCP + proxyPorts.get(site));
       if (site > 0) {
@@ -86,11 +107,11 @@ final class ClosedSites implements AutoCloseable {
     if (!borders.isEmpty() && !response.path("onlyCircuits").asBoolean()) {
       throw new CommandException(ExitCode.FAILED, "a connection has bypassed the border nodes");
     }
-    if (linkBytes.sum() < leastBytes) {
+    if (link.bytes().sum() < leastBytes) {
       throw new CommandException(
           ExitCode.FAILED,
           "the link between the sites has carried only "
-              + linkBytes.sum()
+              + link.bytes().sum()
               + " of at least "
               + leastBytes
               + " bytes");
@@ -105,10 +126,10 @@ final class ClosedSites implements AutoCloseable {
   }
 
   private void startProxies() throws IOException {
-    long delayNanos = TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2;
+
     for (int site = 0; site < 2; site++) {
       listenPorts.add(FreePorts.next());
-      String proxy = DelayProxy.start(listenPorts.getLast().toString(), delayNanos, linkBytes);
+      String proxy = DelayProxy.start(listenPorts.getLast().toString(), link);
       proxyPorts.add(Integer.valueOf(proxy));
     }
   }

@@ -1,111 +1,177 @@
 package io.kaiku.lab.bench;
 
-import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
-import java.util.Arrays;
+import java.net.StandardSocketOptions;
+import java.nio.ByteBuffer;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.util.Deque;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A TCP proxy on loopback that delays all bytes, to emulate a WAN link. It runs until the process
- * exits.
+ * A TCP proxy on loopback that delays all bytes, to emulate a WAN link. It shares the cores with
+ * the systems that it measures, so it copies nothing. It runs until the process exits.
  */
 final class DelayProxy {
-  private static final int READ_BYTES = 256 << 10;
+  private static final int BLOCK_BYTES = 256 << 10;
 
-  /**
-   * The maximum number of delayed chunks. Full chunks add up to 512 MiB, which is more than the
-   * flow-control window of any contender.
-   */
-  private static final int MAX_QUEUED_CHUNKS = 2_048;
+  /** A block with less room is left, so that no read is cut short. */
+  private static final int MIN_READ_BYTES = 32 << 10;
+
+  /** The most delayed chunks. They hold more than the flow-control window of any contender. */
+  private static final int MAX_QUEUED_CHUNKS = 16_384;
+
+  /** How far a direction with a limited rate may catch up after a pause. */
+  private static final long BURST_NANOS = 5_000_000;
+
+  private static final Deque<ByteBuffer> FREE_BLOCKS = new ConcurrentLinkedDeque<>();
 
   private DelayProxy() {}
 
-  /** A chunk and the time at which to forward it. An empty chunk marks the end of the stream. */
-  private record Delayed(Bytes bytes, long atNanos) {}
+  /**
+   * The properties of a link.
+   *
+   * @param megabits the highest rate of each direction of a connection, or 0 for any
+   * @param bytes counts the bytes of both directions
+   */
+  record EmulatedLink(long delayNanos, int megabits, LongAdder bytes) {}
+
+  /**
+   * A chunk and the time at which to forward it.
+   *
+   * @param bytes null at the end of the stream
+   * @param block the block whose last chunk this is, or null
+   */
+  private record Delayed(@Nullable ByteBuffer bytes, long atNanos, @Nullable ByteBuffer block) {}
 
   /**
    * Starts a proxy for a multiaddr, a URL or a bare port, and returns the same address with the
    * proxy's port.
    */
   static String start(String address, long delayNanos) throws IOException {
-    return start(address, delayNanos, new LongAdder());
+    return start(address, new EmulatedLink(delayNanos, 0, new LongAdder()));
   }
 
-  /** Starts a proxy that counts the bytes of both directions. */
-  static String start(String address, long delayNanos, LongAdder bytes) throws IOException {
+  /** Starts a proxy that may also limit the rate, and counts the bytes. */
+  static String start(String address, EmulatedLink link) throws IOException {
     String port = address.replaceFirst("^.*(/tcp/|:)", "").replaceFirst("/.*", "");
     InetAddress loopback = InetAddress.getLoopbackAddress();
     var target = new InetSocketAddress(loopback, Integer.parseInt(port));
-    var listening = new ServerSocket(0, 0, loopback);
-    Thread.startVirtualThread(() -> accept(listening, target, delayNanos, bytes));
-    return address.replaceFirst("\\b" + port + "\\b", "" + listening.getLocalPort());
+    var listening = ServerSocketChannel.open().bind(new InetSocketAddress(loopback, 0));
+    Thread.ofPlatform().daemon().start(() -> accept(listening, target, link));
+    return address.replaceFirst("\\b" + port + "\\b", "" + listening.socket().getLocalPort());
   }
 
   private static void accept(
-      ServerSocket listening, InetSocketAddress target, long delayNanos, LongAdder bytes) {
+      ServerSocketChannel listening, InetSocketAddress target, EmulatedLink link) {
     try {
       while (true) {
-        var client = listening.accept();
-        Socket server;
+        SocketChannel client = listening.accept();
+        SocketChannel server;
         try {
-          server = new Socket(target.getAddress(), target.getPort());
+          server = SocketChannel.open(target);
         } catch (ConnectException notStarted) {
           client.close();
           continue;
         }
-        client.setTcpNoDelay(true);
-        server.setTcpNoDelay(true);
-        forward(client, server, delayNanos, bytes);
-        forward(server, client, delayNanos, bytes);
+        client.setOption(StandardSocketOptions.TCP_NODELAY, true);
+        server.setOption(StandardSocketOptions.TCP_NODELAY, true);
+        var openDirections = new AtomicInteger(2);
+        forward(client, server, link, openDirections);
+        forward(server, client, link, openDirections);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static void forward(Socket from, Socket to, long delayNanos, LongAdder bytes) {
+  private static void forward(
+      SocketChannel from, SocketChannel to, EmulatedLink link, AtomicInteger openDirections) {
     BlockingQueue<Delayed> queue = new LinkedBlockingQueue<>(MAX_QUEUED_CHUNKS);
-    Thread.startVirtualThread(
-        () -> {
-          byte[] buffer = new byte[READ_BYTES];
-          try (from) {
-            int size;
-            do {
-              size = Math.max(0, from.getInputStream().read(buffer));
-              bytes.add(size);
-              queue.put(
-                  new Delayed(
-                      Bytes.wrap(Arrays.copyOf(buffer, size)), System.nanoTime() + delayNanos));
-            } while (size > 0);
-          } catch (IOException | InterruptedException e) {
-            queue.clear();
-            queue.add(new Delayed(Bytes.EMPTY, System.nanoTime()));
-          }
-        });
-    Thread.startVirtualThread(
-        () -> {
-          try (to) {
-            for (var next = queue.take(); !next.bytes.isEmpty(); next = queue.take()) {
-              for (long left = next.atNanos - System.nanoTime();
-                  left > 0;
-                  left = next.atNanos - System.nanoTime()) {
-                LockSupport.parkNanos(left);
+    Thread.ofPlatform().daemon().start(() -> read(from, queue, link));
+    Thread.ofPlatform()
+        .daemon()
+        .start(
+            () -> {
+              if (!write(queue, to) || openDirections.decrementAndGet() == 0) {
+                close(from, to);
+                queue.clear();
               }
-              to.getOutputStream()
-                  .write(next.bytes.array(), next.bytes.offset(), next.bytes.size());
-            }
-          } catch (IOException | InterruptedException e) {
-            return; // the reading thread sees the closed socket too
-          }
-        });
+            });
+  }
+
+  private static void read(SocketChannel from, BlockingQueue<Delayed> queue, EmulatedLink link) {
+    long freeNanos = System.nanoTime();
+    try {
+      ByteBuffer block = newBlock();
+      for (int size; (size = from.read(block)) >= 0; ) {
+        link.bytes.add(size);
+        if (link.megabits > 0) {
+          long lateNanos = Math.max(0, System.nanoTime() - BURST_NANOS - freeNanos);
+          freeNanos += lateNanos + size * 8_000L / link.megabits;
+          awaitTime(freeNanos);
+        }
+        boolean isFull = block.remaining() < MIN_READ_BYTES;
+        queue.put(
+            new Delayed(
+                block.slice(block.position() - size, size),
+                System.nanoTime() + link.delayNanos,
+                isFull ? block : null));
+        block = isFull ? newBlock() : block;
+      }
+      queue.put(new Delayed(null, System.nanoTime() + link.delayNanos, null));
+    } catch (IOException | InterruptedException e) {
+      queue.clear();
+      queue.add(new Delayed(null, System.nanoTime(), null));
+    }
+  }
+
+  /** Returns whether the whole stream has been written. */
+  private static boolean write(BlockingQueue<Delayed> queue, SocketChannel to) {
+    try {
+      while (true) {
+        Delayed next = queue.take();
+        awaitTime(next.atNanos);
+        if (next.bytes == null) {
+          to.shutdownOutput();
+          return true;
+        }
+        to.write(next.bytes);
+        if (next.block != null) {
+          FREE_BLOCKS.push(next.block.clear());
+        }
+      }
+    } catch (IOException | InterruptedException e) {
+      return false;
+    }
+  }
+
+  private static ByteBuffer newBlock() {
+    ByteBuffer free = FREE_BLOCKS.poll();
+    return free == null ? ByteBuffer.allocateDirect(BLOCK_BYTES) : free;
+  }
+
+  private static void awaitTime(long atNanos) {
+    for (long left = atNanos - System.nanoTime(); left > 0; left = atNanos - System.nanoTime()) {
+      LockSupport.parkNanos(left);
+    }
+  }
+
+  private static void close(SocketChannel first, SocketChannel second) {
+    try (first) {
+      second.close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 }

@@ -225,7 +225,7 @@ final class Measurements<W> implements Figures {
   /** Formats the values of one run. */
   static String describe(Map<Metric, Double> run) {
     return run.entrySet().stream()
-        .map(figure -> SampleSeries.text(figure.getValue()) + " " + figure.getKey().unit())
+        .map(figure -> SampleSeries.text(figure.getValue()) + " " + figure.getKey().unit().strip())
         .collect(Collectors.joining("; "));
   }
 }

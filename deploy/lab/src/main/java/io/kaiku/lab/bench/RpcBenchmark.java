@@ -17,13 +17,12 @@ import java.security.GeneralSecurityException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalDouble;
-import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.DoubleSupplier;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -41,8 +40,8 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
 
   private static final String KAIKU = "kaiku";
 
-  /** Kaiku over the same round trip without border nodes, which is a reference and no rival. */
-  private static final String DIRECT = "direct";
+  private static final Metric CPU = new Metric("cpuMicrosPerCall", "CPU µs/call", false);
+  private static final int MAX_IN_FLIGHT = 16_384;
 
   private static final List<Metric> METRICS = List.of(RATE, BusWorkload.P50, BusWorkload.P99);
 
@@ -64,8 +63,8 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       names = "--in-flight",
       split = ",",
       paramLabel = "N",
-      defaultValue = "64,1",
-      description = "Numbers of concurrent calls, 1 to 8192 (default: ${DEFAULT-VALUE}).")
+      description =
+          "Numbers of concurrent calls, 1 to 16384 (default: 64,1, or 12000,1 with --border).")
   private List<Integer> inFlight = new ArrayList<>();
 
   @Option(
@@ -97,8 +96,8 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       names = "--border",
       description =
           "Connect the client and the server only through a border node or a NATS gateway in each"
-              + " of two data centres, with --round-trip-ms between these. Also measures Kaiku's"
-              + " direct path.")
+              + " of two data centres, with --round-trip-ms between these. Kaiku then has tickets"
+              + " and an observer.")
   private boolean border;
 
   @Mixin private final ObserverOption observer = new ObserverOption();
@@ -121,8 +120,11 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
-    inFlight = inFlight.stream().distinct().toList();
-    inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, 8_192));
+    inFlight =
+        inFlight.isEmpty()
+            ? List.of(border ? 12_000 : 64, 1)
+            : inFlight.stream().distinct().toList();
+    inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, MAX_IN_FLIGHT));
     OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 500);
     OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
     OptionChecks.require(
@@ -154,74 +156,96 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       throws IOException {
     for (var system : classPaths.entrySet()) {
       System.err.println("kaiku: measuring " + system.getKey());
-      record(
-          system.getKey(),
-          border
-              ? measureClosed(system.getKey(), system.getValue(), warmUp, credentials)
-              : measureDirect(system.getKey(), system.getValue(), warmUp, credentials));
-    }
-    if (border) {
-      System.err.println("kaiku: measuring kaiku without border nodes");
-      record(
-          DIRECT,
-          measureDirect(KAIKU, BusClassPath.of(BusSystem.KAIKU, false), warmUp, credentials));
-    }
-  }
-
-  private void record(String system, List<JsonNode> results) {
-    for (int i = 0; i < inFlight.size(); i++) {
-      for (Metric metric : observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS) {
-        table.add(
-            inFlight.get(i), system, Map.of(metric, results.get(i).path(metric.name()).asDouble()));
+      if (border) {
+        measureClosed(system.getKey(), system.getValue(), warmUp, credentials);
+      } else {
+        measureDirect(system.getKey(), system.getValue(), warmUp, credentials);
       }
     }
   }
 
-  /** Returns the figures of a system for each number of calls in flight. */
-  private List<JsonNode> measureDirect(
+  private void measureDirect(
       String system, String classPath, int warmUp, TlsCredentials credentials) throws IOException {
     Path directory = credentials.directory();
+    List<String> options = observer.jvmOptions(classPath);
     try (NatsServer broker = system.equals("nats") ? new NatsServer(credentials) : null;
         var server =
-            start(system, classPath, "server", broker == null ? "" : broker.url(), directory, "");
+            start(system, options, "server", broker == null ? "" : broker.url(), directory, "");
         var client =
             start(
                 system,
-                classPath,
+                options,
                 "client",
                 delayed(server.ready().path("address").asText()),
                 directory,
                 "")) {
-      return load(client, warmUp);
+      var unused = load(system, client, warmUp, Map.of());
     }
   }
 
-  /** Returns the same figures for a client and a server in two {@link ClosedSites}. */
-  private List<JsonNode> measureClosed(
+  /** Measures a client and a server in two {@link ClosedSites}. */
+  private void measureClosed(
       String system, String classPath, int warmUp, TlsCredentials credentials) throws IOException {
     Path directory = credentials.directory();
-    try (var sites = new ClosedSites(roundTripMs, new LongAdder())) {
+    var link =
+        new DelayProxy.EmulatedLink(
+            TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2, 0, new LongAdder());
+    try (var sites = new ClosedSites(link, directory)) {
+      List<String> options = List.of("-cp", classPath);
       if (system.equals(KAIKU)) {
         sites.startBorders(role -> List.of());
+        options = sites.serviceOptions(classPath);
       } else {
         sites.startGateways(credentials);
       }
-      try (var server = start(system, classPath, "server", sites.address(0), directory, "dc0");
-          var client = start(system, classPath, "client", sites.address(1), directory, "dc1")) {
-        List<JsonNode> runs = load(client, warmUp);
+      try (var server = start(system, options, "server", sites.address(0), directory, "dc0");
+          var client = start(system, options, "client", sites.address(1), directory, "dc1")) {
+        var processes = new LinkedHashMap<Metric, DoubleSupplier>();
+        processes.put(BusWorkload.SENDER_CPU, client::cpuSeconds);
+        processes.put(BusWorkload.BORDERS_CPU, sites::cpuSeconds);
+        processes.put(BusWorkload.RECEIVERS_CPU, server::cpuSeconds);
+        List<JsonNode> runs = load(system, client, warmUp, processes);
         server.requireAlive();
         long calls = runs.stream().mapToLong(run -> run.path("calls").asLong()).sum();
         sites.requireCrossed(runs.getLast(), 2 * calls * bytes);
-        return runs;
       }
     }
   }
 
-  private List<JsonNode> load(WorkerProcess client, int warmUp) {
-    client.execute(bytes + " " + inFlight.getFirst() + " " + warmUp);
-    return inFlight.stream()
-        .map(calls -> client.execute(bytes + " " + calls + " " + seconds))
-        .toList();
+  /**
+   * Records the figures for each number of calls in flight, and returns the client's responses.
+   *
+   * @param processes the CPU time so far, in seconds, of the processes that are reported apart
+   */
+  private List<JsonNode> load(
+      String system, WorkerProcess client, int warmUp, Map<Metric, DoubleSupplier> processes) {
+    int firstSeconds = Math.min(warmUp, BusWorkload.FIRST_SECONDS);
+    JsonNode first = client.execute(bytes + " " + inFlight.getFirst() + " " + firstSeconds);
+    client.execute(bytes + " " + inFlight.getFirst() + " " + (warmUp - firstSeconds));
+    List<JsonNode> runs = new ArrayList<>();
+    for (int calls : inFlight) {
+      var cpuSeconds = new LinkedHashMap<Metric, Double>();
+      processes.forEach((metric, used) -> cpuSeconds.put(metric, used.getAsDouble()));
+      JsonNode run = client.execute(bytes + " " + calls + " " + seconds);
+      processes.forEach(
+          (metric, used) -> cpuSeconds.merge(metric, used.getAsDouble(), (from, to) -> to - from));
+      var figures = new LinkedHashMap<Metric, Double>();
+      for (Metric metric : observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS) {
+        figures.put(metric, run.path(metric.name()).asDouble());
+        if (metric.equals(RATE)
+            && border
+            && runs.isEmpty()
+            && firstSeconds == BusWorkload.FIRST_SECONDS) {
+          figures.put(BusWorkload.FIRST_RATE, first.path(RATE.name()).asDouble());
+        }
+      }
+      cpuSeconds.replaceAll((metric, used) -> used * 1e6 / run.path("calls").asLong());
+      cpuSeconds.values().stream().reduce(Double::sum).ifPresent(all -> figures.put(CPU, all));
+      figures.putAll(cpuSeconds);
+      table.add(calls, system, figures);
+      runs.add(run);
+    }
+    return runs;
   }
 
   private String delayed(String address) throws IOException {
@@ -232,33 +256,22 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
 
   private WorkerProcess start(
       String system,
-      String classPath,
+      List<String> jvmOptions,
       String role,
       String address,
       Path directory,
       String dataCentre)
       throws IOException {
     return WorkerProcess.start(
-        Stream.concat(WorkerProcess.plainJava().stream(), observer.jvmOptions(classPath).stream())
-            .toList(),
+        Stream.concat(WorkerProcess.plainJava().stream(), jvmOptions.stream()).toList(),
         List.of(
             RpcWorker.class.getName(), system, role, address, directory.toString(), dataCentre));
   }
 
-  private OptionalDouble aboveDirect(Row<Integer> row) {
-    return border && row.metric().equals(BusWorkload.P50)
-        ? OptionalDouble.of(row.median(KAIKU).orElseThrow() - row.median(DIRECT).orElseThrow())
-        : OptionalDouble.empty();
-  }
-
   private String compare(Row<Integer> row) {
-    var text = new StringJoiner("  ");
-    row.ratio(KAIKU, against::contains)
-        .ifPresent(ratio -> text.add(String.format(Locale.ROOT, "%.2f", ratio)));
-    aboveDirect(row)
-        .ifPresent(
-            micros -> text.add(String.format(Locale.ROOT, "(%,.0f µs above direct)", micros)));
-    return text.toString();
+    return against.isEmpty()
+        ? ""
+        : Measurements.describe(row.ratio(KAIKU, against::contains), OptionalDouble.empty());
   }
 
   private JsonFields json(Row<Integer> row) {
@@ -266,7 +279,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
         JsonFields.document().put("inFlight", row.workload()).put("figure", row.metric().name());
     row.medians().forEach((system, value) -> json.put(system, value.longValue()));
     row.ratio(KAIKU, against::contains).ifPresent(ratio -> json.put("ratio", ratio));
-    aboveDirect(row).ifPresent(micros -> json.put("aboveDirect", (long) micros));
+
     return json;
   }
 

@@ -46,13 +46,14 @@ class RpcBenchmarkTest {
         "bench rpc --runs 1 --against nats --border --round-trip-ms 80 --in-flight 8 --seconds 1"
             + " --warm-up 1 --json";
     try (var bench = new LabProcess(directory, command.split(" "))) {
-      JsonNode median = new JsonMapper().readTree(bench.output()).at("/figures/1");
+      JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
+      JsonNode median = figures.path(1);
 
       // Load can only lengthen the delay that the proxy adds.
-      assertThat(List.of("kaiku", "nats", "direct"))
+      assertThat(List.of("kaiku", "nats"))
           .allMatch(system -> median.path(system).asLong() >= 80_000);
-      assertThat(median.required("aboveDirect").asLong())
-          .isEqualTo(median.path("kaiku").asLong() - median.path("direct").asLong());
+      assertThat(figures.findValuesAsText("figure"))
+          .endsWith("senderCpuMicros", "bordersCpuMicros", "receiversCpuMicros");
     }
   }
 }

@@ -34,8 +34,8 @@ public final class BusWorker {
   /**
    * Runs a worker. The arguments are the {@link BusSystem}, the address to join or an empty string,
    * the directory of the {@link TlsCredentials}, the file of the {@link SharedProgress}, the number
-   * of subscribers, the size, the content, the topics and the streams of the events, and the data
-   * centre or an empty string.
+   * of subscribers, the size, the content, the topics and the streams of the events, the data
+   * centre or an empty string, and the role.
    */
   public static void main(String[] arguments) {
     WorkerLoop.runAndExit(() -> serve(arguments));
@@ -52,7 +52,13 @@ public final class BusWorker {
             Integer.parseInt(arguments[8]));
     List<String> topics = BusClient.topicNames(shape.topics());
     BusClient client =
-        connect(BusSystem.valueOf(arguments[0]), arguments[1], arguments[9], credentials, topics);
+        connect(
+            BusSystem.valueOf(arguments[0]),
+            arguments[1],
+            arguments[9],
+            arguments[10].equals("publisher"),
+            credentials,
+            topics);
     WorkerLoop.serve(
         JsonFields.event("ready").put("address", client.address()),
         new BusWorker(client, progress, shape)::execute);
@@ -63,11 +69,12 @@ public final class BusWorker {
       BusSystem system,
       String address,
       String dataCentre,
+      boolean isPublisher,
       TlsCredentials credentials,
       List<String> topics)
       throws IOException, GeneralSecurityException, InterruptedException {
     return switch (system) {
-      case KAIKU -> new KaikuClient(address, dataCentre, topics);
+      case KAIKU -> new KaikuClient(address, dataCentre, topics, isPublisher);
       case NATS -> new NatsClient(address, credentials, topics);
       case ZENOH -> throw new IllegalArgumentException("Zenoh has a worker of its own");
       case PEKKO -> new PekkoClient(address, credentials, topics);

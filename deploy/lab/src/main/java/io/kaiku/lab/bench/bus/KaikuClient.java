@@ -15,12 +15,12 @@ final class KaikuClient implements BusClient {
   private final List<EventTopic<Bytes>> topics;
 
   /** Starts a bus. The seed is empty for the first one. */
-  KaikuClient(String seed, String dataCentre, List<String> names) {
+  KaikuClient(String seed, String dataCentre, List<String> names, boolean isPublisher) {
     var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
     if (!dataCentre.isEmpty()) {
       builder.dataCentre(dataCentre);
     }
-    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), seed.isEmpty());
+    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), isPublisher);
     topics = names.stream().map(name -> bus.topic(name, Codec.bytes())).toList();
   }
 

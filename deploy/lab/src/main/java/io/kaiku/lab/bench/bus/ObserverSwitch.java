@@ -34,6 +34,9 @@ public final class ObserverSwitch {
   /** The system property that names the library of a worker. */
   public static final String PROPERTY = "bench.observer";
 
+  /** The value of {@link #PROPERTY} for an observer with Kamon that is never switched off. */
+  public static final String ALWAYS = "always";
+
   private static final double SHARE = 0.01;
 
   /** No divisor of a second, so that periodic work does not always fall into one kind of slice. */
@@ -44,9 +47,9 @@ public final class ObserverSwitch {
 
   private ObserverSwitch() {}
 
-  /** Returns whether this process is a worker with an observer. */
+  /** Returns whether this process is a worker that switches its observer. */
   public static boolean isEnabled() {
-    return System.getProperty(PROPERTY) != null;
+    return !System.getProperty(PROPERTY, ALWAYS).equals(ALWAYS);
   }
 
   /**
@@ -54,10 +57,13 @@ public final class ObserverSwitch {
    * traces.
    */
   public static EventBus start(EventBusBuilder builder, boolean isSender) {
-    if (!isEnabled()) {
+    if (System.getProperty(PROPERTY) == null) {
       return builder.startBlocking();
     }
     double share = isSender ? SHARE : 0;
+    if (!isEnabled()) {
+      return builder.observer(withKamon(share)).startBlocking();
+    }
     BusObserver observer =
         "kamon".equals(System.getProperty(PROPERTY))
             ? withKamon(share)

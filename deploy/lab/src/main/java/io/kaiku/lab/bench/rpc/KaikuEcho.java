@@ -17,12 +17,12 @@ final class KaikuEcho implements EchoService {
   private final RequestTopic<Bytes, Bytes> subject;
 
   /** Starts a bus. The seed and the data centre may be empty. */
-  KaikuEcho(String seed, String dataCentre) {
+  KaikuEcho(String seed, String dataCentre, boolean isClient) {
     var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
     if (!dataCentre.isEmpty()) {
       builder.dataCentre(dataCentre);
     }
-    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), !seed.isEmpty());
+    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), isClient);
     subject = bus.requests(NAME, Codec.bytes(), Codec.bytes());
   }
 

@@ -33,7 +33,11 @@ public final class RpcWorker {
   private static void serve(String[] arguments) throws Exception {
     EchoService service =
         serviceOf(
-            arguments[0], arguments[2], arguments[4], new TlsCredentials(Path.of(arguments[3])));
+            arguments[0],
+            arguments[2],
+            arguments[4],
+            arguments[1].equals("client"),
+            new TlsCredentials(Path.of(arguments[3])));
     JsonFields ready = JsonFields.event("ready");
     if (arguments[1].equals("server")) {
       WorkerLoop.serve(ready.put("address", service.serve()), words -> ready);
@@ -45,12 +49,16 @@ public final class RpcWorker {
   }
 
   private static EchoService serviceOf(
-      String system, String address, String dataCentre, TlsCredentials credentials)
+      String system,
+      String address,
+      String dataCentre,
+      boolean isClient,
+      TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     return switch (system) {
       case "nats" -> new NatsEcho(address, credentials);
       case "grpc" -> new GrpcEcho(credentials);
-      default -> new KaikuEcho(address, dataCentre);
+      default -> new KaikuEcho(address, dataCentre, isClient);
     };
   }
 
