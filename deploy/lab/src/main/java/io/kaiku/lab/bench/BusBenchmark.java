@@ -123,13 +123,20 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
 
   private void measureEach(BusWorkload workload, int warmUpS, Path directory, BusResults results)
       throws IOException {
-    for (BusSystem system : results.systems()) {
-      if (!results.table.hasFailed(workload, system.label())) {
-        BusOutcome outcome = BusRun.measure(system, workload, options, warmUpS, directory);
-        results.add(workload, system, outcome);
-        System.err.println(
-            "kaiku: " + Output.escapeControls(BusResults.describe(workload, system, outcome)));
-      }
+    List<BusSystem> systems =
+        results.systems().stream()
+            .filter(each -> !results.table.hasFailed(workload, each.label()))
+            .toList();
+    for (List<BusSystem> together :
+        workload.traffic().border() ? List.of(systems) : systems.stream().map(List::of).toList()) {
+      BusRun.measure(together, workload, options, warmUpS, directory)
+          .forEach(
+              (system, outcome) -> {
+                results.add(workload, system, outcome);
+                System.err.println(
+                    "kaiku: "
+                        + Output.escapeControls(BusResults.describe(workload, system, outcome)));
+              });
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.bus.BusSystem;
@@ -25,6 +26,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /** Measures one system in one {@link BusWorkload}, with processes that it starts and stops. */
 final class BusRun {
@@ -50,12 +52,37 @@ final class BusRun {
   private final DelayProxy.EmulatedLink link;
   private final ClosedSites sites;
 
-  /** The state of a run at one time. */
+  private final Map<Metric, Double> values = new HashMap<>();
+
+  /** The sum of the measured slices. */
+  private Sample measured = new Sample(0, 0, 0, Map.of());
+
+  /** The publisher's latest response. */
+  private JsonNode published = MissingNode.getInstance();
+
+  private @Nullable BusOutcome failure;
+
+  /** The state of a run at one time, or its change over some time. */
   private record Sample(
       long nanos, long position, long proxyBytes, Map<String, Double> cpuSeconds) {
-    double rateSince(Sample earlier) {
-      return (position - earlier.position) * 1e9 / (nanos - earlier.nanos);
+    Sample plus(int sign, Sample other) {
+      var cpu = new LinkedHashMap<>(cpuSeconds);
+      other.cpuSeconds.forEach((role, seconds) -> cpu.merge(role, sign * seconds, Double::sum));
+      return new Sample(
+          nanos + sign * other.nanos,
+          position + sign * other.position,
+          proxyBytes + sign * other.proxyBytes,
+          cpu);
     }
+
+    double rate() {
+      return position * 1e9 / nanos;
+    }
+  }
+
+  /** A part of a run. */
+  private interface Step {
+    void run() throws IOException;
   }
 
   private BusRun(
@@ -77,21 +104,51 @@ final class BusRun {
   }
 
   /**
-   * Runs a workload.
+   * Runs a workload with some systems. Several take {@link Turns} once all are warm.
    *
    * @param directory a directory for temporary files, which has the rivals' {@link TlsCredentials}
    */
-  static BusOutcome measure(
-      BusSystem system, BusWorkload workload, BusOptions options, int warmUpS, Path directory)
+  static Map<BusSystem, BusOutcome> measure(
+      List<BusSystem> systems,
+      BusWorkload workload,
+      BusOptions options,
+      int warmUpS,
+      Path directory)
       throws IOException {
-    var run = new BusRun(system, workload, options, warmUpS, directory);
+    List<BusRun> runs = new ArrayList<>();
     try {
-      run.start();
-      return workload.kind() == BusWorkload.Kind.THROUGHPUT ? run.throughput() : run.latency();
-    } catch (CommandException e) {
-      return new BusOutcome.Failed(String.valueOf(e.getMessage()));
+      boolean takesTurns = workload.traffic().border();
+      for (BusSystem system : systems) {
+        int ownWarmUpS = takesTurns ? Turns.warmUpOf(system.label(), warmUpS) : warmUpS;
+        var run = new BusRun(system, workload, options, ownWarmUpS, directory);
+        runs.add(run);
+        run.attempt(run::start);
+        run.attempt(run::warmUp);
+      }
+      for (int seconds : takesTurns ? Turns.slices(options.seconds) : List.of(options.seconds)) {
+        for (BusRun run : runs) {
+          run.attempt(() -> run.measureSlice(seconds));
+        }
+      }
+      var outcomes = new LinkedHashMap<BusSystem, BusOutcome>();
+      for (BusRun run : runs) {
+        run.attempt(() -> outcomes.put(run.system, run.outcome()));
+        outcomes.computeIfAbsent(run.system, system -> run.failure);
+      }
+      return outcomes;
     } finally {
-      run.stop();
+      runs.forEach(BusRun::stop);
+    }
+  }
+
+  private void attempt(Step step) throws IOException {
+    try {
+      if (failure == null) {
+        step.run();
+      }
+    } catch (CommandException e) {
+      failure = new BusOutcome.Failed(String.valueOf(e.getMessage()));
+      progress.stop();
     }
   }
 
@@ -198,64 +255,72 @@ final class BusRun {
     sites.close();
   }
 
-  private BusOutcome throughput() {
-    int awaiting = workload.traffic().awaiting();
-    publisher().send(awaiting == 0 ? "flood" : "flood-and-wait " + awaiting);
-    Sample cold = sample();
-    await(Math.min(warmUpS, BusWorkload.FIRST_SECONDS));
-    Sample early = sample();
-    await(Math.max(0, warmUpS - BusWorkload.FIRST_SECONDS));
-    Sample first = sample();
-    var values = new HashMap<Metric, Double>();
-    if (options.observer.isSet()) {
-      values.put(
-          ObserverOption.PERCENT, ObserverSwitch.measure(progress::slowest, options.seconds));
-    } else {
-      await(options.seconds);
+  /** Warms the processes up, unless that is the beginning of the only flood. */
+  private void warmUp() {
+    int rate = workload.traffic().rate();
+    if (workload.kind() == BusWorkload.Kind.LATENCY) {
+      publisher().execute("pace " + WARM_UP_RATE + ' ' + WARM_UP_RATE * warmUpS * 2 / 3);
+      publisher().execute("pace " + rate + ' ' + rate * warmUpS / 3);
+    } else if (workload.traffic().border()) {
+      Sample first = flood(0, Math.min(warmUpS, BusWorkload.FIRST_SECONDS));
+      if (warmUpS >= BusWorkload.FIRST_SECONDS) {
+        values.put(BusWorkload.FIRST_RATE, first.rate());
+        var unused = flood(0, warmUpS - BusWorkload.FIRST_SECONDS);
+      }
     }
-    Sample last = sample();
-    progress.stop();
-    JsonNode published = publisher().receive();
-    values.put(BusWorkload.RATE, last.rateSince(first));
-    if (warmUpS >= BusWorkload.FIRST_SECONDS) {
-      values.put(BusWorkload.FIRST_RATE, early.rateSince(cold));
-    }
-    return outcome(published, reports(published), values, first, last);
   }
 
-  private BusOutcome latency() {
-    int rate = workload.traffic().rate();
-    publisher().execute("pace " + WARM_UP_RATE + ' ' + WARM_UP_RATE * warmUpS * 2 / 3);
-    publisher().execute("pace " + rate + ' ' + rate * warmUpS / 3);
+  private void measureSlice(int seconds) {
+    if (workload.kind() == BusWorkload.Kind.THROUGHPUT) {
+      measured =
+          measured.plus(
+              1, flood(workload.traffic().border() ? Turns.SETTLING_S : warmUpS, seconds));
+    } else {
+      int rate = workload.traffic().rate();
+      Sample first = sample();
+      published = publisher().execute("pace " + rate + ' ' + rate * seconds);
+      measured = measured.plus(1, sample().plus(-1, first));
+    }
+  }
+
+  /** Floods for two periods, and returns the change in the second. */
+  private Sample flood(int unmeasuredS, int seconds) {
+    int awaiting = workload.traffic().awaiting();
+    progress.resume();
+    publisher().send(awaiting == 0 ? "flood" : "flood-and-wait " + awaiting);
+    await(unmeasuredS);
     Sample first = sample();
-    JsonNode published = publisher().execute("pace " + rate + ' ' + timedEvents());
-    Sample last = sample();
-    List<JsonNode> reports = reports(published);
-    var slowest = new HashMap<Metric, Double>();
+    if (options.observer.isSet()) {
+      values.put(ObserverOption.PERCENT, ObserverSwitch.measure(progress::slowest, seconds));
+    } else {
+      await(seconds);
+    }
+    Sample change = sample().plus(-1, first);
+    progress.stop();
+    published = publisher().receive();
+    return change;
+  }
+
+  /** Records the latencies of the slowest subscriber. */
+  private void addLatencies(List<JsonNode> reports) {
+    double delayMicros = workload.traffic().border() ? link.delayNanos() / 1e3 : 0;
     for (JsonNode report : reports) {
       var micros =
           new SampleSeries(
               report.path("eachNanos").valueStream().map(nanos -> nanos.asLong() / 1e3).toList());
-      slowest.merge(BusWorkload.P50, micros.percentile(50), Math::max);
-      slowest.merge(BusWorkload.P99, micros.percentile(99), Math::max);
+      values.merge(BusWorkload.P50, micros.percentile(50) - delayMicros, Math::max);
+      values.merge(BusWorkload.P99, micros.percentile(99) - delayMicros, Math::max);
     }
-    if (workload.traffic().border()) {
-      slowest.replaceAll((metric, micros) -> micros - link.delayNanos() / 1e3);
-    }
-    return outcome(published, reports, slowest, first, last);
   }
 
-  private List<JsonNode> reports(JsonNode published) {
+  private BusOutcome outcome() {
     String command = "report " + published.path("events").asLong();
-    return subscribers().stream().map(subscriber -> subscriber.execute(command)).toList();
-  }
-
-  private BusOutcome outcome(
-      JsonNode published,
-      List<JsonNode> reports,
-      Map<Metric, Double> values,
-      Sample first,
-      Sample last) {
+    List<JsonNode> reports = subscribers().stream().map(each -> each.execute(command)).toList();
+    if (workload.kind() == BusWorkload.Kind.THROUGHPUT) {
+      values.put(BusWorkload.RATE, measured.rate());
+    } else {
+      addLatencies(reports);
+    }
     DeliveryFaults faults =
         reports.stream()
             .map(DeliveryFaults::from)
@@ -263,7 +328,7 @@ final class BusRun {
     if (!faults.equals(DeliveryFaults.NONE)) {
       return new BusOutcome.Faulty(published.path("events").asLong(), faults);
     }
-    long events = last.position - first.position;
+    long events = measured.position;
     if (published.path("stalled").asBoolean() || events == 0) {
       return new BusOutcome.Failed("a subscriber stalled, and handled its events only later");
     }
@@ -272,16 +337,15 @@ final class BusRun {
           options.content() == EventContent.RANDOM ? workload.bytes() - Payload.MIN_BYTES : 1;
       sites.requireCrossed(published, published.path("events").asLong() * leastBytes);
     }
-    var cpuMicros = new LinkedHashMap<>(last.cpuSeconds);
-    first.cpuSeconds.forEach(
-        (role, before) -> cpuMicros.merge(role, before, (to, from) -> (to - from) * 1e6 / events));
+    var cpuMicros = new LinkedHashMap<>(measured.cpuSeconds);
+    cpuMicros.replaceAll((role, seconds) -> seconds * 1e6 / events);
     var figures = new HashMap<>(values);
     figures.put(BusWorkload.CPU, cpuMicros.values().stream().reduce(0.0, Double::sum));
     if (workload.traffic().border()) {
       cpuMicros.forEach((role, micros) -> figures.put(BusWorkload.cpuOf(role), micros));
     }
     if (workload.traffic().roundTripMs() > 0) {
-      long bytes = last.proxyBytes - first.proxyBytes;
+      long bytes = measured.proxyBytes;
       if (bytes < events) {
         return new BusOutcome.Failed("the events have bypassed the proxy");
       }

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
@@ -10,9 +9,7 @@ import io.kaiku.lab.bench.Measurements.Row;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.NatsServer;
 import io.kaiku.lab.bench.bus.TlsCredentials;
-import io.kaiku.lab.bench.rpc.RpcWorker;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -20,10 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalDouble;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.LongAdder;
-import java.util.function.DoubleSupplier;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -40,7 +33,6 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
 
   private static final String KAIKU = "kaiku";
 
-  private static final Metric CPU = new Metric("cpuMicrosPerCall", "CPU µs/call", false);
   private static final int MAX_IN_FLIGHT = 16_384;
 
   private static final List<Metric> METRICS = List.of(RATE, BusWorkload.P50, BusWorkload.P99);
@@ -152,120 +144,37 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     return table;
   }
 
+  /** Measures one system after another, or all in {@link Turns} between closed sites. */
   private void measureEach(Map<String, String> classPaths, int warmUp, TlsCredentials credentials)
       throws IOException {
-    for (var system : classPaths.entrySet()) {
-      System.err.println("kaiku: measuring " + system.getKey());
-      if (border) {
-        measureClosed(system.getKey(), system.getValue(), warmUp, credentials);
-      } else {
-        measureDirect(system.getKey(), system.getValue(), warmUp, credentials);
-      }
-    }
-  }
-
-  private void measureDirect(
-      String system, String classPath, int warmUp, TlsCredentials credentials) throws IOException {
-    Path directory = credentials.directory();
-    List<String> options = observer.jvmOptions(classPath);
-    try (NatsServer broker = system.equals("nats") ? new NatsServer(credentials) : null;
-        var server =
-            start(system, options, "server", broker == null ? "" : broker.url(), directory, "");
-        var client =
-            start(
-                system,
-                options,
-                "client",
-                delayed(server.ready().path("address").asText()),
-                directory,
-                "")) {
-      var unused = load(system, client, warmUp, Map.of());
-    }
-  }
-
-  /** Measures a client and a server in two {@link ClosedSites}. */
-  private void measureClosed(
-      String system, String classPath, int warmUp, TlsCredentials credentials) throws IOException {
-    Path directory = credentials.directory();
-    var link =
-        new DelayProxy.EmulatedLink(
-            TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2, 0, new LongAdder());
-    try (var sites = new ClosedSites(link, directory)) {
-      List<String> options = List.of("-cp", classPath);
-      if (system.equals(KAIKU)) {
-        sites.startBorders(role -> List.of());
-        options = sites.serviceOptions(classPath);
-      } else {
-        sites.startGateways(credentials);
-      }
-      try (var server = start(system, options, "server", sites.address(0), directory, "dc0");
-          var client = start(system, options, "client", sites.address(1), directory, "dc1")) {
-        var processes = new LinkedHashMap<Metric, DoubleSupplier>();
-        processes.put(BusWorkload.SENDER_CPU, client::cpuSeconds);
-        processes.put(BusWorkload.BORDERS_CPU, sites::cpuSeconds);
-        processes.put(BusWorkload.RECEIVERS_CPU, server::cpuSeconds);
-        List<JsonNode> runs = load(system, client, warmUp, processes);
-        server.requireAlive();
-        long calls = runs.stream().mapToLong(run -> run.path("calls").asLong()).sum();
-        sites.requireCrossed(runs.getLast(), 2 * calls * bytes);
-      }
-    }
-  }
-
-  /**
-   * Records the figures for each number of calls in flight, and returns the client's responses.
-   *
-   * @param processes the CPU time so far, in seconds, of the processes that are reported apart
-   */
-  private List<JsonNode> load(
-      String system, WorkerProcess client, int warmUp, Map<Metric, DoubleSupplier> processes) {
-    int firstSeconds = Math.min(warmUp, BusWorkload.FIRST_SECONDS);
-    JsonNode first = client.execute(bytes + " " + inFlight.getFirst() + " " + firstSeconds);
-    client.execute(bytes + " " + inFlight.getFirst() + " " + (warmUp - firstSeconds));
-    List<JsonNode> runs = new ArrayList<>();
-    for (int calls : inFlight) {
-      var cpuSeconds = new LinkedHashMap<Metric, Double>();
-      processes.forEach((metric, used) -> cpuSeconds.put(metric, used.getAsDouble()));
-      JsonNode run = client.execute(bytes + " " + calls + " " + seconds);
-      processes.forEach(
-          (metric, used) -> cpuSeconds.merge(metric, used.getAsDouble(), (from, to) -> to - from));
-      var figures = new LinkedHashMap<Metric, Double>();
-      for (Metric metric : observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS) {
-        figures.put(metric, run.path(metric.name()).asDouble());
-        if (metric.equals(RATE)
-            && border
-            && runs.isEmpty()
-            && firstSeconds == BusWorkload.FIRST_SECONDS) {
-          figures.put(BusWorkload.FIRST_RATE, first.path(RATE.name()).asDouble());
+    List<RpcRun> runs = new ArrayList<>();
+    try {
+      for (var system : classPaths.entrySet()) {
+        System.err.println("kaiku: measuring " + system.getKey());
+        var run = new RpcRun(system.getKey(), bytes, credentials);
+        runs.add(run);
+        if (border) {
+          run.startClosed(system.getValue(), roundTripMs);
+          run.warmUp(inFlight.getFirst(), Turns.warmUpOf(run.system, warmUp));
+        } else {
+          run.startDirect(observer.jvmOptions(system.getValue()), roundTripMs);
+          run.warmUp(inFlight.getFirst(), warmUp);
+          inFlight.forEach(calls -> record(run, calls, seconds));
+          runs.removeLast().close();
         }
       }
-      cpuSeconds.replaceAll((metric, used) -> used * 1e6 / run.path("calls").asLong());
-      cpuSeconds.values().stream().reduce(Double::sum).ifPresent(all -> figures.put(CPU, all));
-      figures.putAll(cpuSeconds);
-      table.add(calls, system, figures);
-      runs.add(run);
+      for (int calls : inFlight) {
+        Turns.slices(seconds).forEach(slice -> runs.forEach(run -> record(run, calls, slice)));
+      }
+      runs.forEach(RpcRun::requireCrossed);
+    } finally {
+      runs.forEach(RpcRun::close);
     }
-    return runs;
   }
 
-  private String delayed(String address) throws IOException {
-    return roundTripMs == 0
-        ? address
-        : DelayProxy.start(address, TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2);
-  }
-
-  private WorkerProcess start(
-      String system,
-      List<String> jvmOptions,
-      String role,
-      String address,
-      Path directory,
-      String dataCentre)
-      throws IOException {
-    return WorkerProcess.start(
-        Stream.concat(WorkerProcess.plainJava().stream(), jvmOptions.stream()).toList(),
-        List.of(
-            RpcWorker.class.getName(), system, role, address, directory.toString(), dataCentre));
+  private void record(RpcRun run, int calls, int forSeconds) {
+    List<Metric> metrics = observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS;
+    table.add(calls, run.system, run.measure(calls, forSeconds, metrics));
   }
 
   private String compare(Row<Integer> row) {

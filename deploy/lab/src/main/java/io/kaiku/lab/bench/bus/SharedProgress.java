@@ -66,6 +66,11 @@ public final class SharedProgress {
     LONGS.setRelease(memory, STOP, 1L);
   }
 
+  /** Lets the publisher flood again. */
+  public void resume() {
+    LONGS.setRelease(memory, STOP, 0L);
+  }
+
   boolean isStopped() {
     return (long) LONGS.getAcquire(memory, STOP) != 0;
   }
