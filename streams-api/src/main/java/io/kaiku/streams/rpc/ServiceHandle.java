@@ -264,10 +264,14 @@ final class ServiceHandle {
 
   /** Runs a call on this thread, and throws its failure as a {@link KaikuException}. */
   <T> T run(String operation, @Nullable ClientCall call, Blocking<T> work) {
+    if (services.isStopped()) {
+      throw new KaikuException.Stopped(operation);
+    }
+    return finish(operation, call, work);
+  }
+
+  private static <T> T finish(String operation, @Nullable ClientCall call, Blocking<T> work) {
     try {
-      if (services.isStopped()) {
-        throw new KaikuException.Stopped(operation);
-      }
       return work.get();
     } catch (CallFailure failure) {
       throw toException(operation, call == null ? null : call.server(), failure);
@@ -275,8 +279,9 @@ final class ServiceHandle {
   }
 
   /**
-   * Runs a call on a virtual thread, which also runs the callbacks. Completing the future in any
-   * way cancels the call.
+   * Runs a call on a virtual thread, which also runs the callbacks. If the request can be sent at
+   * once, that thread starts only with the response. Completing the future in any way cancels the
+   * call.
    */
   <T> CompletableFuture<T> runAsync(String operation, @Nullable ClientCall call, Blocking<T> work) {
     // An ordinary callback would end the observation only after those of the caller.
@@ -285,16 +290,22 @@ final class ServiceHandle {
     if (call != null) {
       var unused = result.whenComplete((value, failure) -> call.cancel());
     }
-    THREADS
-        .newThread(
+    Thread thread =
+        THREADS.newThread(
             () -> {
               try {
-                result.complete(run(operation, call, work));
+                result.complete(finish(operation, call, work));
               } catch (RuntimeException | Error e) {
                 result.completeExceptionally(e);
               }
-            })
-        .start();
+            });
+    if (services.isStopped()) {
+      result.completeExceptionally(new KaikuException.Stopped(operation));
+    } else if (call == null) {
+      thread.start();
+    } else {
+      call.sendAhead(thread::start);
+    }
     return result;
   }
 

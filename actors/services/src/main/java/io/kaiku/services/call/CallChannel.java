@@ -10,6 +10,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -23,8 +24,8 @@ abstract class CallChannel {
   static final int MAX_QUEUED_BYTES = 256 << 10;
 
   // Not a monitor, which would pin the carrier of a blocked virtual thread on JDK 21.
-  final ReentrantLock lock = new ReentrantLock();
-  final Condition writable = lock.newCondition();
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Condition writable = lock.newCondition();
 
   /** The context that was last sent. Only the current call uses it. */
   private Map<String, String> context = Map.of();
@@ -32,6 +33,7 @@ abstract class CallChannel {
   private final Condition readable = lock.newCondition();
   private final Deque<Inbound> inbox = new ArrayDeque<>(2);
   private Runnable onAbort = () -> {};
+  private final AtomicReference<@Nullable Runnable> onReadable = new AtomicReference<>();
   private boolean ended;
   private boolean discarding;
   private volatile @Nullable Status failure;
@@ -42,7 +44,7 @@ abstract class CallChannel {
   /** Queues a frame without waiting for room. */
   abstract void enqueue(CallFrame frame);
 
-  /** Returns whether a frame may be queued. Called under the lock. */
+  /** Returns whether a frame may be queued. Call {@link #signalWritable} when that becomes true. */
   abstract boolean hasRoom();
 
   /** Closes this direction after the queued frames. */
@@ -96,6 +98,25 @@ abstract class CallChannel {
     return next.frame;
   }
 
+  /**
+   * Runs an action once, when {@link #read} would not block or at {@link #wake}. It runs on any
+   * thread, and must not block.
+   */
+  final void whenReadable(Runnable action) {
+    onReadable.set(action);
+    if (!isIdle()) {
+      wake();
+    }
+  }
+
+  /** Runs the action of {@link #whenReadable}, if there is one. */
+  final void wake() {
+    Runnable action = onReadable.get() == null ? null : onReadable.getAndSet(null);
+    if (action != null) {
+      action.run();
+    }
+  }
+
   /** Queues a frame once there is room. */
   final void write(CallFrame frame, Deadline deadline) throws CallFailure {
     awaitRoom(deadline);
@@ -104,6 +125,9 @@ abstract class CallChannel {
 
   /** Waits until the remote end has taken enough of the queued frames. */
   final void awaitRoom(Deadline deadline) throws CallFailure {
+    if (failure == null && hasRoom()) {
+      return;
+    }
     lock.lock();
     try {
       requireIntact();
@@ -155,17 +179,22 @@ abstract class CallChannel {
   }
 
   final void onFrame(CallFrame frame, Runnable release) {
+    boolean isKept;
     lock.lock();
     try {
-      if (!discarding) {
+      isKept = !discarding;
+      if (isKept) {
         inbox.add(new Inbound(frame, release));
         readable.signal();
-        return;
       }
     } finally {
       lock.unlock();
     }
-    release.run();
+    if (isKept) {
+      wake();
+    } else {
+      release.run();
+    }
   }
 
   final void onEnd() {
@@ -176,6 +205,7 @@ abstract class CallChannel {
     } finally {
       lock.unlock();
     }
+    wake();
   }
 
   /** Fails the channel. The frames that have been received can still be read. */
@@ -194,6 +224,7 @@ abstract class CallChannel {
       lock.unlock();
     }
     listener.run();
+    wake();
   }
 
   final void signalWritable() {

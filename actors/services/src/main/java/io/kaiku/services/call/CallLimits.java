@@ -35,6 +35,9 @@ public record CallLimits(
   }
 
   private static long memoryOf(Map<String, String> headers) {
+    if (headers.isEmpty()) {
+      return 0;
+    }
     long bytes = 0;
     for (var header : headers.entrySet()) {
       bytes += ENTRY_BYTES + header.getKey().length() + header.getValue().length();
@@ -69,5 +72,10 @@ public record CallLimits(
                   + " bytes exceeds kaiku.services.max-message-bytes, which is "
                   + maxMessageBytes));
     }
+  }
+
+  /** Returns whether the first frame of a request passes the {@link #check}. */
+  boolean allows(CallRequest request) {
+    return CallFrame.of(request.messages(), Status.OK).messageBytes() <= maxMessageBytes;
   }
 }

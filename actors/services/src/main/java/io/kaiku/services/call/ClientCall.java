@@ -3,6 +3,7 @@ package io.kaiku.services.call;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.Registration;
 import io.kaiku.services.core.CallFrame;
 import io.kaiku.services.core.Status;
 import java.util.ArrayDeque;
@@ -38,6 +39,14 @@ public final class ClientCall {
 
   private boolean mayMultiplex;
 
+  // What sendAhead has done of the first attempt.
+  private boolean hasEntered;
+  private @Nullable Replica chosen;
+  private @Nullable CallChannel sentAhead;
+
+  /** The declaration in the latest request, which is empty if the replica has accepted it. */
+  private Bytes declaration = Bytes.EMPTY;
+
   /** Whether the latest attempt has shared its substream. */
   private boolean multiplexed;
 
@@ -58,6 +67,42 @@ public final class ClientCall {
     return server;
   }
 
+  /**
+   * Sends a unary request from this thread if nothing has to be awaited for that. A call that is
+   * under way then needs neither a thread nor a timer. It never blocks.
+   *
+   * @param next runs once, on any thread, when the response or the deadline has come, or at once if
+   *     the request was not sent. It must not block, and must have another thread {@link #call}
+   */
+  public void sendAhead(Runnable next) {
+    if (mayMultiplex
+        && cancellation == null
+        && client.limits.allows(request)
+        && !request.deadline().hasPassed()
+        && client.tryEnter()) {
+      hasEntered = true;
+      chosen = client.selectNow(request);
+    }
+    Replica replica = chosen;
+    CallChannel channel = replica == null ? null : openNow(replica);
+    if (replica == null || channel == null) {
+      next.run();
+      return;
+    }
+    sentAhead = channel;
+    current.set(new Attempt(replica, channel));
+    sendRequest(replica, channel, false);
+    Registration timer = client.deadlines.at(request.deadline(), channel::wake);
+    channel.whenReadable(
+        () -> {
+          timer.close();
+          next.run();
+        });
+    if (request.deadline().hasPassed()) {
+      channel.wake();
+    }
+  }
+
   /** Makes a call that has one response, and returns that. */
   public Bytes call() throws CallFailure {
     start();
@@ -67,8 +112,10 @@ public final class ClientCall {
   /** Sends the request, and waits until a replica has responded to it or has accepted it. */
   public void start() throws CallFailure {
     try {
-      client.limits.check(new CallFrame(null, null, request.messages(), request.end(), null));
-      client.enter();
+      if (!hasEntered) {
+        client.limits.check(new CallFrame(null, null, request.messages(), request.end(), null));
+        client.enter();
+      }
       try {
         tryReplicas();
       } finally {
@@ -153,7 +200,9 @@ public final class ClientCall {
     boolean allowsLastResort = true;
     for (int i = 0; i < MAX_ATTEMPTS + mismatched.size(); i++) {
       ServiceClient.Selection selection =
-          client.select(request, tried, allowsLastResort, () -> cancellation != null);
+          i == 0 && chosen != null
+              ? new ServiceClient.Selection(chosen, false)
+              : client.select(request, tried, allowsLastResort, () -> cancellation != null);
       if (selection == null) {
         requireNotCancelled();
         break;
@@ -202,23 +251,18 @@ public final class ClientCall {
   /** Sends the request to one replica. It fails only if no message has been received. */
   private void attempt(Replica replica, boolean lastResort) throws CallFailure {
     server = replica.peer;
-    CallChannel channel = open(replica);
-    current.set(new Attempt(replica, channel));
+    CallChannel channel = sentAhead;
+    boolean isSent = channel != null;
+    sentAhead = null;
+    if (channel == null) {
+      channel = open(replica);
+      current.set(new Attempt(replica, channel));
+    }
     try {
-      requireNotCancelled();
-      Map<String, String> context = channel.replaceContext(request.context());
-      Bytes declaration =
-          replica.hasAccepted(request.declaration(), lastResort)
-              ? Bytes.EMPTY
-              : request.declaration();
-      var call =
-          new CallFrame.Call(
-              request.method(),
-              request.deadline().toTimeoutMs(),
-              request.headers(),
-              declaration,
-              lastResort);
-      channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
+      if (!isSent) {
+        requireNotCancelled();
+        sendRequest(replica, channel, lastResort);
+      }
       CallFrame first = read(channel);
       replica.onResponse();
       Status result = first.status();
@@ -248,6 +292,44 @@ public final class ClientCall {
     }
   }
 
+  private void sendRequest(Replica replica, CallChannel channel, boolean lastResort) {
+    server = replica.peer;
+    Map<String, String> context = channel.replaceContext(request.context());
+    declaration =
+        replica.hasAccepted(request.declaration(), lastResort)
+            ? Bytes.EMPTY
+            : request.declaration();
+    var call =
+        new CallFrame.Call(
+            request.method(),
+            request.deadline().toTimeoutMs(),
+            request.headers(),
+            declaration,
+            lastResort);
+    channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
+  }
+
+  /** Like {@link #open}, but returns null instead of waiting. */
+  private @Nullable CallChannel openNow(Replica replica) {
+    ClientMultiplexer multiplexer = multiplexerOf(replica);
+    return multiplexer == null
+        ? replica.acquireNow()
+        : onMultiplexed(multiplexer.openNow((int) memory()));
+  }
+
+  private @Nullable ClientMultiplexer multiplexerOf(Replica replica) {
+    ClientMultiplexer multiplexer = mayMultiplex ? replica.multiplexer() : null;
+    return multiplexer != null && isSmall() && multiplexer.admits(request) ? multiplexer : null;
+  }
+
+  private @Nullable CallChannel onMultiplexed(@Nullable CallChannel channel) {
+    if (channel != null) {
+      multiplexed = true;
+      client.environment.counters().count("call.multiplexed");
+    }
+    return channel;
+  }
+
   /**
    * Takes a multiplexed channel, or a permit and a channel, of a replica that counts this call as
    * open.
@@ -258,16 +340,15 @@ public final class ClientCall {
     try {
       while (true) {
         requireNotCancelled();
-        ClientMultiplexer multiplexer = mayMultiplex ? replica.multiplexer() : null;
-        if (multiplexer != null && isSmall() && multiplexer.admits(request)) {
+        ClientMultiplexer multiplexer = multiplexerOf(replica);
+        if (multiplexer != null) {
           if (acquired) {
             acquired = false;
             replica.release(null);
           }
-          CallChannel channel = multiplexer.tryOpen((int) memory(), request.deadline());
+          CallChannel channel =
+              onMultiplexed(multiplexer.tryOpen((int) memory(), request.deadline()));
           if (channel != null) {
-            multiplexed = true;
-            client.environment.counters().count("call.multiplexed");
             return channel;
           }
         } else if (acquired) {

@@ -2,15 +2,17 @@ package io.kaiku.services.call;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.node.concurrent.DrainLoop;
 import io.kaiku.services.core.CallFrame;
 import io.kaiku.services.core.MultiplexLimit;
 import io.kaiku.services.core.Status;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,10 +33,12 @@ final class ClientMultiplexer {
   private final Map<Long, Call> unanswered = new ConcurrentHashMap<>();
 
   /**
-   * Makes comparing a call's context and enqueuing its frame atomic, because a frame omits a
-   * context that equals the previous one.
+   * The steps that send. They run one at a time, because a frame omits a context that equals the
+   * previous one. Unlike with a lock, no caller ever parks for its turn.
    */
-  private final ReentrantLock sending = new ReentrantLock();
+  private final Queue<Runnable> steps = new ConcurrentLinkedQueue<>();
+
+  private final DrainLoop sending = new DrainLoop(this::runSteps);
 
   private long lastId;
   private volatile boolean closed;
@@ -69,9 +73,15 @@ final class ClientMultiplexer {
    * Returns the channel for one call, or null if the window is still full after waiting one second.
    */
   @Nullable CallChannel tryOpen(int bytes, Deadline deadline) throws CallFailure {
-    if (!deadline.tryAcquire(window, bytes, "max-buffered-bytes")) {
-      return null;
-    }
+    return deadline.tryAcquire(window, bytes, "max-buffered-bytes") ? newCall(bytes) : null;
+  }
+
+  /** Returns the channel for one call, or null if it would have to wait. */
+  @Nullable CallChannel openNow(int bytes) {
+    return Deadline.tryAcquireNow(window, bytes) ? newCall(bytes) : null;
+  }
+
+  private CallChannel newCall(int bytes) {
     var call = new Call();
     call.whenClosed(() -> window.release(bytes));
     return call;
@@ -91,16 +101,25 @@ final class ClientMultiplexer {
     } catch (CallFailure failure) {
       cause = failure.status();
     } finally {
-      sending.lock();
-      try {
-        close();
-      } finally {
-        sending.unlock();
-      }
-      for (Call call : unanswered.values()) {
-        call.fail(cause);
-      }
-      unanswered.clear();
+      close();
+      Status end = cause;
+      inTurn(() -> failUnanswered(end));
+    }
+  }
+
+  private void failUnanswered(Status cause) {
+    unanswered.values().forEach(call -> call.fail(cause));
+    unanswered.clear();
+  }
+
+  private void inTurn(Runnable step) {
+    steps.add(step);
+    sending.signal();
+  }
+
+  private void runSteps() {
+    for (Runnable step = steps.poll(); step != null; step = steps.poll()) {
+      step.run();
     }
   }
 
@@ -125,39 +144,36 @@ final class ClientMultiplexer {
   }
 
   private final class Call extends UnaryChannel {
-    /** Zero until the request is sent. Guarded by {@link #sending}. */
+    /** Zero until the request is sent. Only the {@link #steps} use it. */
     private long id;
 
     @Override
     void enqueue(CallFrame request) {
-      sending.lock();
-      try {
-        if (closed || answered.isDone()) {
-          fail(NOT_SENT);
-          return;
-        }
-        id = ++lastId;
-        unanswered.put(id, this);
-        Map<String, String> changed =
-            shared.replaceContext(Objects.requireNonNullElse(request.context(), Map.of()));
-        shared.enqueue(
-            new CallFrame(changed, request.call(), request.messages(), true, null).withId(id));
-      } finally {
-        sending.unlock();
+      inTurn(() -> send(request));
+    }
+
+    private void send(CallFrame request) {
+      if (closed || answered.isDone()) {
+        fail(NOT_SENT);
+        return;
       }
+      id = ++lastId;
+      unanswered.put(id, this);
+      Map<String, String> changed =
+          shared.replaceContext(Objects.requireNonNullElse(request.context(), Map.of()));
+      shared.enqueue(new CallFrame(changed, request.call(), request.messages(), true, null, id, 0));
     }
 
     @Override
     void reset(ErrorCode code) {
-      sending.lock();
-      try {
-        if (id == 0) {
-          answered.complete(null);
-        } else if (!closed && !answered.isDone()) {
-          shared.enqueue(CallFrame.of(List.of(), Status.of(Status.CANCELLED, "")).withId(id));
-        }
-      } finally {
-        sending.unlock();
+      inTurn(this::cancel);
+    }
+
+    private void cancel() {
+      if (id == 0) {
+        answered.complete(null);
+      } else if (!closed && !answered.isDone()) {
+        shared.enqueue(CallFrame.of(List.of(), Status.of(Status.CANCELLED, "")).withId(id));
       }
     }
 

@@ -35,7 +35,11 @@ public record Deadline(long nanos, boolean isSet) {
 
   /** Returns the earlier of two deadlines. */
   public Deadline min(Deadline other) {
-    return !isSet || (other.isSet && other.nanos - nanos < 0) ? other : this;
+    return !isSet || other.isBefore(this) ? other : this;
+  }
+
+  boolean isBefore(Deadline other) {
+    return isSet && (!other.isSet || nanos - other.nanos < 0);
   }
 
   /** Returns the value of {@link CallFrame.Call#timeoutMs}. */
@@ -85,6 +89,11 @@ public record Deadline(long nanos, boolean isSet) {
                   + " allows"));
     }
     return false;
+  }
+
+  /** Takes permits if they are free and no thread is waiting for any. */
+  static boolean tryAcquireNow(Semaphore semaphore, int permits) {
+    return !semaphore.hasQueuedThreads() && semaphore.tryAcquire(permits);
   }
 
   /** Waits until a future has completed in any way. Returns false if this deadline comes first. */

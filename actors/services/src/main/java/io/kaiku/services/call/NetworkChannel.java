@@ -10,8 +10,12 @@ import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.carrier.FrameWriter;
 import io.kaiku.services.core.Status;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.Flow;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** A channel on a substream. Subclasses define the framing. */
@@ -19,11 +23,16 @@ abstract class NetworkChannel extends CallChannel {
   static final Status CALLER_GONE =
       Status.of(Status.CANCELLED, "the caller has cancelled the call or is gone");
 
+  private static final int MAX_JOINED_BYTES = 8 << 10;
+
   final Substream substream;
 
   private final FrameWriter writer;
+
+  /** Guarded by its monitor. Under the channel's lock, contending senders would park. */
   private final Deque<Bytes> outbox = new ArrayDeque<>(2);
-  private long queuedBytes;
+
+  private final AtomicLong queuedBytes = new AtomicLong();
 
   NetworkChannel(Substream substream) {
     this.substream = substream;
@@ -67,14 +76,24 @@ abstract class NetworkChannel extends CallChannel {
   abstract void discardInput();
 
   final void send(Bytes bytes) {
-    lock.lock();
-    try {
+    boolean isFirst;
+    synchronized (outbox) {
+      isFirst = outbox.isEmpty();
       outbox.add(bytes);
-      queuedBytes += bytes.size();
-    } finally {
-      lock.unlock();
+      queuedBytes.addAndGet(bytes.size());
     }
-    writer.wake();
+    if (isFirst) {
+      wakeWriter();
+    }
+  }
+
+  /** Writes on the event loop, which then takes all frames that have been queued meanwhile. */
+  private void wakeWriter() {
+    try {
+      substream.connection().loop().execute(writer::wake);
+    } catch (RejectedExecutionException stopped) {
+      writer.wake();
+    }
   }
 
   /** Resets the substream because its input is malformed or exceeds a limit. */
@@ -89,7 +108,7 @@ abstract class NetworkChannel extends CallChannel {
 
   @Override
   final boolean hasRoom() {
-    return queuedBytes < MAX_QUEUED_BYTES;
+    return queuedBytes.get() < MAX_QUEUED_BYTES;
   }
 
   @Override
@@ -107,18 +126,23 @@ abstract class NetworkChannel extends CallChannel {
     substream.reset(code);
   }
 
+  /** Joins small frames, because each chunk costs a signal in every layer below. */
   private @Nullable Bytes poll() {
-    lock.lock();
-    try {
-      Bytes next = outbox.poll();
-      if (next != null) {
-        queuedBytes -= next.size();
-        writable.signalAll();
+    List<Bytes> frames = new ArrayList<>();
+    int size = 0;
+    synchronized (outbox) {
+      while (!outbox.isEmpty()
+          && (size == 0 || outbox.element().size() <= MAX_JOINED_BYTES - size)) {
+        frames.add(outbox.remove());
+        size += frames.getLast().size();
       }
-      return next;
-    } finally {
-      lock.unlock();
     }
+    if (queuedBytes.getAndAdd(-size) >= MAX_QUEUED_BYTES) {
+      signalWritable();
+    }
+    return frames.size() > 1
+        ? Bytes.join(frames.toArray(Bytes[]::new))
+        : frames.isEmpty() ? null : frames.getFirst();
   }
 
   private static Status statusOf(End end) {

@@ -46,6 +46,18 @@ final class Replica {
     return deadline.tryAcquire(permits, 1, "max-calls-per-peer");
   }
 
+  /** Takes a permit and an idle channel if both are free, and otherwise returns null. */
+  @Nullable CallChannel acquireNow() {
+    if (!Deadline.tryAcquireNow(permits, 1)) {
+      return null;
+    }
+    CallChannel channel = pollIdle();
+    if (channel == null) {
+      permits.release();
+    }
+    return channel;
+  }
+
   /**
    * Returns the multiplexer if there are more calls than permits, or null. It is used even when a
    * permit is free, because a call with a permit would overtake those that wait at the server.

@@ -49,8 +49,12 @@ public final class ServiceClient {
    */
   private static final int MAX_LOOKUPS = 8;
 
+  /** How long the calls of a flood follow the choice that was made for an earlier one. */
+  private static final long CHOICE_VALID_NANOS = 1_000_000;
+
   final CallEnvironment environment;
   final CallLimits limits;
+  final DeadlineSweep deadlines;
 
   private final Claim claim;
   private final String protocol;
@@ -60,6 +64,22 @@ public final class ServiceClient {
   private final AtomicInteger pending = new AtomicInteger();
   private final AtomicInteger turn = new AtomicInteger();
   private volatile long lookedUpNanos = System.nanoTime() - LOOKUP_VALID_NANOS;
+
+  private volatile @Nullable RecentChoice recent;
+
+  private record RecentChoice(Replica replica, CallRequest request, long atNanos) {
+    boolean appliesTo(CallRequest other) {
+      return System.nanoTime() - atNanos < CHOICE_VALID_NANOS
+          && replica.multiplexer() != null
+          && other.minVersion() == request.minVersion()
+          && other.targets().equals(request.targets())
+          && other.declaration().equals(request.declaration())
+          && other.servers().test(replica.peer);
+    }
+  }
+
+  /** The result of one choice, with the replica's count of open calls raised if there is one. */
+  private record Outlook(@Nullable Selection selection, boolean isPending) {}
 
   /** A peer that may be called. Its data centre is empty if it has sent no offer. */
   private record Provider(PeerId peer, String dataCentre, List<Multiaddr> addresses) {}
@@ -77,6 +97,7 @@ public final class ServiceClient {
     this.protocol = claim.protocol();
     this.environment = environment;
     this.limits = limits;
+    this.deadlines = new DeadlineSweep(environment.peer().tools().alarms());
     this.self = environment.peer().id();
     this.swarm = environment.peer().swarm();
   }
@@ -110,18 +131,27 @@ public final class ServiceClient {
           peer,
           (same, replica) -> replica.closeIdle(all ? 0 : Replica.IDLE_NANOS) ? null : replica);
     }
+    recent = null;
     return replicas.isEmpty() && pending.get() == 0;
   }
 
   /** Counts a call as pending until {@link #leave}. */
   void enter() throws CallFailure {
-    if (pending.incrementAndGet() > limits.maxCalls()) {
-      leave();
+    if (!tryEnter()) {
       throw new CallFailure(
           Status.refusal(
               Status.RESOURCE_EXHAUSTED,
               limits.maxCalls() + " calls are pending, which is kaiku.services.max-calls"));
     }
+  }
+
+  /** Like {@link #enter}, but returns false instead of failing. */
+  boolean tryEnter() {
+    boolean isAdmitted = pending.incrementAndGet() <= limits.maxCalls();
+    if (!isAdmitted) {
+      leave();
+    }
+    return isAdmitted;
   }
 
   void leave() {
@@ -140,34 +170,9 @@ public final class ServiceClient {
     ReplicaDialer dialer = environment.dialer();
     for (boolean lookedUp = false; ; ) {
       CompletableFuture<Void> dialed = dialer.nextResult();
-      Map<PeerId, Provider> providers = new HashMap<>();
-      List<Candidate> candidates = new ArrayList<>();
-      List<Candidate> refusing = new ArrayList<>();
-      for (Provider provider : providers(request, false)) {
-        if (!tried.contains(provider.peer)) {
-          providers.put(provider.peer, provider);
-          Replica known = replicas.get(provider.peer);
-          boolean refuses = known != null && known.hasRefused(request.declaration());
-          (refuses ? refusing : candidates).add(candidateOf(provider));
-        }
-      }
-      Choice choice = chooseAndDial(candidates, providers);
-      boolean lastResort =
-          allowsLastResort && choice.chosen() == null && !choice.pending() && !refusing.isEmpty();
-      if (lastResort) {
-        choice = chooseAndDial(refusing, providers);
-      }
-      if (choice.chosen() != null) {
-        Replica chosen =
-            replicas.compute(
-                choice.chosen(),
-                (peer, known) -> {
-                  Replica replica =
-                      known == null ? new Replica(peer, limits, environment.budget()) : known;
-                  replica.onChosen(request.deadline());
-                  return replica;
-                });
-        return new Selection(chosen, lastResort);
+      Outlook outlook = choose(request, tried, allowsLastResort);
+      if (outlook.selection != null) {
+        return outlook.selection;
       }
       if (request.deadline().hasPassed()) {
         throw new CallFailure(
@@ -177,7 +182,7 @@ public final class ServiceClient {
       if (cancelled.getAsBoolean()) {
         return null;
       }
-      if (choice.pending()) {
+      if (outlook.isPending) {
         var unused =
             request.deadline().min(Deadline.inMs(ReplicaDialer.OVERDUE_AFTER_MS)).await(dialed);
       } else if (lookedUp) {
@@ -187,6 +192,56 @@ public final class ServiceClient {
         lookUpUntilAnswered(request);
       }
     }
+  }
+
+  /** Like {@link #select} for a first attempt, but returns null instead of waiting. */
+  @Nullable Replica selectNow(CallRequest request) {
+    RecentChoice last = recent;
+    if (last != null && last.appliesTo(request) && !last.replica.isSuspect()) {
+      last.replica.onChosen(request.deadline());
+      return last.replica;
+    }
+    Selection selection = choose(request, Set.of(), false).selection;
+    if (selection == null) {
+      return null;
+    }
+    if (selection.replica.multiplexer() != null) {
+      recent = new RecentChoice(selection.replica, request, System.nanoTime());
+    }
+    return selection.replica;
+  }
+
+  private Outlook choose(CallRequest request, Set<PeerId> tried, boolean allowsLastResort) {
+    Map<PeerId, Provider> providers = new HashMap<>();
+    List<Candidate> candidates = new ArrayList<>();
+    List<Candidate> refusing = new ArrayList<>();
+    for (Provider provider : providers(request, false)) {
+      if (!tried.contains(provider.peer)) {
+        providers.put(provider.peer, provider);
+        Replica known = replicas.get(provider.peer);
+        boolean refuses = known != null && known.hasRefused(request.declaration());
+        (refuses ? refusing : candidates).add(candidateOf(provider));
+      }
+    }
+    Choice choice = chooseAndDial(candidates, providers);
+    boolean lastResort =
+        allowsLastResort && choice.chosen() == null && !choice.pending() && !refusing.isEmpty();
+    if (lastResort) {
+      choice = chooseAndDial(refusing, providers);
+    }
+    if (choice.chosen() != null) {
+      Replica chosen =
+          replicas.compute(
+              choice.chosen(),
+              (peer, known) -> {
+                Replica replica =
+                    known == null ? new Replica(peer, limits, environment.budget()) : known;
+                replica.onChosen(request.deadline());
+                return replica;
+              });
+      return new Outlook(new Selection(chosen, lastResort), false);
+    }
+    return new Outlook(null, choice.pending());
   }
 
   private Choice chooseAndDial(List<Candidate> candidates, Map<PeerId, Provider> providers) {
