@@ -348,7 +348,7 @@ public final class BatchPublisher {
               policy, pubSub.shouldTrace(topic, batch.traceRequested), tools.clock().nowMs());
       batch.sealed = message.validBatch();
       batch.writer = this;
-      sealer.onSealed(slot);
+      sealer.onSealed(slot, batch.events);
       long key = batch.sealed.seqnoOf(0);
       inFlight.put(key, batch);
       CompletionStage<PublishResult> sent =

@@ -28,8 +28,8 @@ final class Sealer {
     return due;
   }
 
-  synchronized void onSealed(Slot<Runnable> slot) {
-    scheduler.onSealed(slot, System.nanoTime());
+  synchronized void onSealed(Slot<Runnable> slot, int events) {
+    scheduler.onSealed(slot, events, System.nanoTime());
   }
 
   synchronized void onDispatched(Slot<Runnable> slot) {

@@ -169,9 +169,9 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
 
   private void seal() {
     command(publish(openEvents));
-    openEvents = 0;
     sealedBatches++;
-    sealing.onSealed(slot, nowNanos());
+    sealing.onSealed(slot, openEvents, nowNanos());
+    openEvents = 0;
   }
 
   private long nowNanos() {

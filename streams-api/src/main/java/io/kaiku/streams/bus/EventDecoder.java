@@ -67,6 +67,11 @@ final class EventDecoder<T> {
   private Bytes encodedAttributes = Bytes.EMPTY;
   private EventAttributes lastAttributes = EventAttributes.NONE;
 
+  // The last event whose service was looked up.
+  private NumberedEvent.@Nullable Origin attributedOrigin;
+  private EventAttributes attributedAttributes = EventAttributes.NONE;
+  private String attributedService = "";
+
   // The result of the last comparison, because it is slow.
   private @Nullable Map<String, String> comparedHeaders;
   private @Nullable String lastMismatch;
@@ -203,6 +208,22 @@ final class EventDecoder<T> {
     return author == null || !authorizer.needsPolicy() || !isSigned()
         ? ""
         : attribute(authorizer, authorizer.serviceOf(author), from, attributes);
+  }
+
+  /**
+   * Returns the service of a numbered event, which those in its batch with the same attributes
+   * share.
+   */
+  @SuppressWarnings("ReferenceEquality") // The events of a batch share one instance.
+  String serviceOf(NumberedEvent event, String from, EventAttributes attributes) {
+    if (event.origin() != attributedOrigin
+        || attributes != attributedAttributes
+        || !from.equals(publisher.id)) {
+      attributedOrigin = event.origin();
+      attributedAttributes = attributes;
+      attributedService = serviceOf(event.origin().stream().author(), from, attributes);
+    }
+    return attributedService;
   }
 
   /** Any member can name another as the author of an unsigned event. */

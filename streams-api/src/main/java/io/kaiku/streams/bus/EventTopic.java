@@ -117,8 +117,9 @@ public final class EventTopic<T> {
   /**
    * Publishes an event to the subscribers in this service and in others. The event is encoded on
    * the calling thread. It is sent at once if the topic is idle, and otherwise within a
-   * millisecond, in one signed batch with the events that follow. If no other service subscribes,
-   * the stage succeeds and the event is kept for 10 seconds for the first that does.
+   * millisecond, or three in a flood, in one signed batch with the events that follow. If no other
+   * service subscribes, the stage succeeds and the event is kept for 10 seconds for the first that
+   * does.
    *
    * <p>If the topic is durable, the event is stored as by {@link DurableTopic#publish(Object)}, and
    * the stage fails in the same ways. A service that is still joining its network holds its events

@@ -64,8 +64,7 @@ record ReceivedMessage<T>(
       return new ReceivedMessage<>(event, attributes, null, plain.id(), 0, service, turn);
     }
     var position = (NumberedEvent) source;
-    String service =
-        decoder.serviceOf(position.origin().stream().author(), event.from(), attributes);
+    String service = decoder.serviceOf(position, event.from(), attributes);
     return new ReceivedMessage<>(event, attributes, position, Bytes.EMPTY, 0, service, turn);
   }
 

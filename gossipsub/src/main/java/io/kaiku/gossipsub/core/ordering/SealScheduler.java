@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>The router has not dispatched an earlier batch of the stream, as when a link is full.
- *   <li>An earlier batch has no result, and the latest was sealed less than a millisecond ago. This
- *       does not count while results are deferred on purpose, if they would otherwise take less
- *       than that.
+ *   <li>An earlier batch has no result, and the latest was sealed less than a millisecond ago. That
+ *       time is halved after a single event, and tripled in a flood. This does not count while
+ *       results are deferred on purpose, if they would otherwise take less than that.
  *   <li>All streams together have used up their rate of batches, and take turns. The rate is
  *       restored whenever every batch has its result, so it does not limit a peer whose callers all
  *       wait.
@@ -31,6 +31,13 @@ public final class SealScheduler<T> {
 
   private static final long LINGER_NANOS = 1_000_000;
 
+  /** The linger after a batch of one event, which shows that waiting longer would gain nothing. */
+  private static final long SHORT_LINGER_NANOS = 500_000;
+
+  /** The linger after a batch of a flood, in which fuller batches save more than they delay. */
+  private static final long FLOOD_LINGER_NANOS = 3_000_000;
+
+  private static final int FLOOD_EVENTS = 128;
   private static final long NEAR_MEMORY_NANOS = 10_000_000_000L;
 
   /** The shared rate, as the time that each batch takes of it. */
@@ -64,6 +71,7 @@ public final class SealScheduler<T> {
     private int unfinished;
     private long openedNanos;
     private long sealedNanos;
+    private long lingerNanos;
     private long dueNanos;
     private long turn;
 
@@ -97,7 +105,11 @@ public final class SealScheduler<T> {
   }
 
   /** Records that a batch has been sealed, whether it was due or not. */
-  public void onSealed(Slot<T> slot, long nowNanos) {
+  public void onSealed(Slot<T> slot, int events, long nowNanos) {
+    slot.lingerNanos =
+        events == 1
+            ? SHORT_LINGER_NANOS
+            : events < FLOOD_EVENTS ? LINGER_NANOS : FLOOD_LINGER_NANOS;
     waiting.remove(slot);
     slot.open = false;
     slot.sealedNanos = nowNanos;
@@ -145,7 +157,7 @@ public final class SealScheduler<T> {
   }
 
   /**
-   * Returns the time after which {@link #poll} has a batch: at most a millisecond, or {@link
+   * Returns the time after which {@link #poll} may have a batch: at most a millisecond, or {@link
    * #NEVER}.
    */
   public long waitNanos(long nowNanos) {
@@ -155,7 +167,7 @@ public final class SealScheduler<T> {
     // Batches that are sealed together share their thread hops, writes and acknowledgements.
     return usedUntilNanos > nowNanos + BURST_NANOS
         ? LINGER_NANOS
-        : Math.max(0, waiting.first().dueNanos - nowNanos);
+        : Math.clamp(waiting.first().dueNanos - nowNanos, 0, LINGER_NANOS);
   }
 
   private void schedule(Slot<T> slot) {
@@ -164,7 +176,7 @@ public final class SealScheduler<T> {
       slot.dueNanos =
           slot.isIdle() || (areResultsDeferred && slot.openedNanos < slot.nearUntilNanos)
               ? slot.openedNanos
-              : Math.max(slot.openedNanos, slot.sealedNanos + LINGER_NANOS);
+              : Math.max(slot.openedNanos, slot.sealedNanos + slot.lingerNanos);
       waiting.add(slot);
     }
   }

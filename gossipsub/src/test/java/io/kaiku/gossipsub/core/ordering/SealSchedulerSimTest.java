@@ -52,9 +52,9 @@ class SealSchedulerSimTest {
       longestWaitNanos = Math.max(longestWaitNanos, nowNanos - openedNanos);
       batches++;
       sealedEvents += open;
-      open = 0;
       nowNanos += signingNanos;
-      scheduler.onSealed(slot, nowNanos);
+      scheduler.onSealed(slot, open, nowNanos);
+      open = 0;
       after(dispatchNanos.getAsLong(), this::onDispatched);
     }
 
@@ -119,6 +119,21 @@ class SealSchedulerSimTest {
     assertThat(longestWaitNanos).isBetween(1L, MILLIS);
   }
 
+  @Test
+  void aThousandEventsASecondAreNotDelayedOnALongLink() {
+    publish(topics(1), 1_000);
+
+    assertThat(longestWaitNanos).isZero();
+  }
+
+  @Test
+  void aFloodWaitsUpToThreeMillisecondsOnALongLink() {
+    publish(topics(1), 200_000);
+
+    assertThat(batches).isLessThan(340);
+    assertThat(longestWaitNanos).isLessThanOrEqualTo(3 * MILLIS);
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {1, 50})
   void deferredResultsDelayNoEventInADataCentre(int count) {
@@ -139,14 +154,14 @@ class SealSchedulerSimTest {
     scheduler.setResultsDeferred(true);
     publish(topics(1), 4_000);
 
-    assertThat(batches).isEqualTo(1_001);
+    assertThat(batches).isEqualTo(1_002);
   }
 
   @Test
   void aBusyTopicSealsOnceAMillisecond() {
     publish(topics(1), 20_000);
 
-    assertThat(batches).isEqualTo(1_001);
+    assertThat(batches).isEqualTo(1_002);
   }
 
   @ParameterizedTest

@@ -30,6 +30,11 @@ public final class AckTracker<F> {
   /** The same in bytes. Frequent responses keep the window moving evenly. */
   private static final int BYTES_PER_REQUEST = 128 << 10;
 
+  /** More requests than these would double the packets, and hardly bring a result sooner. */
+  private static final int REQUESTS_PER_ROUND_TRIP = 16;
+
+  private static final long MAX_PATH_INTERVAL_MS = 10;
+
   /** An outstanding request, with the keys and the retained frames that it covers. */
   private record Request(List<Object> keys, int frames, long bytes, long sentAtMs) {}
 
@@ -113,9 +118,13 @@ public final class AckTracker<F> {
 
   /**
    * Returns how long an idle sender may put off its next request, if it wants only one in each
-   * interval. That is 0 if it needs none.
+   * interval. That is 0 if it needs none. On a long path, the interval is at least a small part of
+   * the round trip.
    */
-  public long deferralMs(long intervalMs, long nowMs) {
+  public long deferralMs(long minIntervalMs, long nowMs) {
+    long intervalMs =
+        Math.max(
+            minIntervalMs, Math.min(MAX_PATH_INTERVAL_MS, roundTripMs / REQUESTS_PER_ROUND_TRIP));
     return newFrames == 0 || requestedMs <= nowMs - intervalMs || requestedMs > nowMs
         ? 0
         : requestedMs + intervalMs - nowMs;
