@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.carrier.core.CompressionLevel;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -27,6 +28,7 @@ final class LinkCompression<M> {
   private final CompressingCodec<M> codec;
   private final Counters before;
   private final Counters after;
+  private final CompressionLevel level = new CompressionLevel(System.nanoTime());
   private @Nullable Shared last;
 
   /** Loads the native library on first use. */
@@ -50,7 +52,7 @@ final class LinkCompression<M> {
   }
 
   /** The compressed form of a frame, which the links to several data centres share. */
-  private static final class Shared {
+  private final class Shared {
     final Bytes original;
     private final List<Bytes> sections;
     private @Nullable Bytes smallest;
@@ -62,7 +64,11 @@ final class LinkCompression<M> {
 
     synchronized Bytes smallest() {
       if (smallest == null) {
-        smallest = Objects.requireNonNullElse(ZstdFrames.compress(sections), original);
+        long startNanos = System.nanoTime();
+        smallest =
+            Objects.requireNonNullElse(ZstdFrames.compress(sections, level.current()), original);
+        long endNanos = System.nanoTime();
+        level.onCompressed(original.size(), endNanos - startNanos, endNanos);
       }
       return smallest;
     }

@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
  * Zstandard frame (RFC 8878) for each section. No state outlives a call.
  */
 final class ZstdFrames {
-  private static final int LEVEL = 1;
 
   /** Smaller sections are mostly header and signature. */
   private static final int MIN_SECTION_BYTES = 512;
@@ -45,7 +44,7 @@ final class ZstdFrames {
   private ZstdFrames() {}
 
   /** Returns the compressed message with its length prefix, or null if it would save too little. */
-  static @Nullable Bytes compress(List<Bytes> sections) {
+  static @Nullable Bytes compress(List<Bytes> sections, int level) {
     int size = 0;
     long bound = HEADER_BYTES;
     int promising = 0;
@@ -61,7 +60,7 @@ final class ZstdFrames {
     int end = HEADER_BYTES;
     // Each frame starts afresh, so the sections share only the compressor's memory.
     try (var compressor = new ZstdCompressCtx()) {
-      compressor.setLevel(LEVEL);
+      compressor.setLevel(level);
       for (Bytes section : sections) {
         end +=
             compressor.compressByteArray(

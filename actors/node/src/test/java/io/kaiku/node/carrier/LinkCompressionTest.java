@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.node.carrier.core.CompressionLevel;
 import io.kaiku.node.testing.ChatModule;
 import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.PipedSubstream;
@@ -91,11 +92,11 @@ class LinkCompressionTest {
   @Test
   void theOriginalSizeCountsAgainstTheCreditAndTheLimit() throws InterruptedException {
     var remote = new TextStream(connection.inbound(PROTOCOL));
-    Bytes compressed = ZstdFrames.compress(List.of(Bytes.utf8(TEXT)));
+    Bytes compressed = ZstdFrames.compress(List.of(Bytes.utf8(TEXT)), CompressionLevel.FAST);
 
     // Together, they would exceed the budget eight times.
     remote.sendRaw(Bytes.join(Collections.nCopies(20, compressed).toArray(Bytes[]::new)));
-    remote.sendRaw(ZstdFrames.compress(List.of(Bytes.utf8(TEXT + "x"))));
+    remote.sendRaw(ZstdFrames.compress(List.of(Bytes.utf8(TEXT + "x")), CompressionLevel.FAST));
 
     for (int i = 0; i < 20; i++) {
       expect(TEXT);

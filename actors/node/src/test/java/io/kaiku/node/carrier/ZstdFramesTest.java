@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.node.carrier.core.CompressionLevel;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
@@ -20,7 +21,7 @@ class ZstdFramesTest {
   }
 
   private static Bytes compress(Bytes... sections) throws MalformedException {
-    Bytes framed = ZstdFrames.compress(List.of(sections));
+    Bytes framed = ZstdFrames.compress(List.of(sections), CompressionLevel.STRONG);
     Bytes message = framed.slice(Varint.size(Varint.get(framed, 0)));
     assertThat(Varint.delimited(message)).isEqualTo(framed);
     return message;
@@ -90,8 +91,9 @@ class ZstdFramesTest {
     byte[] random = new byte[10_000];
     new SplittableRandom(1).nextBytes(random);
 
-    assertThat(ZstdFrames.compress(List.of(Bytes.wrap(random)))).isNull();
-    assertThat(ZstdFrames.compress(List.of(Bytes.wrap(new byte[500])))).isNull();
-    assertThat(ZstdFrames.compress(List.of())).isNull();
+    assertThat(ZstdFrames.compress(List.of(Bytes.wrap(random)), CompressionLevel.STRONG)).isNull();
+    assertThat(ZstdFrames.compress(List.of(Bytes.wrap(new byte[500])), CompressionLevel.STRONG))
+        .isNull();
+    assertThat(ZstdFrames.compress(List.of(), CompressionLevel.STRONG)).isNull();
   }
 }
