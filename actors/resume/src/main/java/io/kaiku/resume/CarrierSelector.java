@@ -20,6 +20,12 @@ public interface CarrierSelector {
     /** Returns the bytes that were sent and received so far. */
     long transferredBytes();
 
+    /** Returns the number of acknowledgements that have arrived so far. */
+    long acknowledgements();
+
+    /** Makes the remote peer send an acknowledgement. */
+    void requestAck();
+
     /** Ends the substream, because its owner is known to be gone, unless it has a carrier. */
     void abandon(End reason);
   }
@@ -36,6 +42,14 @@ public interface CarrierSelector {
 
   /** Opens a carrier that is better than the current one, if there can be one. */
   void improve(Substream current);
+
+  /**
+   * Watches the working carrier of a substream that this side has opened. It is called every 250 ms
+   * after bytes were transferred, and for as long as it returns true.
+   */
+  default boolean tick(Substream current) {
+    return false;
+  }
 
   /** Returns whether a substream should move from its working carrier to a new one. */
   boolean isBetter(Substream candidate, Substream current);

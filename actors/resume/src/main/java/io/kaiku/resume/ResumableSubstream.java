@@ -82,6 +82,9 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
 
   private volatile boolean needsTicks = true;
   private long transferredBytes;
+  private long bytesAtTick;
+  private long acknowledgements;
+  private boolean isWatched;
 
   ResumableSubstream(
       Environment environment,
@@ -132,10 +135,18 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     carrier.setListener(this);
   }
 
-  /** Runs the timers of the session. */
+  /** Runs the timers of the session and of the selector. */
   void tick() {
     if (needsTicks) {
-      execute(() -> session.tick(nowMs()));
+      execute(
+          () -> {
+            session.tick(nowMs());
+            bytesAtTick = transferredBytes;
+            isWatched =
+                direction == Direction.OUTBOUND
+                    && session.isRunning()
+                    && selector.tick(lastCarrier);
+          });
     }
   }
 
@@ -257,6 +268,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     long nowMs = nowMs();
     try {
       for (var frame = carrier.decoder.poll(); frame != null; frame = carrier.decoder.poll()) {
+        acknowledgements += frame instanceof ResumeFrame.Ack ? 1 : 0;
         session.onFrame(carrier, frame, nowMs);
       }
     } catch (MalformedException e) {
@@ -309,7 +321,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
       do {
         outbound.writable();
       } while (flush());
-      needsTicks = !session.isRunning();
+      needsTicks = !session.isRunning() || isWatched || transferredBytes != bytesAtTick;
     } catch (RuntimeException e) {
       LOG.warn("the {} has failed", this, e);
       session.abandon(new End(End.By.US, ErrorCode.NO_ERROR, e.toString()), nowMs());
@@ -351,6 +363,16 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     }
 
     @Override
+    public long acknowledgements() {
+      return acknowledgements;
+    }
+
+    @Override
+    public void requestAck() {
+      session.requestAck();
+    }
+
+    @Override
     public void abandon(End reason) {
       if (session.needsCarrier()) {
         session.abandon(reason, nowMs());
@@ -386,6 +408,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
         connection = lastCarrier.connection();
       }
       environment.counters.count(opened.isDone() ? "resumed" : "opened");
+      isWatched = true;
       opened.complete(ResumableSubstream.this);
       execute(ResumableSubstream.this::improve);
     }

@@ -1,5 +1,15 @@
 package io.kaiku.streams.bus;
 
+import static io.kaiku.streams.bus.SiteSteps.BORDER;
+import static io.kaiku.streams.bus.SiteSteps.addressOf;
+import static io.kaiku.streams.bus.SiteSteps.awaitCall;
+import static io.kaiku.streams.bus.SiteSteps.awaitLinks;
+import static io.kaiku.streams.bus.SiteSteps.awaitPath;
+import static io.kaiku.streams.bus.SiteSteps.call;
+import static io.kaiku.streams.bus.SiteSteps.echoWhile;
+import static io.kaiku.streams.bus.SiteSteps.serve;
+import static io.kaiku.streams.bus.SiteSteps.statusOf;
+import static io.kaiku.streams.bus.SiteSteps.swarmOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -35,10 +45,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.IntStream;
-import org.apache.pekko.stream.javadsl.Sink;
-import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -47,8 +53,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests sites that are connected by border nodes, over TCP on the loopback interface. */
 class BorderNodesTest {
   @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
-  private static final String BORDER = "kaiku.border.enabled = on\n";
-  private static final String ECHO = "/echo/1.0.0";
 
   private final Map<PeerId, String> sites = new ConcurrentHashMap<>();
 
@@ -102,7 +106,7 @@ class BorderNodesTest {
     Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
     var isRunning = new AtomicBoolean(true);
     var calls = new AtomicInteger();
-    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning);
+    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning, BUSES);
     var caller =
         CompletableFuture.runAsync(
             () -> {
@@ -355,77 +359,6 @@ class BorderNodesTest {
       Wait.value(bus.peer().seeded());
     }
     return bus;
-  }
-
-  private static Multiaddr addressOf(EventBus bus) {
-    return bus.peer()
-        .runtime()
-        .handle()
-        .self()
-        .listenAddresses()
-        .getFirst()
-        .withPeerId(bus.peer().id());
-  }
-
-  private static Swarm swarmOf(EventBus bus) {
-    return bus.peer().runtime().handle().swarm();
-  }
-
-  private static BorderStatus statusOf(EventBus bus) {
-    return bus.peer().runtime().borderStatus();
-  }
-
-  private static void awaitLinks(EventBus bus, int count) {
-    Wait.until(
-        count + " links to border nodes",
-        () -> statusOf(bus).links().stream().filter(BorderStatus.Link::isUp).count() == count);
-  }
-
-  private static void awaitPath(EventBus from, String site, String... via) {
-    var path = new BorderStatus.SitePath(site, List.of(via));
-    Wait.until(path.toString(), () -> statusOf(from).paths().contains(path));
-  }
-
-  private static void serve(EventBus bus) {
-    var unused =
-        bus.requests("shout", Codec.utf8(), Codec.utf8()).respond(request -> request.value() + "!");
-    var unusedEcho =
-        bus.peer().accept(stream -> stream.publisherInPlace().subscribe(stream.subscriber()), ECHO);
-  }
-
-  private static String call(EventBus from, String text) {
-    return Wait.value(from.requests("shout", Codec.utf8(), Codec.utf8()).request(text));
-  }
-
-  /** Repeats a call until the provider has become known. */
-  private static void awaitCall(EventBus from) {
-    var shout = from.requests("shout", Codec.utf8(), Codec.utf8());
-    Wait.until(
-        "a call succeeds",
-        () -> Wait.value(shout.request("a").handle((reply, failure) -> "a!".equals(reply))));
-  }
-
-  /** Echoes a sequence of bytes until a flag is cleared, checks them, and returns their number. */
-  private static CompletionStage<Long> echoWhile(EventBus from, EventBus to, AtomicBoolean flag) {
-    byte[] block = new byte[251 * 64];
-    IntStream.range(0, block.length).forEach(i -> block[i] = (byte) (i % 251));
-    var sent = new AtomicInteger();
-    return Source.repeat(ByteString.fromArray(block))
-        .takeWhile(chunk -> flag.get() && sent.incrementAndGet() > 0)
-        .via(Wait.value(from.peer().open(to.peer().id(), ECHO)).flow())
-        .runWith(
-            Sink.fold(
-                0L,
-                (Long offset, ByteString chunk) -> {
-                  assertThat(chunk.head()).isEqualTo((byte) (offset % 251));
-                  return offset + chunk.size();
-                }),
-            BUSES.system())
-        .thenApply(
-            bytes -> {
-              assertThat(bytes).isEqualTo((long) sent.get() * block.length);
-              return bytes;
-            });
   }
 
   /** Sends a request for a circuit along some hops, and returns the response. */

@@ -71,7 +71,10 @@ public final class BorderModule implements ProtocolModule<Command> {
 
   /** The parts that outlive the actor. */
   private record Parts(
-      ProtocolContext context, SiteTransport transport, CircuitForwarder forwarder) {}
+      ProtocolContext context,
+      SiteTransport transport,
+      CircuitForwarder forwarder,
+      DedicatedHops hops) {}
 
   private final BorderSettings settings;
   private final TrafficControl traffic;
@@ -98,7 +101,7 @@ public final class BorderModule implements ProtocolModule<Command> {
     View current = view;
     return running == null || current == null
         ? BorderStatus.NONE
-        : BorderStatus.of(current, running.forwarder.circuits());
+        : BorderStatus.of(current, running.forwarder.circuits(), running.hops.paths());
   }
 
   /** Returns whether this is a border node to which a peer is connected directly. */
@@ -106,7 +109,7 @@ public final class BorderModule implements ProtocolModule<Command> {
     Parts running = parts;
     return running != null
         && view().table().role() != RouteTable.Role.SERVICE
-        && new PathOpener(running.context).isConnected(peer);
+        && new PathOpener(running.context, running.hops).isConnected(peer);
   }
 
   private View view() {
@@ -121,7 +124,7 @@ public final class BorderModule implements ProtocolModule<Command> {
 
   @Override
   public List<String> protocols() {
-    return List.of(RouteAdvert.PROTOCOL, CircuitPath.PROTOCOL);
+    return List.of(RouteAdvert.PROTOCOL, CircuitPath.PROTOCOL, CircuitPath.DEDICATED_PROTOCOL);
   }
 
   @Override
@@ -143,18 +146,25 @@ public final class BorderModule implements ProtocolModule<Command> {
         .circuits()
         .map(
             upgrader -> {
+              var hops = new DedicatedHops(context, settings.maxDedicatedPaths());
               var transport =
                   new SiteTransport(
-                      context, upgrader, () -> view().table(), () -> isStopping, settings.resume());
+                      context, upgrader, hops, () -> view().table(), () -> isStopping, settings);
               var forwarder =
                   new CircuitForwarder(
                       context,
+                      hops,
                       () -> view().table(),
                       traffic,
                       settings.circuits(),
                       transport::accept);
-              var unused = context.swarm().handle(List.of(CircuitPath.PROTOCOL), forwarder::accept);
-              parts = new Parts(context, transport, forwarder);
+              var unused =
+                  context
+                      .swarm()
+                      .handle(
+                          List.of(CircuitPath.PROTOCOL, CircuitPath.DEDICATED_PROTOCOL),
+                          forwarder::accept);
+              parts = new Parts(context, transport, forwarder, hops);
               return transport;
             });
   }
@@ -352,7 +362,7 @@ public final class BorderModule implements ProtocolModule<Command> {
         remember(new HomeSite.Memory(home, latest.state()));
       }
       if (!isStopping) {
-        logChanges(BorderStatus.of(before, 0), BorderStatus.of(latest, 0));
+        logChanges(BorderStatus.of(before, 0, 0), BorderStatus.of(latest, 0, 0));
       }
       protect(latest.table().borders());
       clearBackoffs(before.table(), latest.table());

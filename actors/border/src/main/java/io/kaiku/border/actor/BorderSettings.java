@@ -23,12 +23,18 @@ public record BorderSettings(
     boolean isUsed,
     long linkTimeoutMs,
     PeerQuota.Bounds circuits,
+    int maxDedicatedPaths,
     ResumeSettings resume) {
 
   /** How long a circuit lasts without a path, beyond the time in which a dead link is noticed. */
   private static final long RESUME_MARGIN_MS = 7_000;
 
   private static final int MAX_CIRCUITS = 1 << 20;
+
+  /**
+   * The buffers of a stalled path are outside of the heap, but direct memory has the same limit.
+   */
+  private static final long HEAP_BYTES_PER_DEDICATED_PATH = 8 << 20;
 
   /**
    * Parses and checks the settings.
@@ -66,12 +72,17 @@ public record BorderSettings(
             + total
             + " and "
             + perPeer);
+    int dedicated = border.getInt("max-dedicated-paths");
+    require(
+        dedicated >= 0 && dedicated <= MAX_CIRCUITS,
+        "kaiku.border.max-dedicated-paths must be 0 to " + MAX_CIRCUITS + ", not " + dedicated);
     return new BorderSettings(
         label,
         isBorder,
         isUsed,
         timeoutMs,
         new PeerQuota.Bounds(perPeer, total),
+        (int) Math.min(dedicated, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_DEDICATED_PATH),
         new ResumeSettings(
             timeoutMs + RESUME_MARGIN_MS,
             ResumeSettings.parse(kaiku.getConfig("resume")).maxBufferedBytes()));

@@ -9,6 +9,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.nat.relay.actor.CircuitSplice;
 import io.kaiku.nat.relay.core.CircuitLimit;
+import io.kaiku.netty.socket.DedicatedSocket;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.PeerQuota;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -25,6 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Performs the decisions of the {@link RouteTable} on inbound requests for circuits. It runs on the
@@ -35,6 +37,7 @@ final class CircuitForwarder {
 
   private final ProtocolContext context;
   private final PathOpener opener;
+  private final DedicatedHops hops;
   private final Supplier<RouteTable> table;
   private final TrafficControl traffic;
   private final PeerQuota quota;
@@ -43,12 +46,14 @@ final class CircuitForwarder {
 
   CircuitForwarder(
       ProtocolContext context,
+      DedicatedHops hops,
       Supplier<RouteTable> table,
       TrafficControl traffic,
       PeerQuota.Bounds limits,
       Consumer<PathStream> onAccepted) {
     this.context = context;
-    this.opener = new PathOpener(context);
+    this.opener = new PathOpener(context, hops);
+    this.hops = hops;
     this.table = table;
     this.traffic = traffic;
     this.quota = new PeerQuota(limits);
@@ -60,7 +65,7 @@ final class CircuitForwarder {
     return circuits.get();
   }
 
-  /** Takes over an inbound substream of {@link CircuitPath#PROTOCOL}. */
+  /** Takes over an inbound substream that requests a shared or a dedicated path. */
   void accept(Substream substream) {
     var stream = new FramedStream(substream, CircuitPath.MAX_BYTES);
     var unusedDeadline = stream.deadline(context.tools().alarms(), REQUEST_TIMEOUT_MS);
@@ -85,13 +90,21 @@ final class CircuitForwarder {
             : table.get().decide(stream.connection().remotePeer(), path, opener::isConnected);
     switch (decision) {
       case RouteTable.Respond(CircuitStatus status) when status == CircuitStatus.OK -> {
-        stream.clearDeadline();
-        stream.write(status.encode());
-        onAccepted.accept(new PathStream(stream, path));
+        if (DedicatedHops.isControl(stream)) {
+          var unused = hops.admitEnd(stream).thenAccept(socket -> confirm(stream, socket, path));
+        } else {
+          confirm(stream, stream, path);
+        }
       }
       case RouteTable.Respond(CircuitStatus status) -> refuse(stream, status);
       case RouteTable.Forward(PeerId next) -> admit(stream, path, next);
     }
+  }
+
+  private void confirm(FramedStream stream, Substream carrier, CircuitPath path) {
+    stream.clearDeadline();
+    stream.write(CircuitStatus.OK.encode());
+    onAccepted.accept(new PathStream(carrier, path));
   }
 
   private void admit(FramedStream stream, CircuitPath path, PeerId next) {
@@ -114,7 +127,7 @@ final class CircuitForwarder {
                   keepsNext.close();
                 });
     if (!traffic.appliesTo(ServiceClass.RELAYED)) {
-      forward(stream, path, next, UnaryOperator.identity());
+      forward(stream, path, next, null);
       return;
     }
     var request =
@@ -132,7 +145,7 @@ final class CircuitForwarder {
                   switch (result) {
                     case AdmissionResult.Admitted(Lease lease) -> {
                       var unusedLease = stream.closed().thenRun(lease::close);
-                      forward(stream, path, next, each -> new MeteredSubstream(each, lease));
+                      forward(stream, path, next, lease);
                     }
                     case AdmissionResult.Refused refused ->
                         refuse(
@@ -143,28 +156,80 @@ final class CircuitForwarder {
   }
 
   /** Splices at once. The response of the later hops returns as the first bytes of the circuit. */
-  private void forward(
-      FramedStream from, CircuitPath path, PeerId next, UnaryOperator<Substream> meter) {
+  private void forward(FramedStream from, CircuitPath path, PeerId next, @Nullable Lease lease) {
+    if (DedicatedHops.isControl(from)) {
+      var unused = hops.admit(from).thenAccept(socket -> forward(from, socket, path, next, lease));
+      return;
+    }
     var unused =
         opener
-            .request(next, path)
+            .request(next, path, CircuitPath.PROTOCOL)
             .whenComplete(
                 (to, failure) -> {
                   if (failure == null) {
                     from.clearDeadline();
-                    var unusedEnd =
-                        CircuitSplice.start(
-                            meter.apply(from), meter.apply(to), CircuitLimit.NONE, context.tools());
+                    splice(from, to, lease);
                   } else {
                     refuse(from, CircuitStatus.NO_LINK);
                   }
                 });
   }
 
+  /**
+   * Opens the next hop of a dedicated path. The control streams are spliced too, so the response, a
+   * reset and the loss of a link reach both ends.
+   */
+  private void forward(
+      FramedStream from,
+      DedicatedSocket previous,
+      CircuitPath path,
+      PeerId next,
+      @Nullable Lease lease) {
+    var unused =
+        opener
+            .request(next, path, CircuitPath.DEDICATED_PROTOCOL)
+            .thenCompose(
+                to -> {
+                  var unusedDeadline = to.deadline(context.tools().alarms(), REQUEST_TIMEOUT_MS);
+                  return hops.open(to, from.connection().loop())
+                      .thenAccept(
+                          following -> {
+                            if (lease == null) {
+                              DedicatedSocket.splice(
+                                  previous,
+                                  following,
+                                  bytes -> context.tools().counters().count("relay.bytes", bytes));
+                            } else {
+                              splice(previous, following, lease);
+                            }
+                            from.clearDeadline();
+                            to.clearDeadline();
+                            splice(from, to, lease);
+                          });
+                })
+            .exceptionally(
+                failure -> {
+                  from.reset(ErrorCode.NO_ERROR);
+                  report(from, "border.refused.dedicated", () -> Causes.describe(failure));
+                  return null;
+                });
+  }
+
+  private void splice(Substream from, Substream to, @Nullable Lease lease) {
+    UnaryOperator<Substream> meter =
+        each -> lease == null ? each : new MeteredSubstream(each, lease);
+    var unused =
+        CircuitSplice.start(meter.apply(from), meter.apply(to), CircuitLimit.NONE, context.tools());
+  }
+
   /** Responds, and leaves it to the source or to the deadline to end the substream. */
   private void refuse(FramedStream stream, CircuitStatus status) {
-    stream.write(status.encode());
-    stream.closeWrite();
+    if (DedicatedHops.isControl(stream)) {
+      stream.reset(ErrorCode.NO_ERROR); // The circuit stays on its shared path, whatever the cause.
+    } else {
+      stream.write(status.encode());
+      stream.closeWrite();
+    }
     report(stream, "border.refused." + status.name().toLowerCase(Locale.ROOT), status::description);
   }
 

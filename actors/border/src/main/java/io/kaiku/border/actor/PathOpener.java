@@ -22,6 +22,9 @@ final class PathOpener {
   /** The timeout of the response. A dead link is noticed sooner, which resets its streams. */
   private static final long TIMEOUT_MS = 5_000;
 
+  /** The timeout for a dedicated path, each hop of which takes three round trips. */
+  private static final long DEDICATED_TIMEOUT_MS = 10_000;
+
   /** A hop has refused a circuit, or no path is known. */
   static final class RefusedException extends IOException {
     @Serial private static final long serialVersionUID = 1L;
@@ -42,9 +45,11 @@ final class PathOpener {
   }
 
   private final ProtocolContext context;
+  private final DedicatedHops hops;
 
-  PathOpener(ProtocolContext context) {
+  PathOpener(ProtocolContext context, DedicatedHops hops) {
     this.context = context;
+    this.hops = hops;
   }
 
   /**
@@ -81,38 +86,53 @@ final class PathOpener {
   }
 
   private CompletionStage<PathStream> openAlong(CircuitPath path) {
-    return request(path.hops().get(1).peer(), path)
+    return request(path.hops().get(1).peer(), path, CircuitPath.PROTOCOL)
         .thenCompose(
             stream -> {
               var unused = stream.deadline(context.tools().alarms(), TIMEOUT_MS);
-              return stream
-                  .read(CircuitStatus::decode)
-                  .thenCompose(
-                      status -> {
-                        stream.clearDeadline();
-                        return status == CircuitStatus.OK
-                            ? CompletableFuture.completedStage(new PathStream(stream, path))
-                            : CompletableFuture.<PathStream>failedStage(
-                                new RefusedException(status, status.description()));
-                      })
-                  .whenComplete(
-                      (opened, failure) -> {
-                        if (failure != null) {
-                          stream.reset(ErrorCode.NO_ERROR);
-                        }
-                      });
+              return awaitResponse(stream, new PathStream(stream, path));
+            });
+  }
+
+  /** Opens a dedicated path along the same hops as a shared one that works. */
+  CompletionStage<PathStream> openDedicated(CircuitPath path) {
+    return request(path.hops().get(1).peer(), path, CircuitPath.DEDICATED_PROTOCOL)
+        .thenCompose(
+            control -> {
+              var unused = control.deadline(context.tools().alarms(), DEDICATED_TIMEOUT_MS);
+              return hops.admitEnd(control)
+                  .thenCompose(socket -> awaitResponse(control, new PathStream(socket, path)));
+            });
+  }
+
+  private static CompletionStage<PathStream> awaitResponse(FramedStream stream, PathStream result) {
+    return stream
+        .read(CircuitStatus::decode)
+        .thenCompose(
+            status -> {
+              stream.clearDeadline();
+              return status == CircuitStatus.OK
+                  ? CompletableFuture.completedStage(result)
+                  : CompletableFuture.<PathStream>failedStage(
+                      new RefusedException(status, status.description()));
+            })
+        .whenComplete(
+            (opened, failure) -> {
+              if (failure != null) {
+                stream.reset(ErrorCode.NO_ERROR);
+              }
             });
   }
 
   /** Sends a request to the next hop of its path, which must be connected directly. */
-  CompletionStage<FramedStream> request(PeerId next, CircuitPath path) {
+  CompletionStage<FramedStream> request(PeerId next, CircuitPath path, String protocol) {
     if (!isConnected(next)) {
       return CompletableFuture.failedFuture(
           new RefusedException(CircuitStatus.NO_LINK, CircuitStatus.NO_LINK.description()));
     }
     return context
         .swarm()
-        .openConnected(next, List.of(CircuitPath.PROTOCOL))
+        .openConnected(next, List.of(protocol))
         .thenApply(
             substream -> {
               var stream = new FramedStream(substream, CircuitPath.MAX_BYTES);

@@ -2,6 +2,8 @@ package io.kaiku.border.actor;
 
 import io.kaiku.border.core.BurstDetector;
 import io.kaiku.border.core.CircuitPath;
+import io.kaiku.border.core.DedicationBackoff;
+import io.kaiku.border.core.PathUse;
 import io.kaiku.border.core.RouteTable;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -9,19 +11,31 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.protocol.Tools;
 import io.kaiku.resume.CarrierSelector;
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps one circuit on the best path that works. */
+/** Keeps one circuit on the best path that works, and on a dedicated one while it is busy. */
 final class PathSelector implements CarrierSelector {
-  private final PathOpener opener;
-  private final Supplier<RouteTable> table;
-  private final LongSupplier clock;
-  private final BooleanSupplier isStopping;
+  /**
+   * What the selectors of one peer share.
+   *
+   * @param isStopping whether a circuit without a path ends at once, instead of delaying the stop
+   */
+  record Environment(
+      PathOpener opener,
+      DedicatedHops hops,
+      DedicationBackoff backoff,
+      Supplier<RouteTable> table,
+      Tools tools,
+      BooleanSupplier isStopping,
+      long linkTimeoutMs) {}
+
+  private final Environment environment;
+
   private final PeerId remote;
   private final Direction direction;
   private final Client client;
@@ -35,24 +49,16 @@ final class PathSelector implements CarrierSelector {
    */
   private @Nullable Substream deferred;
 
-  /** The carrier that {@link #bursts} describes. */
+  /** The carrier that {@link #bursts} and {@link #use} describe. */
   private @Nullable Substream watched;
 
   private BurstDetector bursts = new BurstDetector(0, 0);
+  private PathUse use = new PathUse(false, 0, 0, 0);
+  private long watchedSinceMs;
   private String failure = "";
 
-  PathSelector(
-      PathOpener opener,
-      Supplier<RouteTable> table,
-      LongSupplier clock,
-      BooleanSupplier isStopping,
-      PeerId remote,
-      Direction direction,
-      Client client) {
-    this.opener = opener;
-    this.table = table;
-    this.clock = clock;
-    this.isStopping = isStopping;
+  PathSelector(Environment environment, PeerId remote, Direction direction, Client client) {
+    this.environment = environment;
     this.remote = remote;
     this.direction = direction;
     this.client = client;
@@ -72,11 +78,8 @@ final class PathSelector implements CarrierSelector {
 
   @Override
   public void improve(Substream current) {
-    if (!current.equals(watched)) {
-      watched = current;
-      bursts = new BurstDetector(client.transferredBytes(), clock.getAsLong());
-    }
-    bursts.sample(client.transferredBytes(), clock.getAsLong());
+    watch((PathStream) current);
+    bursts.sample(client.transferredBytes(), nowMs());
     List<CircuitPath> better =
         pathsBeside(current).stream().filter(path -> isBetter(path, current)).toList();
     if (!better.isEmpty() && !isOpening) {
@@ -84,14 +87,91 @@ final class PathSelector implements CarrierSelector {
     }
   }
 
+  /**
+   * Moves a busy circuit to a dedicated path, and back. A silent path is left only for one that
+   * responds, because the remote peer may only be paused.
+   */
+  @Override
+  public boolean tick(Substream current) {
+    var carrier = (PathStream) current;
+    watch(carrier);
+    use.tick(client.transferredBytes(), client.acknowledgements(), nowMs());
+    if (use.needsProbe()) {
+      client.requestAck();
+    }
+    if (use.wish() == PathUse.Wish.SHARE) {
+      improve(current);
+    } else if (use.wish() == PathUse.Wish.DEDICATE) {
+      dedicate(carrier.path());
+    } else if (carrier.isDedicated() && nowMs() - watchedSinceMs >= DedicationBackoff.PROVEN_MS) {
+      environment.backoff.onProven(remote);
+    }
+    return carrier.isDedicated();
+  }
+
+  private void watch(PathStream current) {
+    if (!current.equals(watched)) {
+      watched = current;
+      watchedSinceMs = nowMs();
+      bursts = new BurstDetector(client.transferredBytes(), watchedSinceMs);
+      use =
+          new PathUse(
+              current.isDedicated(),
+              environment.linkTimeoutMs,
+              client.transferredBytes(),
+              watchedSinceMs);
+    }
+  }
+
+  /** Does not count as a search, so that it cannot delay the replacement of a lost path. */
+  private void dedicate(CircuitPath path) {
+    if (environment.hops.isFull() || !environment.backoff.tryStart(remote, nowMs())) {
+      return;
+    }
+    Tools tools = environment.tools;
+    var unused =
+        environment
+            .opener
+            .openDedicated(path)
+            .whenComplete(
+                (stream, cause) -> {
+                  if (stream != null) {
+                    tools.counters().count("circuit.dedicated");
+                    client.execute(() -> client.onOpened(stream));
+                  } else {
+                    tools.counters().count("circuit.not_dedicated");
+                    tools
+                        .log()
+                        .note(
+                            "circuit.not_dedicated",
+                            remote,
+                            () ->
+                                "a busy circuit stays on the shared links: "
+                                    + Causes.describe(cause));
+                  }
+                });
+  }
+
   @Override
   public boolean isBetter(Substream candidate, Substream current) {
-    return isBetter(((PathStream) candidate).path(), current);
+    var next = (PathStream) candidate;
+    var carrier = (PathStream) current;
+    return next.isDedicated()
+        ? !carrier.isDedicated() && next.path().equals(carrier.path())
+        : isBetter(next.path(), current);
   }
 
   private boolean isBetter(CircuitPath path, Substream current) {
-    int order = CircuitPath.PREFERENCE.compare(path, ((PathStream) current).path());
-    return order < 0 || (order == 0 && bursts.isAfterBurst());
+    var carrier = (PathStream) current;
+    int order = CircuitPath.PREFERENCE.compare(path, carrier.path());
+    return order < 0
+        || (carrier.isDedicated()
+            ? use.wish() == PathUse.Wish.SHARE
+            : order == 0 && bursts.isAfterBurst());
+  }
+
+  private long nowMs() {
+    return environment.tools.clock().nowMs();
   }
 
   @Override
@@ -100,13 +180,14 @@ final class PathSelector implements CarrierSelector {
   }
 
   private List<CircuitPath> pathsBeside(Substream carrier) {
-    return table.get().pathsTo(remote, ((PathStream) carrier).remoteSite());
+    return environment.table.get().pathsTo(remote, ((PathStream) carrier).remoteSite());
   }
 
   private void open(Supplier<List<CircuitPath>> paths, boolean areAll) {
     isOpening = true;
     var unused =
-        opener
+        environment
+            .opener
             .open(paths)
             .whenComplete((stream, cause) -> client.execute(() -> onOpened(stream, cause, areAll)));
   }
@@ -121,7 +202,7 @@ final class PathSelector implements CarrierSelector {
     } else if (triedAll && PathOpener.RefusedException.isGone(cause)) {
       client.abandon(
           new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer has disconnected"));
-    } else if (triedAll && isStopping.getAsBoolean()) {
+    } else if (triedAll && environment.isStopping.getAsBoolean()) {
       client.abandon(new End(End.By.US, ErrorCode.SHUTDOWN, "the peer is stopping"));
     } else if (lost != null) {
       replace(lost);

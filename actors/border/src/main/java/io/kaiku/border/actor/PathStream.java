@@ -21,6 +21,11 @@ final class PathStream extends ForwardingSubstream {
     return path;
   }
 
+  /** Returns whether each hop has a TCP connection of its own. */
+  boolean isDedicated() {
+    return DedicatedHops.isControl(this);
+  }
+
   /** Returns the address of the site at the other end. */
   Multiaddr remoteSite() {
     Hop remote = direction() == Direction.OUTBOUND ? path.destination() : path.source();

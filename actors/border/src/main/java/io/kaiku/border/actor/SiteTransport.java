@@ -1,5 +1,6 @@
 package io.kaiku.border.actor;
 
+import io.kaiku.border.core.DedicationBackoff;
 import io.kaiku.border.core.RouteTable;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.SiteAddress;
@@ -17,7 +18,6 @@ import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.resume.ResumableStreams;
-import io.kaiku.resume.ResumeSettings;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -55,25 +55,27 @@ final class SiteTransport implements Transport {
   SiteTransport(
       ProtocolContext context,
       Circuits upgrader,
+      DedicatedHops hops,
       Supplier<RouteTable> table,
       BooleanSupplier isStopping,
-      ResumeSettings settings) {
+      BorderSettings settings) {
     this.context = context;
     this.upgrader = upgrader;
     this.table = table;
-    this.opener = new PathOpener(context);
+    this.opener = new PathOpener(context, hops);
+    var environment =
+        new PathSelector.Environment(
+            opener,
+            hops,
+            new DedicationBackoff(),
+            table,
+            context.tools(),
+            isStopping,
+            settings.linkTimeoutMs());
     this.circuits =
         ResumableStreams.forConnections(
-            settings,
-            (remote, direction, client) ->
-                new PathSelector(
-                    opener,
-                    table,
-                    context.tools().clock()::nowMs,
-                    isStopping,
-                    remote,
-                    direction,
-                    client),
+            settings.resume(),
+            (remote, direction, client) -> new PathSelector(environment, remote, direction, client),
             context.tools(),
             (name, times) -> context.tools().counters().count("circuit." + name, times));
     var unused = circuits.handle(List.of(UPGRADE), this::upgradeInbound);

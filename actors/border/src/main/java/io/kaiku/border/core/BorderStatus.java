@@ -15,15 +15,21 @@ import java.util.stream.Stream;
  *     minutes. A service keeps links only to those of its own site
  * @param paths the best path to each other site that border nodes can reach, sorted by site
  * @param circuits the number of circuits that the peer is forwarding
+ * @param dedicatedPaths the number of dedicated paths that begin, end or pass at the peer
  */
 public record BorderStatus(
-    String site, boolean isBorder, List<Link> links, List<SitePath> paths, int circuits) {
+    String site,
+    boolean isBorder,
+    List<Link> links,
+    List<SitePath> paths,
+    int circuits,
+    int dedicatedPaths) {
 
   /** The status of a peer in a network without border nodes. */
-  public static final BorderStatus NONE = new BorderStatus("", false, List.of(), List.of(), 0);
+  public static final BorderStatus NONE = new BorderStatus("", false, List.of(), List.of(), 0, 0);
 
   /** Returns the status that a view of the router describes. */
-  public static BorderStatus of(BorderRouter.View view, int circuits) {
+  public static BorderStatus of(BorderRouter.View view, int circuits, int dedicatedPaths) {
     Hop self = view.table().self();
     List<SitePath> paths = new ArrayList<>();
     for (List<List<Hop>> routes : view.table().routes().values()) {
@@ -37,7 +43,8 @@ public record BorderStatus(
                   paths.add(new SitePath(sites.getLast(), sites.subList(1, sites.size() - 1))));
     }
     boolean isBorder = view.table().role() != RouteTable.Role.SERVICE;
-    return new BorderStatus(self.site(), isBorder, view.links(), List.copyOf(paths), circuits);
+    return new BorderStatus(
+        self.site(), isBorder, view.links(), List.copyOf(paths), circuits, dedicatedPaths);
   }
 
   /**

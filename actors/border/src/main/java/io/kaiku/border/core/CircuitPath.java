@@ -17,6 +17,9 @@ public record CircuitPath(List<Hop> hops) {
   /** The protocol ID. */
   public static final String PROTOCOL = "/kaiku/border/circuit/1.0.0";
 
+  /** The ID with which a path is requested that has a TCP connection of its own for each hop. */
+  public static final String DEDICATED_PROTOCOL = "/kaiku/border/dedicated/1.0.0";
+
   /** The maximum size of a request or a response. */
   public static final int MAX_BYTES = 2_048;
 

@@ -127,7 +127,7 @@ class BorderRouterSimTest {
     sites.enforceLayout();
     sites.network.runForMs(500);
     assertThat(sites.sitesBetween(eu.getLast(), us.getLast())).containsExactly("eu", "ap", "us");
-    assertThat(BorderStatus.of(eu.getLast().view, 0).paths())
+    assertThat(BorderStatus.of(eu.getLast().view, 0, 0).paths())
         .containsExactly(
             new BorderStatus.SitePath("ap", List.of()),
             new BorderStatus.SitePath("us", List.of("ap")));

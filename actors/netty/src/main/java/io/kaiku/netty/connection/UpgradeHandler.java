@@ -98,6 +98,13 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     }
   }
 
+  /** Ends the upgrade without a result, and leaves the channel open for another use. */
+  public void abandon() {
+    markDone();
+    upgrade.abort();
+    raw.channel().pipeline().remove(this);
+  }
+
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (!(message instanceof ByteBuf in)) {

@@ -22,6 +22,7 @@ import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.ConnectTimeoutException;
@@ -48,6 +49,7 @@ public final class ByteStreamTransport extends AbstractTransport {
   private final Supplier<List<NetworkKey>> keys;
   private final WebSocketInitializer webSockets;
   private final List<ListeningSocket> listeners = new ArrayList<>();
+  private final DedicatedSockets dedicatedSockets = new DedicatedSockets(this);
 
   /**
    * Creates the transport of one peer.
@@ -103,6 +105,11 @@ public final class ByteStreamTransport extends AbstractTransport {
     return new ChannelDial(loops.next(), dial);
   }
 
+  /** Returns the opener of dedicated sockets, or empty unless this transport dials TCP directly. */
+  public Optional<DedicatedSockets> dedicatedSockets() {
+    return channelType.isDirectTcp() ? Optional.of(dedicatedSockets) : Optional.empty();
+  }
+
   ChannelType channelType() {
     return channelType;
   }
@@ -130,15 +137,37 @@ public final class ByteStreamTransport extends AbstractTransport {
       ConnectionUpgrade.Offer offer,
       Optional<PeerId> expected,
       UpgradeHandler.Callback callback) {
-    channelType.onConnected(ctx.channel());
     webSockets.addHandlers(raw);
-    if (!keys.get().isEmpty()) {
-      ctx.pipeline().addLast(new PrivateNetworkHandler(raw.role(), keys));
-    }
+    prepare(ctx.channel(), raw.role());
     UpgradeHandler handler = new UpgradeHandler(raw, offer, expected, callback);
     ctx.pipeline().addLast(handler);
     ctx.pipeline().remove(ctx.handler());
     return handler;
+  }
+
+  /** Sets the options of a connected channel, and adds the cipher of a private network. */
+  void prepare(Channel connected, Role role) {
+    channelType.onConnected(connected);
+    if (!keys.get().isEmpty()) {
+      connected.pipeline().addLast(new PrivateNetworkHandler(role, keys));
+    }
+  }
+
+  /** Returns a channel that is connecting to a plain address, and will not be upgraded. */
+  Channel connect(Multiaddr address, EventLoop loop, ChannelHandler handler) {
+    Bootstrap bootstrap = new Bootstrap();
+    channelType.configure(bootstrap, Dial.to(address));
+    Channel channel =
+        bootstrap
+            .group(loop)
+            .handler(handler)
+            .disableResolver()
+            .connect(connectAddress(address).orElseThrow())
+            .channel();
+    if (channel.isOpen()) {
+      channels().add(channel, () -> ChannelOperations.close(channel));
+    }
+    return channel;
   }
 
   /** Shares an existing socket on that address if possible, and otherwise binds a new one. */

@@ -48,6 +48,12 @@ public final class InboundUpgrade implements UpgradeHandler.Callback {
     abort();
   }
 
+  /** Releases the permit, because the channel now counts as part of another connection. */
+  void onTaken() {
+    onFinished.run();
+    permit.release();
+  }
+
   /** Releases the permit once the channel, which is closed or closing, has closed. */
   void abort() {
     onFinished.run();

@@ -6,6 +6,7 @@ import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.netty.connection.RawConnection;
+import io.kaiku.netty.connection.UpgradeHandler;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.websocket.Encapsulation;
 import io.netty.buffer.ByteBuf;
@@ -114,7 +115,18 @@ final class ListeningSocket {
             Direction.INBOUND,
             Role.RESPONDER,
             remote.encapsulate(encapsulation.suffix()));
-    transport.upgrade(ctx, raw, raw.context().offer(), Optional.empty(), callback);
+    UpgradeHandler handler =
+        transport.upgrade(ctx, raw, raw.context().offer(), Optional.empty(), callback);
+    if (encapsulation == Encapsulation.NONE) {
+      Runnable onTaken =
+          () -> {
+            handler.abandon();
+            callback.onTaken();
+          };
+      transport
+          .dedicatedSockets()
+          .ifPresent(sockets -> sockets.watch(raw.channel(), handler, onTaken));
+    }
   }
 
   private void reportIncident(String incident, Channel at, SocketAddress address, String detail) {

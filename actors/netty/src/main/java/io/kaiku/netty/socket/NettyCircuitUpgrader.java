@@ -1,6 +1,7 @@
 package io.kaiku.netty.socket;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Circuits;
@@ -52,10 +53,11 @@ public final class NettyCircuitUpgrader implements Circuits {
     Multiaddr remote = dial.address().withoutPeerId();
     RawConnection raw = raw(channel, circuit, Direction.OUTBOUND, remote, limited);
     CircuitDial pending = new CircuitDial(dial);
-    var offer = raw.context().offer();
-    UpgradeHandler upgrade =
-        new UpgradeHandler(
-            raw, offer.only(offer.securities().getFirst()), dial.expected(), pending);
+    // A circuit between sites lasts long and carries much, so the faster cipher is worth a round
+    // trip.
+    var attempts = new SecurityAttempts(raw.context(), SiteAddress.is(remote));
+    var offer = attempts.isOptional() ? attempts.offerOfAll() : attempts.offer();
+    UpgradeHandler upgrade = new UpgradeHandler(raw, offer, dial.expected(), pending);
     pending.onCancel =
         () ->
             channel

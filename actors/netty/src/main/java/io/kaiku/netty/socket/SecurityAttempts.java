@@ -48,6 +48,12 @@ final class SecurityAttempts {
     return optional;
   }
 
+  /** Returns an offer of all protocols in this order, which takes a round trip to negotiate. */
+  ConnectionUpgrade.Offer offerOfAll() {
+    return new ConnectionUpgrade.Offer(
+        remaining.stream().filter(SecurityProtocol::isAvailable).toList(), all.muxers());
+  }
+
   /** Returns the offer of the current attempt. */
   ConnectionUpgrade.Offer offer() {
     return all.only(remaining.getFirst());

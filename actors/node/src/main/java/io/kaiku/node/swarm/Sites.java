@@ -4,9 +4,13 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.netty.socket.ByteStreamTransport;
+import io.kaiku.netty.socket.DedicatedSockets;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +44,17 @@ public final class Sites {
    */
   public static void greetBy(Swarm swarm, Function<Connection, CompletableFuture<?>> greeter) {
     swarm.admission().greeter = greeter;
+  }
+
+  /** Returns the opener of dedicated sockets, or empty if the peer does not dial TCP directly. */
+  public static Optional<DedicatedSockets> dedicatedSockets(Swarm swarm) {
+    return swarm.state().transports.stream()
+        .flatMap(
+            one ->
+                one instanceof ByteStreamTransport tcp
+                    ? tcp.dedicatedSockets().stream()
+                    : Stream.empty())
+        .findFirst();
   }
 
   /** Closes one connection, and stops using it at once. */

@@ -124,7 +124,10 @@ public final class ResumeSession<C> {
     return carrier;
   }
 
-  /** Returns whether the substream is open and its carrier is confirmed. It then needs no ticks. */
+  /**
+   * Returns whether the substream is open and its carrier is confirmed. It then needs a tick only
+   * after it has received data.
+   */
   public boolean isRunning() {
     return confirmed && end == null;
   }
@@ -299,8 +302,16 @@ public final class ResumeSession<C> {
     tick(nowMs);
   }
 
-  /** Repeats the attempt to get a carrier, and enforces the timeouts. */
+  /** Makes the remote peer send an acknowledgement, which shows that the carrier works. */
+  public void requestAck() {
+    if (isRunning() && output.isEmpty()) {
+      output.add(outbound.ackRequest());
+    }
+  }
+
+  /** Acknowledges recent data, repeats the attempt to get a carrier, and enforces the timeouts. */
   public void tick(long nowMs) {
+    inbound.onTick();
     if (released || isRunning()) {
       return;
     }

@@ -11,7 +11,16 @@ final class ResumeWindow {
   /** The credit that each direction starts with. */
   static final int INITIAL_BYTES = 64 << 10;
 
+  /** The largest window for an application, whose unread bytes take memory. */
   static final int MAX_BYTES = 16 << 20;
+
+  /**
+   * The window if everything is read at once. It allows 800 MB a second at a round trip of 80 ms.
+   */
+  static final int MAX_READ_AT_ONCE_BYTES = 64 << 20;
+
+  /** Such a window acknowledges in these steps, and otherwise only {@link #onTick}. */
+  private static final int READ_AT_ONCE_STEP_BYTES = 1 << 20;
 
   private final IntPredicate reserve;
   private final boolean isReadAtOnce;
@@ -28,7 +37,7 @@ final class ResumeWindow {
 
   ResumeWindow(IntPredicate reserve, boolean isReadAtOnce) {
     this.isReadAtOnce = isReadAtOnce;
-    this.size = isReadAtOnce ? MAX_BYTES : INITIAL_BYTES;
+    this.size = isReadAtOnce ? MAX_READ_AT_ONCE_BYTES : INITIAL_BYTES;
     this.reserve = reserve;
   }
 
@@ -69,9 +78,18 @@ final class ResumeWindow {
   }
 
   boolean isAckDue() {
-    // The sender retains what is not acknowledged, so an unused window must not delay that.
-    int step = (isReadAtOnce ? INITIAL_BYTES : size) / 4;
-    return ackRequested || (!finished && consumed + size - limit >= step);
+    return ackRequested || hasUncredited(isReadAtOnce ? READ_AT_ONCE_STEP_BYTES : size / 4);
+  }
+
+  /**
+   * The sender retains what is not acknowledged, so a large window must not delay that for long.
+   */
+  void onTick() {
+    ackRequested |= isReadAtOnce && hasUncredited(INITIAL_BYTES / 4);
+  }
+
+  private boolean hasUncredited(int bytes) {
+    return !finished && consumed + size - limit >= bytes;
   }
 
   /** Grants the available credit, and returns the acknowledgement to send. */

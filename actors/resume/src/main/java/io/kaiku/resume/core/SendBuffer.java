@@ -120,15 +120,20 @@ final class SendBuffer {
           size > MAX_COPIED_BYTES ? body : List.of(Bytes.join(body.toArray(Bytes[]::new))));
     } else if (!reportedBlocked) {
       reportedBlocked = true;
-      output.add(new ResumeFrame.Blocked(capacity).encode());
+      output.add(ackRequest());
     }
+  }
+
+  /** Returns a frame that makes the remote peer send an acknowledgement. */
+  Bytes ackRequest() {
+    return new ResumeFrame.Blocked(capacity).encode();
   }
 
   /** Returns how much may be added to a frame. The buffer grows only when it is full. */
   private int room(int frameBytes) {
     long retained = retainedBytes();
     if (retained >= capacity
-        && capacity < Math.min(limit - acknowledged, ResumeWindow.MAX_BYTES)
+        && capacity < Math.min(limit - acknowledged, ResumeWindow.MAX_READ_AT_ONCE_BYTES)
         && reserve.test(capacity)) {
       capacity *= 2;
     }
