@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.core.rpc;
 
+import io.kaiku.kernel.proto.FieldWriter;
+import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core.rpc;
 
+import io.kaiku.kernel.proto.FieldWriter;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.ArrayList;

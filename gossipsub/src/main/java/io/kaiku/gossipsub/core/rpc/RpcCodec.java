@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.core.rpc;
 
+import io.kaiku.kernel.proto.FieldWriter;
+import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.gossipsub.core.rpc.Rpc.Control;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;

@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.core.rpc;
 
+import io.kaiku.kernel.proto.FieldWriter;
+import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Digests;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Fetch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Head;

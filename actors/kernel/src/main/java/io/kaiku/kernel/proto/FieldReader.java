@@ -1,4 +1,4 @@
-package io.kaiku.gossipsub.core.rpc;
+package io.kaiku.kernel.proto;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
@@ -11,19 +11,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Iterates over the fields of a protobuf message. Values are slices of it, not copies. */
-final class FieldReader {
+public final class FieldReader {
   private final Bytes message;
   private final CodedInputStream in;
   private int tag;
   private int fieldStart;
 
-  FieldReader(Bytes message) {
+  public FieldReader(Bytes message) {
     this.message = message;
     this.in = CodedInputStream.newInstance(message.array(), message.offset(), message.size());
   }
 
   /** Returns all values of a length-delimited field. */
-  static List<Bytes> all(Bytes message, int field) throws IOException {
+  public static List<Bytes> all(Bytes message, int field) throws IOException {
     List<Bytes> values = new ArrayList<>(0);
     var reader = new FieldReader(message);
     while (reader.next()) {
@@ -37,17 +37,17 @@ final class FieldReader {
   }
 
   /** Returns the last value of a length-delimited field, or no bytes if it is absent. */
-  static Bytes bytes(Bytes message, int field) throws IOException {
+  public static Bytes bytes(Bytes message, int field) throws IOException {
     List<Bytes> values = all(message, field);
     return values.isEmpty() ? Bytes.EMPTY : values.getLast();
   }
 
-  static String text(Bytes message, int field) throws IOException, MalformedException {
+  public static String text(Bytes message, int field) throws IOException, MalformedException {
     return bytes(message, field).strictUtf8();
   }
 
   /** Returns the last value of a varint field, or zero if it is absent. */
-  static long varint(Bytes message, int field) throws IOException {
+  public static long varint(Bytes message, int field) throws IOException {
     long value = 0;
     var reader = new FieldReader(message);
     while (reader.next()) {
@@ -64,7 +64,7 @@ final class FieldReader {
    * Reads the last value of each length-delimited and varint field into two arrays of equal length,
    * by field number. Fields with higher numbers are skipped.
    */
-  static void readAll(Bytes message, @Nullable Bytes[] values, long[] numbers) throws IOException {
+  public static void readAll(Bytes message, @Nullable Bytes[] values, long[] numbers) throws IOException {
     var reader = new FieldReader(message);
     while (reader.next()) {
       int field = reader.number();
@@ -80,22 +80,22 @@ final class FieldReader {
   }
 
   /** Advances to the next field. Returns false at the end of the message. */
-  boolean next() throws IOException {
+  public boolean next() throws IOException {
     fieldStart = in.getTotalBytesRead();
     tag = in.readTag();
     return tag != 0;
   }
 
-  int number() {
+  public int number() {
     return WireFormat.getTagFieldNumber(tag);
   }
 
   /** Returns whether the current field has this number and is length-delimited. */
-  boolean isBytes(int number) {
+  public boolean isBytes(int number) {
     return tag == (number << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED);
   }
 
-  Bytes bytes() throws IOException {
+  public Bytes bytes() throws IOException {
     int size = in.readRawVarint32();
     int from = in.getTotalBytesRead();
     in.skipRawBytes(size);
@@ -103,7 +103,7 @@ final class FieldReader {
   }
 
   /** Skips the value and returns the whole field with its tag. Groups are rejected. */
-  Bytes skip() throws IOException {
+  public Bytes skip() throws IOException {
     int type = WireFormat.getTagWireType(tag);
     if (type == WireFormat.WIRETYPE_START_GROUP || type == WireFormat.WIRETYPE_END_GROUP) {
       throw new IOException("field " + number() + " is a group, which is not supported");
@@ -112,7 +112,7 @@ final class FieldReader {
     return message.slice(fieldStart, in.getTotalBytesRead());
   }
 
-  static MalformedException malformed(IOException cause) {
+  public static MalformedException malformed(IOException cause) {
     return new MalformedException("not protobuf: " + Causes.describe(cause), cause);
   }
 }

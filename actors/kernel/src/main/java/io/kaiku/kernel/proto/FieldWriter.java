@@ -1,4 +1,4 @@
-package io.kaiku.gossipsub.core.rpc;
+package io.kaiku.kernel.proto;
 
 import com.google.protobuf.WireFormat;
 import io.kaiku.kernel.bytes.Bytes;
@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Encodes protobuf fields in two passes: one computes the size, and one fills an array of that
  * size.
  */
-final class FieldWriter {
+public final class FieldWriter {
   /** The output buffer; null during the pass that only computes the size. */
   private final byte @Nullable [] target;
 
@@ -20,12 +20,12 @@ final class FieldWriter {
   }
 
   /** Returns the encoding of the fields. */
-  static Bytes write(Consumer<FieldWriter> fields) {
+  public static Bytes write(Consumer<FieldWriter> fields) {
     return write(0, fields, 0);
   }
 
   /** Returns the encoding of the fields, in an array with spare bytes before and after it. */
-  static Bytes write(int spareBefore, Consumer<FieldWriter> fields, int spareAfter) {
+  public static Bytes write(int spareBefore, Consumer<FieldWriter> fields, int spareAfter) {
     int size = sizeOf(fields);
     byte[] target = new byte[spareBefore + size + spareAfter];
     var writer = new FieldWriter(target);
@@ -35,43 +35,43 @@ final class FieldWriter {
   }
 
   /** Returns the encoded size of the fields. */
-  static int sizeOf(Consumer<FieldWriter> fields) {
+  public static int sizeOf(Consumer<FieldWriter> fields) {
     var counter = new FieldWriter(null);
     fields.accept(counter);
     return counter.size;
   }
 
   /** Writes a length-delimited field, unless the value is null. */
-  void bytes(int field, @Nullable Bytes value) {
+  public void bytes(int field, @Nullable Bytes value) {
     if (value != null) {
       header(field, value.size());
       raw(value);
     }
   }
 
-  void text(int field, String value) {
+  public void text(int field, String value) {
     bytes(field, Bytes.utf8(value));
   }
 
-  void varint(int field, long value) {
+  public void varint(int field, long value) {
     varint((long) field << 3 | WireFormat.WIRETYPE_VARINT);
     varint(value);
   }
 
   /** Writes a boolean field if it is true. */
-  void flag(int field, boolean value) {
+  public void flag(int field, boolean value) {
     if (value) {
       varint(field, 1);
     }
   }
 
   /** Writes a nested message. */
-  void message(int field, Consumer<FieldWriter> fields) {
+  public void message(int field, Consumer<FieldWriter> fields) {
     sized(field, sizeOf(fields), fields);
   }
 
   /** Writes a length-delimited field whose size is known. */
-  void sized(int field, int bytes, Consumer<FieldWriter> fields) {
+  public void sized(int field, int bytes, Consumer<FieldWriter> fields) {
     header(field, bytes);
     if (target == null) {
       size += bytes;
@@ -81,7 +81,7 @@ final class FieldWriter {
   }
 
   /** Writes bytes without a tag or length. */
-  void raw(Bytes bytes) {
+  public void raw(Bytes bytes) {
     if (target != null) {
       bytes.copyTo(target, size);
     }
@@ -89,7 +89,7 @@ final class FieldWriter {
   }
 
   /** Writes an unsigned 64-bit varint without a tag. */
-  void varint(long value) {
+  public void varint(long value) {
     long rest = value;
     boolean more = true;
     while (more) {
@@ -103,7 +103,7 @@ final class FieldWriter {
   }
 
   /** Writes the tag and the length of a length-delimited field. */
-  void header(int field, int valueSize) {
+  public void header(int field, int valueSize) {
     varint((long) field << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED);
     varint(valueSize);
   }
