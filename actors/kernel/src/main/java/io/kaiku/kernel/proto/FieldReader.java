@@ -64,7 +64,8 @@ public final class FieldReader {
    * Reads the last value of each length-delimited and varint field into two arrays of equal length,
    * by field number. Fields with higher numbers are skipped.
    */
-  public static void readAll(Bytes message, @Nullable Bytes[] values, long[] numbers) throws IOException {
+  public static void readAll(Bytes message, @Nullable Bytes[] values, long[] numbers)
+      throws IOException {
     var reader = new FieldReader(message);
     while (reader.next()) {
       int field = reader.number();
@@ -100,6 +101,15 @@ public final class FieldReader {
     int from = in.getTotalBytesRead();
     in.skipRawBytes(size);
     return message.slice(from, from + size);
+  }
+
+  /** Returns the current field if it is a varint, and otherwise skips it and returns 0. */
+  public long varint() throws IOException {
+    if (WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_VARINT) {
+      return in.readRawVarint64();
+    }
+    var unused = skip();
+    return 0;
   }
 
   /** Skips the value and returns the whole field with its tag. Groups are rejected. */

@@ -2,14 +2,8 @@ package io.kaiku.services.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.proto.ProtoLimits;
-import io.kaiku.services.proto.Wire;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -121,82 +115,12 @@ public record CallFrame(
 
   /** Returns the protobuf encoding, without a length prefix. */
   public Bytes encode() {
-    var frame =
-        Wire.Frame.newBuilder()
-            .setEnd(end)
-            .setId(id)
-            .setMultiplexMessageBytes(multiplexMessageBytes);
-    if (context != null) {
-      frame.setContext(Wire.Headers.newBuilder().addAllHeaders(toWire(context)));
-    }
-    if (call != null) {
-      frame.setCall(
-          Wire.Call.newBuilder()
-              .setMethod(call.method)
-              .setTimeoutMs(call.timeoutMs)
-              .setDeclaration(ProtoBytes.toByteString(call.declaration))
-              .setLastResort(call.lastResort)
-              .addAllHeaders(toWire(call.headers)));
-    }
-    messages.forEach(message -> frame.addMessages(ProtoBytes.toByteString(message)));
-    if (status != null) {
-      String text = status.description();
-      frame.setStatus(
-          Wire.Status.newBuilder()
-              .setCode(status.code())
-              .setDescription(
-                  text.substring(0, Math.min(text.length(), Status.MAX_DESCRIPTION_CHARS)))
-              .addAllDetails(toWire(status.details()))
-              .setNotTaken(status.notTaken()));
-    }
-    return ProtoBytes.encode(frame.build());
+    return CallFrameCodec.encode(this);
   }
 
   /** Decodes a frame within its {@link #limits}. */
   public static CallFrame decode(Bytes encoded, ProtoLimits limits) throws MalformedException {
-    Wire.Frame frame = limits.parse(encoded, Wire.Frame.parser());
-    List<Bytes> messages = new ArrayList<>(frame.getMessagesCount());
-    frame.getMessagesList().forEach(message -> messages.add(ProtoBytes.fromByteString(message)));
-    Wire.Call call = frame.getCall();
-    Wire.Status status = frame.getStatus();
-    return new CallFrame(
-        frame.hasContext() ? fromWire(frame.getContext().getHeadersList()) : null,
-        frame.hasCall()
-            ? new Call(
-                call.getMethod(),
-                call.getTimeoutMs(),
-                fromWire(call.getHeadersList()),
-                ProtoBytes.fromByteString(call.getDeclaration()),
-                call.getLastResort())
-            : null,
-        messages,
-        frame.getEnd(),
-        frame.hasStatus()
-            ? new Status(
-                status.getCode(),
-                status.getDescription(),
-                fromWire(status.getDetailsList()),
-                status.getNotTaken())
-            : null,
-        frame.getId(),
-        frame.getMultiplexMessageBytes());
-  }
-
-  private static List<Wire.Header> toWire(Map<String, String> headers) {
-    List<Wire.Header> encoded = new ArrayList<>(headers.size());
-    headers.forEach(
-        (name, value) ->
-            encoded.add(Wire.Header.newBuilder().setName(name).setValue(value).build()));
-    return encoded;
-  }
-
-  private static Map<String, String> fromWire(List<Wire.Header> encoded) {
-    if (encoded.isEmpty()) {
-      return Collections.emptyMap();
-    }
-    Map<String, String> headers = new LinkedHashMap<>();
-    encoded.forEach(
-        header -> headers.put(header.getName().toLowerCase(Locale.ROOT), header.getValue()));
-    return Collections.unmodifiableMap(headers);
+    limits.check(encoded);
+    return CallFrameCodec.decode(encoded);
   }
 }

@@ -8,12 +8,15 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.proto.ProtoLimits;
+import io.kaiku.services.proto.Wire;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Messages survive the wire, and a mutated one is either rejected or harmless. */
@@ -62,7 +65,43 @@ class WireFuzzTest {
     assertThatThrownBy(
             () -> CallFrame.decode(CallFrame.of(Bytes.wrap(new byte[1_025])).encode(), limits))
         .isInstanceOf(MalformedException.class);
-    fuzz(frame.encode(), encoded -> CallFrame.decode(encoded, limits));
+    fuzz(frame.encode(), encoded -> assertAgreesWithGeneratedCode(encoded, limits));
+    var declaring = new CallFrame.Call("m", Long.MAX_VALUE, Map.of(), Bytes.utf8("types"), true);
+    fuzz(
+        new CallFrame(null, declaring, List.of(), false, Status.OK).encode(),
+        encoded -> assertAgreesWithGeneratedCode(encoded, limits));
+  }
+
+  /** Both accept the same input, and the frame's own encoding is the generated one. */
+  private static void assertAgreesWithGeneratedCode(Bytes encoded, ProtoLimits limits)
+      throws MalformedException {
+    Wire.Frame generated;
+    try {
+      generated = limits.parse(encoded, Wire.Frame.parser());
+    } catch (MalformedException e) {
+      assertThatThrownBy(() -> CallFrame.decode(encoded, limits))
+          .isInstanceOf(MalformedException.class);
+      throw e;
+    }
+    CallFrame frame = CallFrame.decode(encoded, limits);
+    Wire.Frame again = limits.parse(frame.encode(), Wire.Frame.parser());
+    assertThat(fieldsOf(again)).isEqualTo(fieldsOf(generated));
+    assertThat(frame.encode()).isEqualTo(Bytes.wrap(again.toByteArray()));
+  }
+
+  private static List<Object> fieldsOf(Wire.Frame frame) {
+    Wire.Call call = frame.getCall();
+    Wire.Status status = frame.getStatus();
+    return List.of(
+        List.of(frame.hasContext(), frame.hasCall(), frame.hasStatus(), frame.getEnd()),
+        List.of(frame.getMessagesList(), frame.getId(), frame.getMultiplexMessageBytes()),
+        List.of(call.getMethod(), call.getTimeoutMs(), call.getDeclaration(), call.getLastResort()),
+        List.of(status.getCode(), status.getDescription(), status.getNotTaken()),
+        Stream.of(
+                frame.getContext().getHeadersList(), call.getHeadersList(), status.getDetailsList())
+            .flatMap(List::stream)
+            .map(header -> header.getName().toLowerCase(Locale.ROOT) + "=" + header.getValue())
+            .toList());
   }
 
   @Test

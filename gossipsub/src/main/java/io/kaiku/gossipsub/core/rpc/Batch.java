@@ -1,11 +1,11 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import io.kaiku.kernel.proto.FieldWriter;
-import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.FieldReader;
+import io.kaiku.kernel.proto.FieldWriter;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;

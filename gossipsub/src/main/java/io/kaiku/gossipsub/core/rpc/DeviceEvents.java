@@ -1,12 +1,12 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import io.kaiku.kernel.proto.FieldWriter;
-import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.FieldReader;
+import io.kaiku.kernel.proto.FieldWriter;
 import java.io.IOException;
 import java.util.Base64;
 import java.util.Collection;

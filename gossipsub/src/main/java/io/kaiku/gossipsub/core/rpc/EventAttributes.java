@@ -1,9 +1,9 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import io.kaiku.kernel.proto.FieldWriter;
-import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.FieldReader;
+import io.kaiku.kernel.proto.FieldWriter;
 import io.kaiku.kernel.proto.ProtoLimits;
 import java.io.IOException;
 import java.util.Collections;

@@ -1,10 +1,10 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import io.kaiku.kernel.proto.FieldWriter;
-import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.proto.FieldReader;
+import io.kaiku.kernel.proto.FieldWriter;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;

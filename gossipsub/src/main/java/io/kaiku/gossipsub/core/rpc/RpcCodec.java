@@ -1,7 +1,5 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import io.kaiku.kernel.proto.FieldWriter;
-import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.gossipsub.core.rpc.Rpc.Control;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
@@ -10,6 +8,8 @@ import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.FieldReader;
+import io.kaiku.kernel.proto.FieldWriter;
 import io.kaiku.kernel.proto.ProtoLimits;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,8 +1,7 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import static io.kaiku.gossipsub.core.rpc.FieldWriter.sizeOf;
+import static io.kaiku.kernel.proto.FieldWriter.sizeOf;
 
-import io.kaiku.kernel.proto.FieldWriter;
 import io.kaiku.gossipsub.core.rpc.Rpc.Control;
 import io.kaiku.gossipsub.core.rpc.Rpc.IHave;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;

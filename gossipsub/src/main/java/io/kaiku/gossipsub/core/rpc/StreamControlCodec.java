@@ -1,7 +1,5 @@
 package io.kaiku.gossipsub.core.rpc;
 
-import io.kaiku.kernel.proto.FieldWriter;
-import io.kaiku.kernel.proto.FieldReader;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Digests;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Fetch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Head;
@@ -13,6 +11,8 @@ import io.kaiku.gossipsub.core.rpc.StreamControl.SlotDigest;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.FieldReader;
+import io.kaiku.kernel.proto.FieldWriter;
 import io.kaiku.kernel.proto.ProtoLimits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
