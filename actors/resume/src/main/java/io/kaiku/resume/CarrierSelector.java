@@ -20,7 +20,10 @@ public interface CarrierSelector {
     /** Returns the bytes that were sent and received so far. */
     long transferredBytes();
 
-    /** Returns the number of acknowledgements that have arrived so far. */
+    /** Returns the number of frames that have arrived so far. */
+    long receivedFrames();
+
+    /** Returns how many of those are acknowledgements. */
     long acknowledgements();
 
     /** Makes the remote peer send an acknowledgement. */

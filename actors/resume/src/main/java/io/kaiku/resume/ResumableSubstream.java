@@ -83,6 +83,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   private volatile boolean needsTicks = true;
   private long transferredBytes;
   private long bytesAtTick;
+  private long receivedFrames;
   private long acknowledgements;
   private boolean isWatched;
 
@@ -268,6 +269,7 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     long nowMs = nowMs();
     try {
       for (var frame = carrier.decoder.poll(); frame != null; frame = carrier.decoder.poll()) {
+        receivedFrames++;
         acknowledgements += frame instanceof ResumeFrame.Ack ? 1 : 0;
         session.onFrame(carrier, frame, nowMs);
       }
@@ -360,6 +362,11 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
     @Override
     public long transferredBytes() {
       return transferredBytes;
+    }
+
+    @Override
+    public long receivedFrames() {
+      return receivedFrames;
     }
 
     @Override

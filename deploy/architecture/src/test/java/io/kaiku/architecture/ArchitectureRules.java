@@ -95,7 +95,9 @@ final class ArchitectureRules {
           List.of("nat.proto", "nat.udp", "reach", "shaping", "node", "swarm", "kernel"));
     }
     // A border node is also a relay, and splices its circuits in the same way.
-    allowed.put("border", List.of("nat.relay", "resume", "shaping", "node", "swarm", "kernel"));
+    allowed.put(
+        "border",
+        List.of("nat.relay", "resume", "shaping", "node", "netty.socket", "swarm", "kernel"));
     allowed.put("services", List.of("resume", "node", "swarm", "kernel"));
     allowed.put("queue", List.of("services", "consumer", "node", "kernel"));
     allowed.put("durable", List.of("gossipsub", "consumer", "node", "swarm", "kernel"));

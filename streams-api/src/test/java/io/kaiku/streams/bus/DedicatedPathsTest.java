@@ -87,6 +87,17 @@ class DedicatedPathsTest {
   }
 
   @Test
+  void aCircuitSurvivesASocketThatFallsSilentDuringTheMove() {
+    link.fault = Fault.DISCARD_LATER;
+    startSites("", "");
+    flood();
+
+    Wait.until("the move has been lost", () -> link.discarded.get() > 0);
+
+    assertIntact();
+  }
+
+  @Test
   void aCircuitStaysOnTheSharedLinkUntilSocketsCanBeOpened() {
     link.fault = Fault.CLOSE;
     startSites("", "");

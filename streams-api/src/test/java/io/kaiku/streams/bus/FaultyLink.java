@@ -21,10 +21,13 @@ final class FaultyLink implements AutoCloseable {
     NONE,
     CLOSE,
     DISCARD,
+    /** Discards all that follows the token and its response. */
+    DISCARD_LATER,
     ALTER
   }
 
   final AtomicInteger dedicatedSockets = new AtomicInteger();
+  final AtomicInteger discarded = new AtomicInteger();
   final AtomicLong dedicatedBytes = new AtomicLong();
   volatile Fault fault = Fault.NONE;
 
@@ -64,7 +67,7 @@ final class FaultyLink implements AutoCloseable {
     byte[] buffer = new byte[65_536];
     try (from;
         to) {
-      for (int size; (size = from.getInputStream().read(buffer)) > 0; ) {
+      for (int size, reads = 0; (size = from.getInputStream().read(buffer)) > 0; reads++) {
         if (size < 100
             && new String(buffer, 0, size, StandardCharsets.ISO_8859_1)
                 .contains(DedicatedSockets.PROTOCOL)
@@ -79,7 +82,9 @@ final class FaultyLink implements AutoCloseable {
         if (current == Fault.ALTER && size > 1_000) {
           buffer[size / 2]++;
         }
-        if (current != Fault.DISCARD) {
+        if (current == Fault.DISCARD_LATER && reads > 0) {
+          discarded.incrementAndGet();
+        } else if (current != Fault.DISCARD) {
           to.getOutputStream().write(buffer, 0, size);
           dedicatedBytes.addAndGet(isDedicated.get() ? size : 0);
         }

@@ -95,7 +95,8 @@ final class PathSelector implements CarrierSelector {
   public boolean tick(Substream current) {
     var carrier = (PathStream) current;
     watch(carrier);
-    use.tick(client.transferredBytes(), client.acknowledgements(), nowMs());
+    use.tick(
+        client.transferredBytes(), client.receivedFrames(), client.acknowledgements(), nowMs());
     if (use.needsProbe()) {
       client.requestAck();
     }
@@ -138,6 +139,12 @@ final class PathSelector implements CarrierSelector {
                   if (stream != null) {
                     tools.counters().count("circuit.dedicated");
                     client.execute(() -> client.onOpened(stream));
+                    var unusedTimer =
+                        tools
+                            .alarms()
+                            .in(
+                                environment.linkTimeoutMs,
+                                () -> client.execute(() -> resetUnlessUsed(stream)));
                   } else {
                     tools.counters().count("circuit.not_dedicated");
                     tools
@@ -150,6 +157,13 @@ final class PathSelector implements CarrierSelector {
                                     + Causes.describe(cause));
                   }
                 });
+  }
+
+  /** A socket can fall silent during the move, of which its control stream shows nothing. */
+  private void resetUnlessUsed(PathStream dedicated) {
+    if (!dedicated.equals(watched)) {
+      dedicated.reset(ErrorCode.NO_ERROR);
+    }
   }
 
   @Override

@@ -18,6 +18,9 @@ public final class PathUse {
   private static final long QUIET_RATE = BUSY_RATE / 8;
   private static final long QUIET_MS = 60_000;
 
+  /** An acknowledgement may wait behind data, so a path that brings data gets this much longer. */
+  private static final int BACKLOG_FACTOR = 3;
+
   /** What a circuit should do with its path. */
   public enum Wish {
     KEEP,
@@ -31,15 +34,18 @@ public final class PathUse {
   private long sampledMs;
   private long activeMs;
   private int busyPeriods;
+  private long frames = -1;
   private long acknowledgements = -1;
 
   /** Counts ticks instead of time, so that a pause of this process does not look like silence. */
   private long silentTicks;
 
+  private long unacknowledgedTicks;
+
   /**
    * Starts to watch a new path.
    *
-   * @param silenceMs how long a dedicated path may bring no acknowledgement
+   * @param silenceMs how long a dedicated path may bring nothing
    */
   public PathUse(boolean isDedicated, long silenceMs, long totalBytes, long nowMs) {
     this.isDedicated = isDedicated;
@@ -50,8 +56,10 @@ public final class PathUse {
   }
 
   /** Takes the circuit's totals so far. A shared path needs no ticks while it is idle. */
-  public void tick(long totalBytes, long totalAcknowledgements, long nowMs) {
-    silentTicks = totalAcknowledgements == acknowledgements ? silentTicks + 1 : 0;
+  public void tick(long totalBytes, long totalFrames, long totalAcknowledgements, long nowMs) {
+    silentTicks = totalFrames == frames ? silentTicks + 1 : 0;
+    unacknowledgedTicks = totalAcknowledgements == acknowledgements ? unacknowledgedTicks + 1 : 0;
+    frames = totalFrames;
     acknowledgements = totalAcknowledgements;
     if (nowMs - sampledMs >= PERIOD_MS) {
       long rate = (totalBytes - sampledBytes) * 1_000 / (nowMs - sampledMs);
@@ -64,7 +72,7 @@ public final class PathUse {
 
   /** Returns whether the remote peer must be asked for an acknowledgement. */
   public boolean needsProbe() {
-    return isDedicated && silentTicks > 0;
+    return isDedicated && unacknowledgedTicks > 0;
   }
 
   /** Returns what the last ticks call for. */
@@ -72,8 +80,8 @@ public final class PathUse {
     if (!isDedicated) {
       return busyPeriods == BUSY_PERIODS ? Wish.DEDICATE : Wish.KEEP;
     }
-    return silentTicks >= maxSilentTicks || sampledMs - activeMs >= QUIET_MS
-        ? Wish.SHARE
-        : Wish.KEEP;
+    boolean isDead =
+        silentTicks >= maxSilentTicks || unacknowledgedTicks >= BACKLOG_FACTOR * maxSilentTicks;
+    return isDead || sampledMs - activeMs >= QUIET_MS ? Wish.SHARE : Wish.KEEP;
   }
 }

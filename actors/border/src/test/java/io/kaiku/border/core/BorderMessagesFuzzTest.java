@@ -27,6 +27,7 @@ class BorderMessagesFuzzTest {
         RouteAdvert::decode);
     fuzz(new CircuitPath(hops).encode(), CircuitPath::decode);
     fuzz(CircuitStatus.NO_LINK.encode(), CircuitStatus::decode);
+    fuzz(new SocketOffer(Bytes.utf8("t".repeat(32)), 65_535).encode(), SocketOffer::decode);
   }
 
   private static Hop hop(String site) {

@@ -74,4 +74,7 @@ public interface ChannelType {
 
   /** Configures a server channel once it is bound. */
   default void onBound(Channel listening) {}
+
+  /** Sets the options of a connected channel that becomes a {@link DedicatedSocket}. */
+  default void onDedicated(Channel channel) {}
 }

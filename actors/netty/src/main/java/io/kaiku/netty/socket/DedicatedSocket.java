@@ -40,7 +40,7 @@ public final class DedicatedSocket implements Substream {
   private static final int PAUSE_BYTES = 256 << 10;
 
   /** A paused socket is still read to its end when the remote peer closes it. This bounds that. */
-  private static final int MAX_BUFFERED_BYTES = 2 << 20;
+  private static final int MAX_BYTES_WHILE_PAUSED = 2 << 20;
 
   private final DuplexChannel channel;
   private final Substream control;
@@ -53,6 +53,7 @@ public final class DedicatedSocket implements Substream {
   private @Nullable DedicatedSocket spliced;
   private IntConsumer onForwarded = bytes -> {};
   private int unreadBytes;
+  private long bytesWhilePaused;
   private boolean isFlushDue;
   private boolean hasInputEnded;
   private boolean hasOutputEnded;
@@ -179,14 +180,9 @@ public final class DedicatedSocket implements Substream {
   }
 
   private void readIfThereIsRoom() {
-    long buffered = spliced == null ? unreadBytes : spliced.channel.bytesBeforeWritable();
-    if (buffered > MAX_BUFFERED_BYTES) {
-      abort(End.By.PEER, "it was closed with unread data");
-    } else {
-      boolean hasRoom = spliced == null ? unreadBytes < PAUSE_BYTES : buffered == 0;
-      if (hasRoom != channel.config().isAutoRead()) {
-        channel.config().setAutoRead(hasRoom);
-      }
+    boolean hasRoom = spliced == null ? unreadBytes < PAUSE_BYTES : spliced.channel.isWritable();
+    if (hasRoom != channel.config().isAutoRead()) {
+      channel.config().setAutoRead(hasRoom);
     }
   }
 
@@ -196,7 +192,12 @@ public final class DedicatedSocket implements Substream {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
       ByteBuf bytes = (ByteBuf) message;
-      if (spliced == null) {
+      bytesWhilePaused =
+          channel.config().isAutoRead() ? 0 : bytesWhilePaused + bytes.readableBytes();
+      if (bytesWhilePaused > MAX_BYTES_WHILE_PAUSED) {
+        bytes.release();
+        abort(End.By.PEER, "it was closed with unread data");
+      } else if (spliced == null) {
         deliver(bytes);
       } else {
         onForwarded.accept(bytes.readableBytes());

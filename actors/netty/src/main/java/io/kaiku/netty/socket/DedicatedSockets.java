@@ -24,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Opens the {@link DedicatedSocket}s of one peer, on its ordinary TCP ports. The listening side
@@ -44,6 +45,9 @@ public final class DedicatedSockets {
   private static final Bytes PREFIX =
       Varint.delimited(Bytes.utf8("/multistream/1.0.0\n"))
           .concat(Varint.delimited(Bytes.utf8(PROTOCOL + "\n")));
+
+  /** How long a part of that is held back. Another dialer may await the response to its header. */
+  private static final long HOLD_MS = 100;
 
   private final ByteStreamTransport transport;
   private final Map<Bytes, Attempt> expected = new ConcurrentHashMap<>();
@@ -101,7 +105,7 @@ public final class DedicatedSockets {
   }
 
   /** One socket that is being opened. */
-  private static final class Attempt {
+  private final class Attempt {
     final CompletableFuture<DedicatedSocket> result = new CompletableFuture<>();
     final Substream control;
     final EventLoop loop;
@@ -129,6 +133,7 @@ public final class DedicatedSockets {
 
     /** Moves a channel to the attempt's event loop, and then completes the attempt. */
     void complete(Channel channel) {
+      transport.channelType().onDedicated(channel);
       channel.config().setAutoRead(false);
       if (channel.eventLoop().equals(loop)) {
         result.complete(new DedicatedSocket((DuplexChannel) channel, control));
@@ -160,7 +165,9 @@ public final class DedicatedSockets {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
       if (!mayBeginWithPrefix(in)) {
         ctx.pipeline().remove(this);
-      } else if (in.readableBytes() >= PREFIX.size() + TOKEN_BYTES) {
+      } else if (in.readableBytes() < PREFIX.size() + TOKEN_BYTES) {
+        var unused = ctx.executor().schedule(() -> release(ctx), HOLD_MS, TimeUnit.MILLISECONDS);
+      } else {
         // Further bytes would make the token unknown. None may be sent before the response.
         Attempt attempt =
             expected.remove(Bytes.wrap(ByteBufUtil.getBytes(in)).slice(PREFIX.size()));
@@ -174,6 +181,12 @@ public final class DedicatedSockets {
         onTaken.run();
         attempt.own(ctx.channel());
         attempt.complete(ctx.channel());
+      }
+    }
+
+    private void release(ChannelHandlerContext ctx) {
+      if (!ctx.isRemoved()) {
+        ctx.pipeline().remove(this);
       }
     }
   }

@@ -29,6 +29,8 @@ public final class TcpChannelType implements ChannelType {
   /** Initial and minimum size of the adaptive read buffer. */
   private static final int MIN_READ_BYTES = 2 * 1024;
 
+  private static final long DEDICATED_TIMEOUT_MS = 600_000;
+
   private final IoEngine engine;
   private final NettyConfig config;
   private final NameResolver resolver;
@@ -144,6 +146,14 @@ public final class TcpChannelType implements ChannelType {
         && channel.remoteAddress() instanceof InetSocketAddress remote
         && addressOf(remote).scope() == AddressScope.PRIVATE) {
       engine.setUserTimeout(channel, config.timeouts().keepAliveMs() / 2);
+    }
+  }
+
+  /** A paused process soon fills such a socket, which is no reason to end it. */
+  @Override
+  public void onDedicated(Channel channel) {
+    if (channel.isActive()) {
+      engine.setUserTimeout(channel, DEDICATED_TIMEOUT_MS);
     }
   }
 

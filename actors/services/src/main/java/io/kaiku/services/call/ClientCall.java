@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -92,13 +93,20 @@ public final class ClientCall {
     sentAhead = channel;
     current.set(new Attempt(replica, channel));
     sendRequest(replica, channel, false);
-    Registration timer = client.deadlines.at(request.deadline(), channel::wake);
+    var isDue = new AtomicBoolean();
+    Registration timer =
+        client.deadlines.at(
+            request.deadline(),
+            () -> {
+              isDue.set(true);
+              channel.wake();
+            });
     channel.whenReadable(
         () -> {
           timer.close();
           next.run();
         });
-    if (request.deadline().hasPassed()) {
+    if (isDue.get()) {
       channel.wake();
     }
   }

@@ -70,12 +70,15 @@ final class DeadlineSweep {
   }
 
   private void sweep() {
+    // A scheduler that has stopped runs its tasks at once. The calls then wait on their own
+    // threads.
+    boolean isStopped = Thread.holdsLock(this);
     List<Entry> due = new ArrayList<>();
     synchronized (this) {
       Deadline now = Deadline.inMs(0);
       Deadline earliest = Deadline.NONE;
       for (Entry entry = head.after; !entry.equals(head); entry = entry.after) {
-        if (entry.deadline.isBefore(now)) {
+        if (isStopped || entry.deadline.isBefore(now)) {
           due.add(entry);
         } else {
           earliest = earliest.min(entry.deadline);

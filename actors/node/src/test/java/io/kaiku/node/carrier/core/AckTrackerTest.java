@@ -37,6 +37,19 @@ class AckTrackerTest {
   }
 
   @Test
+  void aLongPathRequestsSixteenAcksInARoundTrip() {
+    send("a", 0);
+    assertThat(acks.onResponses(1, 80)).containsExactly("a");
+    acks.onSent(0, 1, "b");
+    assertThat(acks.deferralMs(0, 100)).as("after a pause").isZero();
+    assertThat(acks.pollRequest(true, 100)).isTrue();
+
+    acks.onSent(0, 1, "c");
+
+    assertThat(acks.deferralMs(0, 101)).isEqualTo(4);
+  }
+
+  @Test
   void aLargeFrameRequestsAnAckAtOnce() {
     acks.onSent(0, 128 << 10, null);
 
