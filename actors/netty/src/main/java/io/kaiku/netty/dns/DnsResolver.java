@@ -1,5 +1,9 @@
 package io.kaiku.netty.dns;
 
+import static io.netty.resolver.ResolvedAddressTypes.IPV4_ONLY;
+import static io.netty.resolver.ResolvedAddressTypes.IPV4_PREFERRED;
+import static io.netty.resolver.ResolvedAddressTypes.IPV6_ONLY;
+
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -46,14 +50,17 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -81,15 +88,19 @@ public final class DnsResolver implements NameResolver {
   private static final String DNSADDR_DOMAIN_PREFIX = "_dnsaddr.";
   private static final String DNSADDR_TXT_PREFIX = "dnsaddr=";
 
+  private static final String CLOSED = "the transports are closed";
   private static final String NO_RESPONSE =
       "no DNS server responded; set kaiku.netty.dns.servers to a working one, or use an IP address";
 
   private final EventLoop loop;
   private final DnsConfig config;
   private final ReloadingFile<HostsFileEntriesProvider> hosts;
-  private final DnsNameResolver anyFamily;
-  private final DnsNameResolver ip4Only;
-  private final DnsNameResolver ip6Only;
+  private final Supplier<DnsNameResolverBuilder> options;
+
+  /** Each is created by its first query, because that would slow down the start. */
+  private final Map<ResolvedAddressTypes, DnsNameResolver> clients = new HashMap<>();
+
+  private boolean isClosed;
 
   /** Creates a resolver. The event loop must belong to the given engine. */
   public DnsResolver(EventLoop loop, IoEngine engine, DnsConfig config) {
@@ -97,26 +108,46 @@ public final class DnsResolver implements NameResolver {
         loop,
         config,
         HOSTS,
-        new DnsNameResolverBuilder(loop)
-            .datagramChannelType(engine.datagramChannel())
-            .socketChannelType(engine.socketChannel().asSubclass(SocketChannel.class)));
+        () ->
+            new DnsNameResolverBuilder(loop)
+                .datagramChannelType(engine.datagramChannel())
+                .socketChannelType(engine.socketChannel().asSubclass(SocketChannel.class)));
   }
 
   /** Creates a resolver with a custom hosts file and resolver options, for tests. */
-  DnsResolver(EventLoop loop, DnsConfig config, File hosts, DnsNameResolverBuilder dns) {
+  DnsResolver(
+      EventLoop loop, DnsConfig config, File hosts, Supplier<DnsNameResolverBuilder> options) {
     this.loop = loop;
     this.config = config;
     this.hosts = new ReloadingFile<>(hosts, HostsFileEntriesProvider.parser()::parseSilently);
-    dns.nameServerProvider(servers(config))
+    this.options = options;
+  }
+
+  /** Runs a query with the client for some address families. */
+  private synchronized <T> Future<T> query(
+      ResolvedAddressTypes families, Function<DnsNameResolver, Future<T>> query) {
+    if (isClosed) {
+      return loop.newFailedFuture(new IOException(CLOSED));
+    }
+    try {
+      return query.apply(clients.computeIfAbsent(families, this::newClient));
+    } catch (RuntimeException e) {
+      return loop.newFailedFuture(e);
+    }
+  }
+
+  private DnsNameResolver newClient(ResolvedAddressTypes families) {
+    return options
+        .get()
+        .nameServerProvider(servers(config))
         .hostsFileEntriesResolver((host, types) -> null) // we check the hosts file ourselves
         .queryTimeoutMillis(Math.max(1, config.timeoutMs() / 5))
         .maxQueriesPerResolve(MAX_QUERIES)
         .resolveCache(NoopDnsCache.INSTANCE)
         .cnameCache(NoopDnsCnameCache.INSTANCE)
-        .authoritativeDnsServerCache(NoopAuthoritativeDnsServerCache.INSTANCE);
-    this.anyFamily = dns.resolvedAddressTypes(ResolvedAddressTypes.IPV4_PREFERRED).build();
-    this.ip4Only = dns.resolvedAddressTypes(ResolvedAddressTypes.IPV4_ONLY).build();
-    this.ip6Only = dns.resolvedAddressTypes(ResolvedAddressTypes.IPV6_ONLY).build();
+        .authoritativeDnsServerCache(NoopAuthoritativeDnsServerCache.INSTANCE)
+        .resolvedAddressTypes(families)
+        .build();
   }
 
   @Override
@@ -133,16 +164,15 @@ public final class DnsResolver implements NameResolver {
     try {
       loop.execute(() -> startLookup(name, maxAddresses, result));
     } catch (RejectedExecutionException loopTerminated) {
-      fail(result, name, "the transports are closed");
+      fail(result, name, CLOSED);
     }
     return result;
   }
 
   @Override
-  public void close() {
-    anyFamily.close();
-    ip4Only.close();
-    ip6Only.close();
+  public synchronized void close() {
+    isClosed = true;
+    clients.values().forEach(DnsNameResolver::close);
   }
 
   private void startLookup(
@@ -186,9 +216,9 @@ public final class DnsResolver implements NameResolver {
       case DNS ->
           first.text().startsWith("_") && rest.isEmpty()
               ? lookUpSrv(first.text())
-              : host(first.text(), anyFamily, InetAddress.class, rest);
-      case DNS4 -> host(first.text(), ip4Only, Inet4Address.class, rest);
-      case DNS6 -> host(first.text(), ip6Only, Inet6Address.class, rest);
+              : host(first.text(), IPV4_PREFERRED, InetAddress.class, rest);
+      case DNS4 -> host(first.text(), IPV4_ONLY, Inet4Address.class, rest);
+      case DNS6 -> host(first.text(), IPV6_ONLY, Inet6Address.class, rest);
       case DNSADDR -> lookUpDnsaddr(first.text(), rest);
       default -> CompletableFuture.completedFuture(List.of(name));
     };
@@ -217,7 +247,10 @@ public final class DnsResolver implements NameResolver {
 
   /** Resolves a host name to addresses of the given family, and appends {@code rest} to each. */
   private CompletableFuture<List<Multiaddr>> host(
-      String name, DnsNameResolver dns, Class<? extends InetAddress> family, Multiaddr rest) {
+      String name,
+      ResolvedAddressTypes types,
+      Class<? extends InetAddress> family,
+      Multiaddr rest) {
     Function<List<InetAddress>, List<Multiaddr>> reader =
         ips -> ips.stream().filter(family::isInstance).map(ip -> of(ip).encapsulate(rest)).toList();
     String listed =
@@ -228,7 +261,7 @@ public final class DnsResolver implements NameResolver {
             .flatMap(ips -> reader.apply(ips.getOrDefault(listed, List.of())).stream())
             .toList();
     return found.isEmpty()
-        ? readResponse(dns.resolveAll(name), reader)
+        ? readResponse(query(types, dns -> dns.resolveAll(name)), reader)
         : CompletableFuture.completedFuture(found);
   }
 
@@ -244,7 +277,7 @@ public final class DnsResolver implements NameResolver {
       return CompletableFuture.failedFuture(invalidName);
     }
     return readResponse(
-        anyFamily.resolveAll(question),
+        query(IPV4_PREFERRED, dns -> dns.resolveAll(question)),
         records ->
             records.stream()
                 .filter(DnsRawRecord.class::isInstance)
@@ -290,7 +323,7 @@ public final class DnsResolver implements NameResolver {
       return CompletableFuture.failedFuture(invalidName);
     }
     return readResponse(
-        anyFamily.resolveAll(question),
+        query(IPV4_PREFERRED, dns -> dns.resolveAll(question)),
         records -> {
           List<Multiaddr> found = new ArrayList<>();
           int left = config.maxTextBytes();

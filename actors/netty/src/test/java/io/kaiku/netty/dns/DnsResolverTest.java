@@ -309,6 +309,32 @@ class DnsResolverTest {
   }
 
   @Test
+  void onlyAQueryCreatesAClient() throws IOException {
+    Files.writeString(hosts, "10.0.0.9 listed.example.net\n");
+    resolver.close();
+    resolver =
+        new DnsResolver(
+            loops.next(),
+            DnsConfig.defaults(),
+            hosts.toFile(),
+            () -> {
+              throw new IllegalStateException("too many open files");
+            });
+
+    assertThat(resolve("/dns4/listed.example.net/tcp/1"))
+        .containsExactly(Multiaddr.of("/ip4/10.0.0.9/tcp/1"));
+    assertThat(failure("/dns4/eu.example.net/tcp/1")).hasMessageContaining("too many open files");
+  }
+
+  @Test
+  void aClosedResolverCreatesNoClient() {
+    server.add("eu.example.net", DnsRecordType.A, new byte[] {10, 0, 0, 1});
+    resolver.close();
+
+    assertThat(failure("/dns4/eu.example.net/tcp/1")).hasMessageContaining("closed");
+  }
+
+  @Test
   void lookupAfterCloseFails() {
     resolver.close();
     loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).syncUninterruptibly();
@@ -327,7 +353,7 @@ class DnsResolverTest {
     }
     DnsConfig withServer =
         new DnsConfig(List.of(server.address()), config.timeoutMs(), config.maxTextBytes());
-    resolver = new DnsResolver(loops.next(), withServer, hosts.toFile(), dns);
+    resolver = new DnsResolver(loops.next(), withServer, hosts.toFile(), () -> dns);
   }
 
   private DnsNameResolverBuilder dns() {
