@@ -589,13 +589,17 @@ public final class PeerBuilder {
   private CompletionStage<Peer> assemble() {
     StartPlan plan = plan();
     var settings = new ReloadableSettings(plan.sources(), plan.additions());
-    PeerRuntime.Options options = plan.prepare(settings);
     Config kaiku = settings.initial().getConfig("kaiku");
-    plan.extensions().forEach(extension -> extension.configure(kaiku));
     Optional<BusObserver> chosenObserver = Optional.ofNullable(observer);
     return PeerRuntime.start(
-        options,
-        runtime -> {
+        ReloadableSettings.withoutTicket(settings.initial()),
+        plan.system(),
+        () -> {
+          PeerRuntime.Options options = plan.prepare(settings);
+          plan.extensions().forEach(extension -> extension.configure(kaiku));
+          return options;
+        },
+        (runtime, options) -> {
           chosenObserver.ifPresent(runtime.observations()::install);
           Peer peer = new Peer(runtime, settings, plan, options, routing);
           plan.extensions().forEach(extension -> extension.started(peer));

@@ -129,8 +129,7 @@ record StartPlan(
         keyPair,
         identity == null && node.dataFolder().isEmpty(),
         dialPolicy,
-        chosenSeeds,
-        system);
+        chosenSeeds);
   }
 
   private static List<List<Multiaddr>> seedsOfTicket(Config kaiku) {

@@ -28,6 +28,7 @@ import io.kaiku.netty.socket.TransportEnvironment;
 import io.kaiku.netty.socket.TransportProvider;
 import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;
+import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -77,8 +78,12 @@ public final class NettyTransports {
     this.webSockets = new WebSocketInitializer(config.webSocket());
     this.providers = findProviders(observer);
     this.resolver = new DnsResolver(socketLoops.next(), engine, dns);
-    var unused =
-        socketLoops.next().schedule(NettyTransports::loadNativeCrypto, 1, TimeUnit.SECONDS);
+    EventLoop loader = socketLoops.next();
+    if (config.preferTls() && config.security().contains(Security.TLS)) {
+      // The first dial would otherwise wait for the library, after everything else has started.
+      loader.execute(OpenSsl::isAvailable);
+    }
+    var unused = loader.schedule(NettyTransports::loadNativeCrypto, 1, TimeUnit.SECONDS);
   }
 
   private static List<TransportProvider> findProviders(TransportObserver observer) {

@@ -24,8 +24,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  */
 public final class QueueGroupModule implements ProtocolModule<QueueGroupModule.Command> {
   private static final Duration MIN_BACKOFF = Duration.ofMillis(100);
-  private static final SupervisorStrategy RESTART =
-      SupervisorStrategy.restartWithBackoff(MIN_BACKOFF, Duration.ofSeconds(10), 0.2);
+  private static final Duration MAX_BACKOFF = Duration.ofSeconds(10);
 
   private final Set<Member> members = ConcurrentHashMap.newKeySet();
   private final AtomicLong spawned = new AtomicLong();
@@ -52,7 +51,7 @@ public final class QueueGroupModule implements ProtocolModule<QueueGroupModule.C
     Member member =
         context ->
             Behaviors.supervise(Incarnation.behavior(commandType, context, newShell))
-                .onFailure(RESTART);
+                .onFailure(SupervisorStrategy.restartWithBackoff(MIN_BACKOFF, MAX_BACKOFF, 0.2));
     members.add(member);
     peer.protocol(this).tell(new SpawnMissing());
     return () -> members.remove(member);

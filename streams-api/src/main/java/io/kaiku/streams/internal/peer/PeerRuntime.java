@@ -51,11 +51,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -120,7 +122,6 @@ public final class PeerRuntime {
    * @param config the whole resolved configuration
    * @param hasTemporaryIdentity whether the identity was generated for this start, and is not saved
    * @param seeds the seeds, each as its alternative addresses
-   * @param system the caller's ActorSystem, or empty to create one
    */
   public record Options(
       Config config,
@@ -132,24 +133,50 @@ public final class PeerRuntime {
       Identity identity,
       boolean hasTemporaryIdentity,
       DialPolicy dialPolicy,
-      List<List<Multiaddr>> seeds,
-      Optional<ActorSystem<?>> system) {}
+      List<List<Multiaddr>> seeds) {}
 
   /**
-   * Starts a peer, and releases its threads again if that fails.
+   * Starts a peer, and releases its threads again if that fails. The event loops and the
+   * ActorSystem start on another thread while this one validates the settings and opens the store,
+   * because both take long in a new JVM.
    *
+   * @param config the whole resolved configuration
+   * @param system the caller's ActorSystem, or empty to create one
+   * @param prepare validates the settings. It should not use Pekko, whose classes the other thread
+   *     is initializing
    * @param facade wraps the runtime; if it throws, the start has failed
    */
-  public static <T> CompletionStage<T> start(Options options, Function<PeerRuntime, T> facade) {
-    DurableModule durable = options.protocols.durable();
-    durable.open(options.node);
+  public static <T> CompletionStage<T> start(
+      Config config,
+      Optional<ActorSystem<?>> system,
+      Supplier<Options> prepare,
+      BiFunction<PeerRuntime, Options, T> facade) {
+    CompletableFuture<SharedRuntime> acquired =
+        CompletableFuture.supplyAsync(
+            () -> SharedRuntime.acquire(system, config), Startup::runOnNewThread);
+    Options options;
+    try {
+      options = prepare.get();
+      options.protocols.durable().open(options.node);
+    } catch (Throwable failure) {
+      return acquired
+          .thenCompose(SharedRuntime::release)
+          .handle((done, ignored) -> failure)
+          .thenCompose(CompletableFuture::failedStage);
+    }
     SharedRuntime shared;
     try {
-      shared = SharedRuntime.acquire(options.system, options.config);
-    } catch (Throwable failure) {
-      durable.close();
-      throw failure;
+      shared = acquired.join();
+    } catch (CompletionException failure) {
+      options.protocols.durable().close();
+      return CompletableFuture.failedStage(failure);
     }
+    return start(shared, options, facade);
+  }
+
+  private static <T> CompletionStage<T> start(
+      SharedRuntime shared, Options options, BiFunction<PeerRuntime, Options, T> facade) {
+    DurableModule durable = options.protocols.durable();
     return CompletableFuture.completedFuture(shared.transports())
         .thenApply(
             transports ->
@@ -163,7 +190,7 @@ public final class PeerRuntime {
         .thenApply(handle -> new PeerRuntime(shared, handle, options))
         .thenCompose(
             runtime -> {
-              T started = facade.apply(runtime);
+              T started = facade.apply(runtime, options);
               if (!shared.ownsSystem()) {
                 var unused = runtime.stopped.thenRun(new ShutdownPhases(runtime)::cancel);
               }

@@ -29,7 +29,7 @@ public final class Startup {
    * BouncyCastle leave thread-local values that would retain the application's class loader, and
    * Typesafe Config, Pekko and Kamon find their resources through the context class loader.
    */
-  private static void runOnNewThread(Runnable task) {
+  static void runOnNewThread(Runnable task) {
     Thread thread = Thread.ofPlatform().name("kaiku-start").unstarted(task);
     thread.setContextClassLoader(ApplicationClassLoader.get());
     thread.start();
