@@ -21,14 +21,20 @@ public final class ChildJvm {
    * @param options additional JVM options
    */
   public static List<String> command(List<String> options, List<String> arguments) {
+    var command = new ArrayList<>(java());
+    command.addAll(options);
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), MAIN_CLASS));
+    command.addAll(arguments);
+    return command;
+  }
+
+  /** Returns the executable and the options of this JVM, without its agents and class path. */
+  public static List<String> java() {
     var command = new ArrayList<String>();
     command.add(Jvm.executable());
     ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
         .filter(option -> !option.startsWith("-agentlib:") && !option.startsWith("-javaagent:"))
         .forEach(command::add);
-    command.addAll(options);
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), MAIN_CLASS));
-    command.addAll(arguments);
     return command;
   }
 }

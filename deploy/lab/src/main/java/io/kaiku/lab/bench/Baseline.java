@@ -21,6 +21,10 @@ final class Baseline {
               + " directly or in lib/. Both builds run with this JVM and without the AOT cache.")
   private @Nullable Path directory;
 
+  boolean isSet() {
+    return directory != null;
+  }
+
   /**
    * Returns this build and, if the option is given, the baseline with the same arguments. An AOT
    * cache fits only one of the two, so neither uses it.
