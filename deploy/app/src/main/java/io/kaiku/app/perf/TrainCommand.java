@@ -14,6 +14,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
+import java.time.Duration;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -38,6 +39,7 @@ public final class TrainCommand implements Callable<Integer> {
   private static final int CONNECTIONS = 400;
   private static final int DIALERS = 100;
   private static final int REQUESTS = 3_000;
+  private static final Duration SITE_LOAD = Duration.ofSeconds(3);
   private static final String QUIC_LOOPBACK = "/ip4/127.0.0.1/udp/0/quic-v1";
   private static final String TOPIC = "train";
 
@@ -50,7 +52,7 @@ public final class TrainCommand implements Callable<Integer> {
     try (Peer server = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking();
         Peer client = Peer.builder().listen(CommandPeer.LOOPBACK).startBlocking()) {
       run("identify", PerfPeers.address(server), "--json");
-      run("ping", PerfPeers.address(server), "--count", "3");
+      run("ping", PerfPeers.address(server), "--count", "1");
       CommandFutures.await(client.connect(PerfPeers.address(server)), "connecting", TIMEOUT_S);
       publish(server, client);
       serve(PerfPeers.address(server));
@@ -106,6 +108,7 @@ public final class TrainCommand implements Callable<Integer> {
       admin.start(live, () -> true, TreeMap::new, List::of);
       live.announce(outputOptions.output(), true);
       admin.announce(outputOptions.output());
+      SiteTraining.run(SITE_LOAD); // Its observers need the Kamon of the admin server.
     }
   }
 

@@ -226,9 +226,13 @@ class LauncherTest {
     "node --keeper, KAIKU_JAVA_OPTS, @options, false",
     "node --keeper, _JAVA_OPTIONS, -Xmaxf0.4, false",
     "node --await-group, KAIKU_JAVA_OPTS, -Xmx128m, false",
+    "node --border, KAIKU_JAVA_OPTS, -Xmx1g, true",
+    "node, KAIKU_BORDER, true, true",
+    "node, KAIKU_BORDER, false, false",
+    "node --border, KAIKU_JAVA_OPTS, -Xmx128m, false",
     "node --keeper, JAVA_TOOL_OPTIONS, -XX:MaxHeapFreeRatio=40, false"
   })
-  void aKeeperGetsARoomyHeapUnlessTheUserHasTunedIt(
+  void aKeeperOrBorderNodeGetsARoomyHeapUnlessTheUserHasTunedIt(
       String command, String variable, String value, boolean isRoomy) throws IOException {
     assertThat(
             kaiku(Map.of(variable, value), command.split(" "))
@@ -254,6 +258,13 @@ class LauncherTest {
         .containsSubsequence(
             "<-XX:FreqInlineSize=80>", "<-XX:FreqInlineSize=35>", "<-XX:FreqInlineSize=325>");
     assertThat(kaiku("node").out()).doesNotContain("MaxInlineLevel");
+  }
+
+  @Test
+  void aBorderNodeInlinesLikeAKeeperButKeepsItsAllocator() throws IOException {
+    assertThat(kaiku("node", "--border").out())
+        .contains("<-XX:FreqInlineSize=35>", "<-XX:MaxInlineLevel=5>")
+        .doesNotContain("lowMemory");
   }
 
   @Test
