@@ -55,6 +55,7 @@ final class CatchUpDemo implements AutoCloseable {
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
   private @Nullable Process consumer;
   private String phase = "is starting";
+  private boolean isStarting = true;
   private boolean closed;
   private int stored;
   private int deliveries;
@@ -152,6 +153,7 @@ final class CatchUpDemo implements AutoCloseable {
                     .redirectError(ProcessBuilder.Redirect.INHERIT))
             .process();
     consumer = process;
+    isStarting = true;
     receivedAtStart = received.cardinality();
     return Thread.ofPlatform()
         .daemon()
@@ -169,6 +171,7 @@ final class CatchUpDemo implements AutoCloseable {
   }
 
   private synchronized void onPrinted(String line) {
+    isStarting &= !line.equals(DemoConsumerCommand.STARTED);
     // A JVM may print warnings too, and a user may publish from the web console.
     if (line.matches("\\d{1,9}") && Integer.parseInt(line) <= stored) {
       received.set(Integer.parseInt(line));
@@ -178,6 +181,11 @@ final class CatchUpDemo implements AutoCloseable {
 
   private synchronized void setPhase(String next) {
     phase = next;
+  }
+
+  /** Returns whether the consumer's JVM is starting. */
+  synchronized boolean isStarting() {
+    return isStarting && !finished.isDone();
   }
 
   /** Returns whether the demo has ended, and throws if it has failed to run. */

@@ -62,6 +62,9 @@ public final class DemoCommand implements Callable<Integer> {
 
   private static final long DEFAULT_SECONDS = 20;
 
+  /** How long a default run publishes at least after the {@link DemoWarmUp}. */
+  private static final long WARM_SECONDS = 5;
+
   @Option(
       names = "--input",
       paramLabel = "FILE",
@@ -72,7 +75,9 @@ public final class DemoCommand implements Callable<Integer> {
       names = "--seconds",
       converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
-      description = "How long to publish (default: 20, or until the end of --input).")
+      description =
+          "How long to publish (default: 20, and longer if the JVMs are slow to start; or until the"
+              + " end of --input).")
   private @Nullable Integer seconds;
 
   @Option(
@@ -86,7 +91,9 @@ public final class DemoCommand implements Callable<Integer> {
 
   private final List<DemoPeer> members = new CopyOnWriteArrayList<>();
   private long published;
+  private long warmEvents;
   private final FaultInjector faults = new FaultInjector(members, () -> published);
+  private final DemoWarmUp warmUp = new DemoWarmUp(System.nanoTime());
   private final CountDownLatch shuttingDown = new CountDownLatch(1);
 
   private volatile Optional<CatchUpDemo> catchUp = Optional.empty();
@@ -223,9 +230,9 @@ public final class DemoCommand implements Callable<Integer> {
    * @param refresh called repeatedly to update the display
    */
   private void publish(DemoInput source, Runnable refresh) throws IOException {
-    long nanos = TimeUnit.SECONDS.toNanos(plannedSeconds());
     long start = System.nanoTime();
-    while (!source.isExhausted() && (nanos == 0 || System.nanoTime() - start < nanos)) {
+    warmUp.prolong(start);
+    while (!source.isExhausted() && goesOn(System.nanoTime() - start)) {
       throwIfPeerExited();
       faults.runDueTasks();
       refresh.run();
@@ -243,6 +250,15 @@ public final class DemoCommand implements Callable<Integer> {
     awaitDelivered(0, refresh);
   }
 
+  /** Prolongs a default run on a slow machine, until it has latencies from after the warm-up. */
+  private boolean goesOn(long elapsedNanos) {
+    long elapsed = TimeUnit.NANOSECONDS.toSeconds(elapsedNanos);
+    boolean lacksLatencies = seconds == null && input == null && warmEvents < WARM_SECONDS * rate;
+    return plannedSeconds() == 0
+        || elapsed < plannedSeconds()
+        || (lacksLatencies && elapsed < START_TIMEOUT_S);
+  }
+
   private void publish(String event, Runnable refresh) {
     var active = members.stream().filter(DemoPeer::canPublish).toList();
     while (active.isEmpty()) { // the user has killed all border nodes
@@ -250,9 +266,20 @@ public final class DemoCommand implements Callable<Integer> {
       active = members.stream().filter(DemoPeer::canPublish).toList();
     }
     var publisher = active.get((int) (published % active.size()));
-    publisher.publish(published, event);
+    boolean isWarmUp = isWarmUp();
+    warmEvents += isWarmUp ? 0 : 1;
+    publisher.publish(published, event, isWarmUp);
     members.stream().filter(member -> member != publisher).forEach(DemoPeer::expectDelivery);
     published++;
+  }
+
+  private boolean isWarmUp() {
+    long nowNanos = System.nanoTime();
+    if (members.stream().anyMatch(DemoPeer::isStarting)
+        || catchUp.filter(CatchUpDemo::isStarting).isPresent()) {
+      warmUp.prolong(nowNanos);
+    }
+    return warmUp.includes(nowNanos);
   }
 
   /** Checks the peers, runs due faults, updates the display and then pauses briefly. */
@@ -359,7 +386,9 @@ public final class DemoCommand implements Callable<Integer> {
             .put("p99Millis", p99)
             .put("lost", lost)
             .put("duplicated", total.duplicated())
-            .put("reordered", total.reordered());
+            .put("reordered", total.reordered())
+            .put("warmedUp", total.hasWarmedUp())
+            .put("leftOut", total.leftOut());
     catchUp.ifPresent(demo -> document.put("durable", demo.json()));
     output.event(
         document,
@@ -376,6 +405,7 @@ public final class DemoCommand implements Callable<Integer> {
                 total.reordered(),
                 p50,
                 p99));
+    printText(output, total.describeLatencies());
     catchUp.ifPresent(demo -> printText(output, demo.summary()));
     if (!faults.injected.isEmpty()) {
       printText(

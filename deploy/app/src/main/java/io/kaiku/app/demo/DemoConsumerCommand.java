@@ -1,6 +1,7 @@
 package io.kaiku.app.demo;
 
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
@@ -22,6 +23,9 @@ import picocli.CommandLine.Mixin;
     hidden = true,
     description = "Run the durable consumer of the demo.")
 public final class DemoConsumerCommand implements Callable<Integer> {
+  /** The line that the process prints once its consumer has started. */
+  static final String STARTED = "started";
+
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
@@ -34,6 +38,7 @@ public final class DemoConsumerCommand implements Callable<Integer> {
               .durable()
               .consumer(CatchUpDemo.SUBSCRIPTION)
               .start(message -> EventFormat.print(message, false, outputOptions.output()));
+      outputOptions.output().event(JsonFields.event(STARTED), () -> STARTED);
       var unused = System.in.transferTo(OutputStream.nullOutputStream());
       return ExitCode.OK;
     }

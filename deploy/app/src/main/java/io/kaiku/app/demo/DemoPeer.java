@@ -136,6 +136,11 @@ final class DemoPeer {
     return active;
   }
 
+  /** Returns whether the peer has a process that has not joined yet. */
+  boolean isStarting() {
+    return !active && !killed;
+  }
+
   /** Returns whether the peer is active, and has a path to the other data centres. */
   boolean canPublish() {
     return active && !lacksBorder();
@@ -146,9 +151,9 @@ final class DemoPeer {
   }
 
   /** Asks the peer to publish an event with the demo's next number. */
-  void publish(long number, String event) {
+  void publish(long number, String event, boolean isWarmUp) {
     assigned++;
-    process.send("publish " + number + " " + event);
+    process.send((isWarmUp ? DemoPeerCommand.WARM_UP : "publish") + " " + number + " " + event);
   }
 
   /** Returns whether the peer has an event whose publish has not completed. */

@@ -48,6 +48,11 @@ public final class DemoPeerCommand implements Callable<Integer> {
   /** How long an injected slowdown or disconnection lasts. */
   static final long FAULT_MS = 10_000;
 
+  /**
+   * The command that publishes an event of the {@link DemoWarmUp}, and the header of that event.
+   */
+  static final String WARM_UP = "warm-up";
+
   private static final String TOPIC = "orders";
 
   /** The time that a slowed subscriber spends on each event. */
@@ -80,6 +85,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
   private final Set<String> cutOff = new LinkedHashSet<>();
 
   private final DeliveryCounter deliveries = new DeliveryCounter();
+  private final long[] warmUpLatencies = new long[Durations.BUCKETS];
   private final long[] latencies = new long[Durations.BUCKETS];
   private volatile long slowUntilNanos = System.nanoTime();
   private long published;
@@ -132,7 +138,8 @@ public final class DemoPeerCommand implements Callable<Integer> {
 
   private void execute(Peer peer, EventTopic<Bytes> topic, String command, String argument) {
     switch (command) {
-      case "publish" -> publish(topic, peer.dataCentre(peer.id()), argument);
+      case "publish", WARM_UP ->
+          publish(topic, peer.dataCentre(peer.id()), argument, command.equals(WARM_UP));
       case "take" -> activate(Long.parseLong(argument));
       case "slow" -> slowUntilNanos = System.nanoTime() + FAULT_MS * 1_000_000;
       case "cut" -> Thread.ofVirtual().start(() -> cutOff(peer, argument));
@@ -193,14 +200,16 @@ public final class DemoPeerCommand implements Callable<Integer> {
   }
 
   /** Publishes an event, which consists of its number, a space and its payload. */
-  private void publish(EventTopic<Bytes> topic, String dataCentre, String event) {
+  private void publish(EventTopic<Bytes> topic, String dataCentre, String event, boolean isWarmUp) {
     var meta =
         Meta.key("order-" + event.split(" ", 2)[0])
             .subject(dataCentre + ".placed")
             .header("origin", "demo");
     var unused =
         topic
-            .publish(Bytes.utf8(nowMicros() + " " + event), meta)
+            .publish(
+                Bytes.utf8(nowMicros() + " " + event),
+                isWarmUp ? meta.header(WARM_UP, "true") : meta)
             .whenComplete((result, failure) -> onPublished(failure != null));
   }
 
@@ -226,7 +235,8 @@ public final class DemoPeerCommand implements Callable<Integer> {
     if (message.header("origin").orElse("").equals("demo")
         && parts.matches()
         && deliveries.add(message.from() + message.epoch(), Long.parseLong(parts.group(2)))) {
-      latencies[Durations.bucketOf(1_000 * (nowMicros() - Long.parseLong(parts.group(1))))]++;
+      long[] counts = message.header(WARM_UP).isPresent() ? warmUpLatencies : latencies;
+      counts[Durations.bucketOf(1_000 * (nowMicros() - Long.parseLong(parts.group(1))))]++;
     }
   }
 
@@ -247,6 +257,7 @@ public final class DemoPeerCommand implements Callable<Integer> {
                 deliveries.duplicated(),
                 deliveries.reordered(),
                 failed,
+                Durations.of(warmUpLatencies),
                 Durations.of(latencies));
         fields = JsonFields.event("report").put("report", report);
       }

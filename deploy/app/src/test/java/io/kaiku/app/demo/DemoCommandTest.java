@@ -25,7 +25,7 @@ class DemoCommandTest {
         .matches(
             "\\{\"dataCentres\":3,\"peers\":6,\"published\":\\d+,\"expected\":\\d+,\"delivered\":\\d+,"
                 + "\"missed\":0,\"p50Millis\":[\\d.]+,\"p99Millis\":[\\d.]+,"
-                + "\"lost\":0,\"duplicated\":0,\"reordered\":0}");
+                + "\"lost\":0,\"duplicated\":0,\"reordered\":0,\"warmedUp\":false,\"leftOut\":0}");
     var document = demo.events().getFirst();
     assertThat(document.path("published").asLong()).isPositive();
     assertThat(document.path("expected").asLong())
