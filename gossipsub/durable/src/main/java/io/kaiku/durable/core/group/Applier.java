@@ -181,8 +181,17 @@ final class Applier implements Sequencer.Output {
     }
     while (!isBlocked && !context.isStopped() && !records.isEmpty()) {
       // A stream must not become readable before the ends of the earlier ones are known.
-      context.topics.write(records.remove(), membership.isMember() && !needsEnds);
+      context.topics.write(takeRun(), membership.isMember() && !needsEnds);
     }
+  }
+
+  /** Removes the next record, and those of its stream that follow it directly. */
+  private List<KeptBatch> takeRun() {
+    List<KeptBatch> run = new ArrayList<>();
+    do {
+      run.add(records.remove());
+    } while (!records.isEmpty() && records.getFirst().stream().equals(run.getFirst().stream()));
+    return run;
   }
 
   private void follow(KeeperRole.Applying role, Sequencer sequencer) {

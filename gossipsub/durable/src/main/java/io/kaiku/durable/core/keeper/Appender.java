@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Authorizer;
@@ -181,15 +182,21 @@ final class Appender {
    * Adds a verified batch that overlaps nothing in the store. Returns false if there is no space.
    */
   boolean write(KeptBatch batch) {
+    return writeSome(List.of(batch.toStored())) > 0;
+  }
+
+  /** Adds some leading batches of a run, and returns their number, or 0 if there is no space. */
+  int writeSome(List<StoredBatch> run) {
+    int count;
     try {
-      context.store.append(batch.toStored());
+      count = context.store.appendSome(run);
     } catch (StoreException.Full e) {
       onFull(e);
-      return false;
+      return 0;
     }
     fullUntilMs = Long.MIN_VALUE;
-    streams.onStoreChanged(batch.stream());
-    return true;
+    streams.onStoreChanged(run.getFirst().stream());
+    return count;
   }
 
   void onFull(StoreException.Full cause) {

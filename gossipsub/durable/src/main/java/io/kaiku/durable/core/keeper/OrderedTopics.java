@@ -295,23 +295,24 @@ public final class OrderedTopics {
   }
 
   /**
-   * Writes a record, unless its topic has since been deleted.
+   * Writes consecutive records of one stream, unless their topic has since been deleted.
    *
-   * @param isDurable whether a replicated log has it. Otherwise it becomes readable with {@link
+   * @param isDurable whether a replicated log has them. Otherwise they become readable with {@link
    *     #syncWritten}.
    */
-  public void write(KeptBatch record, boolean isDurable) {
-    String topic = record.stream().topic();
+  public void write(List<KeptBatch> records, boolean isDurable) {
+    StreamId stream = records.getFirst().stream();
+    String topic = stream.topic();
     if (has(topic)
         && host.manifest(topic).topicId()
-            == Objects.requireNonNull(LogStream.of(record.stream())).topicId()) {
+            == Objects.requireNonNull(LogStream.of(stream)).topicId()) {
       host.activeUntilMs.put(topic, host.nowMs + KeeperHost.ACTIVE_MS);
       written.add(topic);
       host.unsynced.add(topic);
       host.run(
           topic,
           keeper -> {
-            recordsOf(topic).add(record, isDurable);
+            recordsOf(topic).add(records, isDurable);
             keeper.scheduleSync();
             if (recordsOf(topic).unwrittenBytes() > 0) {
               full.add(topic);

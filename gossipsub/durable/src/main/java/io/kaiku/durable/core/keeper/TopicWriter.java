@@ -8,12 +8,17 @@ import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 /** Writes the records of an ordered topic, and compares them with what the store already holds. */
 final class TopicWriter {
+  /** The bytes of records after which no further one joins their write. */
+  private static final int RUN_BYTES = 48 << 10;
+
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
@@ -47,27 +52,61 @@ final class TopicWriter {
   }
 
   /**
-   * Adds the next record of the log.
+   * Adds the next records of the log, which belong to one stream.
    *
-   * @param isDurable whether a replicated log has it
+   * @param isDurable whether a replicated log has them
    */
-  void add(KeptBatch record, boolean isDurable) {
-    unwritten.add(record);
-    unwrittenBytes += record.size();
+  void add(List<KeptBatch> records, boolean isDurable) {
+    for (KeptBatch record : records) {
+      unwritten.add(record);
+      unwrittenBytes += record.size();
+    }
     writeWaiting();
     if (isDurable) {
-      streams.extend(record.stream(), record.last(), record.timeMs());
+      KeptBatch last = records.getLast();
+      streams.extend(last.stream(), last.last(), last.timeMs());
     }
   }
 
   void writeWaiting() {
-    while (!unwritten.isEmpty()
-        && closePredecessor(unwritten.getFirst())
-        && write(unwritten.getFirst())) {
-      KeptBatch record = unwritten.remove();
-      unwrittenBytes -= record.size();
-      undurable.put(record.stream(), record.last());
+    while (!unwritten.isEmpty() && closePredecessor(unwritten.getFirst())) {
+      int count = write(nextRun());
+      if (count == 0) {
+        return;
+      }
+      for (int i = 0; i < count; i++) {
+        KeptBatch record = unwritten.remove();
+        unwrittenBytes -= record.size();
+        undurable.put(record.stream(), record.last());
+      }
     }
+  }
+
+  /**
+   * Returns the first unwritten record. If the store has had nothing of its stream from there on,
+   * the records that continue it follow.
+   */
+  private List<KeptBatch> nextRun() {
+    KeptBatch first = unwritten.getFirst();
+    StreamIndex.KeptStream stream = streams.get(first.stream());
+    if (unwritten.size() == 1
+        || context.store.held(first.stream()).highest() >= first.first()
+        || (stream != null && stream.gone.highest() >= first.first())) {
+      return List.of(first);
+    }
+    List<KeptBatch> run = new ArrayList<>();
+    int bytes = 0;
+    for (KeptBatch record : unwritten) {
+      if (!run.isEmpty()
+          && (bytes >= RUN_BYTES
+              || !record.stream().equals(first.stream())
+              || !record.header().previous().equals(run.getLast().hash()))) {
+        break;
+      }
+      run.add(record);
+      bytes += record.size();
+    }
+    return run;
   }
 
   /**
@@ -100,15 +139,21 @@ final class TopicWriter {
    * store contradicts it.
    */
   boolean write(KeptBatch record) {
+    return write(List.of(record)) > 0;
+  }
+
+  /** Does the same for the first record of a run and any further ones, and returns their number. */
+  private int write(List<KeptBatch> run) {
+    KeptBatch record = run.getFirst();
     StreamId id = record.stream();
     StreamIndex.KeptStream stream = streams.get(id);
     if (stream != null && stream.gone.runEnd(record.first()) >= record.last()) {
-      return true;
+      return 1;
     }
     StoredBatch stored = context.store.read(id, record.first());
     if (stored != null && stored.body().equals(record.encoded())) {
       onStored(record);
-      return true;
+      return 1;
     }
     if (!context.store.held(id).intersect(Ranges.of(record.first(), record.last())).isEmpty()
         || !followsPredecessor(record)) {
@@ -117,13 +162,13 @@ final class TopicWriter {
               + context.topic
               + " around offset "
               + LogStream.offsetOf(id, record.first()));
-      return false;
+      return 0;
     }
-    if (!appender.write(record)) {
-      return false;
-    }
-    onStored(record);
-    return true;
+    List<StoredBatch> batches = new ArrayList<>(run.size());
+    run.forEach(next -> batches.add(next.toStored()));
+    int count = appender.writeSome(batches);
+    run.subList(0, count).forEach(this::onStored);
+    return count;
   }
 
   private void onStored(KeptBatch record) {

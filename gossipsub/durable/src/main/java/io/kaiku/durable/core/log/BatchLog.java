@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The batches of one topic, as a sequence of segments of which only the last can be active. */
 final class BatchLog {
+  /** The most calls for which the scrubber rests after a large batch. */
+  private static final int MAX_SCRUB_EXCESS = 32;
+
   private final Volume volume;
   private final String topic;
   private final String directory;
@@ -38,6 +41,9 @@ final class BatchLog {
   // it.
   private long scrubbing = Long.MAX_VALUE;
   private Deque<Index.Extent> unscrubbed = new ArrayDeque<>(0);
+
+  /** What the scrubber has verified beyond its budgets. */
+  private long scrubExcess;
 
   /** Recovers the batches from a directory whose listing is durable. */
   BatchLog(Volume volume, String topic, String directory, List<String> listing) throws IOException {
@@ -77,20 +83,24 @@ final class BatchLog {
     maxSegmentBytes = maxBytes;
   }
 
-  void append(StoredBatch batch) throws IOException {
+  /** Appends the leading batches that share a write, and returns their number. */
+  int append(List<StoredBatch> run) throws IOException {
     volume.reserve.restore();
     volume.activeIndexes.makeRoom();
     Segment segment = segments.get(lastNumber);
-    if (segment == null || !segment.accepts(batch.size(), maxSegmentBytes)) {
+    if (segment == null || !segment.accepts(run.getFirst().size(), maxSegmentBytes)) {
       segment = roll();
     }
     long before = segment.bytes();
-    segment.append(batch);
+    int count = segment.append(run, maxSegmentBytes);
     volume.activeIndexes.update(this, segment.activeIndexBytes());
     bytes += segment.bytes() - before;
-    oldestActiveMs = Math.min(oldestActiveMs, batch.timeMs());
-    catalog.add(
-        lastNumber, new Summary.Run(batch.stream(), batch.first(), batch.last(), batch.timeMs()));
+    for (StoredBatch batch : run.subList(0, count)) {
+      oldestActiveMs = Math.min(oldestActiveMs, batch.timeMs());
+      catalog.add(
+          lastNumber, new Summary.Run(batch.stream(), batch.first(), batch.last(), batch.timeMs()));
+    }
+    return count;
   }
 
   private Segment roll() throws IOException {
@@ -198,7 +208,13 @@ final class BatchLog {
   }
 
   boolean scrub(long budget) throws IOException {
-    long verified = 0;
+    // A batch can be much larger than the budget, and the next calls then make up for it.
+    if (scrubExcess > 0 && scrubExcess >= budget) {
+      scrubExcess -= budget;
+      return false;
+    }
+    long verified = scrubExcess;
+    scrubExcess = 0;
     while (true) {
       Segment segment = segments.get(scrubbing);
       if (segment == null || unscrubbed.isEmpty()) {
@@ -206,6 +222,7 @@ final class BatchLog {
           return true;
         }
       } else if (verified > 0 && verified >= budget) {
+        scrubExcess = Math.min(verified - budget, MAX_SCRUB_EXCESS * budget);
         return false;
       } else {
         Index.Extent extent = unscrubbed.removeFirst();

@@ -4,7 +4,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -64,7 +65,8 @@ record RecordFile(Disk disk, String path, long salt) {
     return size;
   }
 
-  private Bytes header(long position, Bytes metadata, Bytes... body) {
+  /** Returns the start of a record that is valid at one position of this file. */
+  Bytes header(long position, Bytes metadata, Bytes... body) {
     int header = PREFIX_BYTES + metadata.size();
     var out = ByteBuffer.allocate(header);
     out.putInt(0).put(MAGIC).put((byte) metadata.size()).putInt(sizeOf(body));
@@ -80,12 +82,20 @@ record RecordFile(Disk disk, String path, long salt) {
    */
   int append(long end, Bytes metadata, Bytes... body) throws IOException {
     Bytes header = header(end, metadata, body);
-    Bytes last = body[body.length - 1];
+    List<Bytes> parts = new ArrayList<>(List.of(header));
+    parts.addAll(List.of(body));
+    appendParts(end, parts);
+    return header.size() + sizeOf(body);
+  }
+
+  /** Writes the headers and the bodies of some records, as {@link #append} does. */
+  void appendParts(long end, List<Bytes> parts) throws IOException {
+    Bytes last = parts.getLast();
     try {
       if (last.size() <= MAX_COPIED_BYTES) {
-        disk.write(path, end, header.concat(body));
+        disk.write(path, end, Bytes.join(parts.toArray(Bytes[]::new)));
       } else {
-        Bytes start = header.concat(Arrays.copyOf(body, body.length - 1));
+        Bytes start = Bytes.join(parts.subList(0, parts.size() - 1).toArray(Bytes[]::new));
         disk.write(path, end, start);
         disk.write(path, end + start.size(), last);
       }
@@ -97,12 +107,15 @@ record RecordFile(Disk disk, String path, long salt) {
       }
       throw full;
     }
-    return header.size() + sizeOf(body);
   }
 
   /** Returns the record of a known size at a position, or null if it is damaged. */
   @Nullable Entry read(long position, int size) throws IOException {
-    Bytes data = disk.read(path, position, size);
+    return check(disk.read(path, position, size), position, size);
+  }
+
+  /** Returns the record of a known size that was read at a position, or null if it is damaged. */
+  @Nullable Entry check(Bytes data, long position, int size) {
     return sizeAt(data, 0, position) == size && data.size() == size ? intact(position, data) : null;
   }
 

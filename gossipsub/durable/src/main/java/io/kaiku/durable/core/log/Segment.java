@@ -5,6 +5,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -23,6 +24,9 @@ final class Segment {
   static final String SUFFIX = ".segment";
   static final String INDEX_SUFFIX = ".index";
   static final int MAX_RECORD_BYTES = StoredBatch.MAX_BYTES + 128;
+
+  /** The most bytes of batches that are copied so that they can share a write. */
+  private static final int MAX_SHARED_WRITE_BYTES = 64 << 10;
 
   private final Volume volume;
   private final String topic;
@@ -68,19 +72,44 @@ final class Segment {
 
   /** Returns whether the segment is active and has room for a body. */
   boolean accepts(int bodyBytes, long maxBytes) {
-    return active != null
-        && active.batches() < Index.MAX_BATCHES
-        && (bytes == 0 || bytes + bodyBytes <= Math.min(maxBytes, volume.options.segmentBytes()));
+    return active != null && hasRoom(active.batches(), bytes, bodyBytes, maxBytes);
   }
 
-  void append(StoredBatch batch) throws IOException {
+  private boolean hasRoom(int batches, long end, int bodyBytes, long maxBytes) {
+    return batches < Index.MAX_BATCHES
+        && (end == 0 || end + bodyBytes <= Math.min(maxBytes, volume.options.segmentBytes()));
+  }
+
+  /**
+   * Appends the first of some batches of a stream, which it {@link #accepts}, in one write with the
+   * small ones that follow it and fit. Returns their number.
+   */
+  int append(List<StoredBatch> run, long maxBytes) throws IOException {
     Index index = Objects.requireNonNull(active);
-    var header = new BatchHeader(batch.stream(), batch.first(), batch.count(), batch.timeMs());
-    int size = log().append(bytes, header.encode(), batch.parts().toArray(Bytes[]::new));
+    List<Index.Slot> slots = new ArrayList<>();
+    List<Bytes> parts = new ArrayList<>();
+    long end = bytes;
+    for (StoredBatch batch : run) {
+      if (!slots.isEmpty()
+          && !(end - bytes + batch.size() <= MAX_SHARED_WRITE_BYTES
+              && hasRoom(index.batches() + slots.size(), end, batch.size(), maxBytes))) {
+        break;
+      }
+      var header = new BatchHeader(batch.stream(), batch.first(), batch.count(), batch.timeMs());
+      Bytes start = log().header(end, header.encode(), batch.parts().toArray(Bytes[]::new));
+      parts.add(start);
+      parts.addAll(batch.parts());
+      slots.add(slot(header, end, start.size() + batch.size()));
+      end += slots.getLast().size();
+    }
+    log().appendParts(bytes, parts);
     dirty = true;
-    index.add(batch.stream(), slot(header, bytes, size));
-    bytes += size;
-    newestMs = Math.max(newestMs, batch.timeMs());
+    bytes = end;
+    for (Index.Slot slot : slots) {
+      index.add(run.getFirst().stream(), slot);
+      newestMs = Math.max(newestMs, slot.timeMs());
+    }
+    return slots.size();
   }
 
   void takeUnsynced(List<String> files) {
@@ -164,6 +193,7 @@ final class Segment {
 
   /** Seals the segment, and indexes those of its intact batches that a filter accepts. */
   List<Summary.Run> rebuild(Predicate<BatchHeader> filter) throws IOException {
+    volume.readAhead.clear();
     sync();
     active = null;
     activeLog = null;
@@ -175,7 +205,7 @@ final class Segment {
 
   /** Returns a batch, or null if its record is damaged. */
   @Nullable StoredBatch read(StreamId stream, Index.Slot slot) throws IOException {
-    RecordFile.Entry entry = log().read(slot.position(), slot.size());
+    RecordFile.Entry entry = volume.readAhead.read(this, log(), slot.position(), slot.size());
     Bytes expected = new BatchHeader(stream, slot.first(), slot.count(), slot.timeMs()).encode();
     return entry == null || !entry.metadata().equals(expected)
         ? null

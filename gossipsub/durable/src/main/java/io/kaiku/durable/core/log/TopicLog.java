@@ -34,8 +34,22 @@ final class TopicLog implements TopicStore {
 
   @Override
   public void append(StoredBatch batch) {
-    StoreLimits.checkBatch(batch, name, held(batch.stream()));
-    volume().run(() -> batches.append(batch));
+    var unused = appendSome(List.of(batch));
+  }
+
+  @Override
+  public int appendSome(List<StoredBatch> run) {
+    StreamId stream = run.getFirst().stream();
+    Ranges held = held(stream);
+    long last = 0;
+    for (StoredBatch batch : run) {
+      StoreLimits.checkBatch(batch, name, held);
+      if (!batch.stream().equals(stream) || batch.first() <= last) {
+        throw new IllegalArgumentException("the batches do not ascend within " + stream);
+      }
+      last = batch.last();
+    }
+    return volume().call(() -> batches.append(run));
   }
 
   @Override

@@ -25,6 +25,7 @@ final class Volume {
   final Reserve reserve;
   final IndexCache indexes;
   final ActiveIndexes activeIndexes;
+  final ReadAhead readAhead = new ReadAhead();
 
   /** The index files that join the next sync. Nothing depends on them, so sealing does not wait. */
   final Set<String> unsyncedIndexes = new LinkedHashSet<>();

@@ -40,6 +40,8 @@ public final class KeptBatch {
   /** A bit for each event that the keeper which has sent the record has trimmed. */
   private final Bytes removed;
 
+  private @Nullable Bytes hash;
+
   /**
    * The header of a record.
    *
@@ -279,8 +281,13 @@ public final class KeptBatch {
    * not hashed again.
    */
   public Bytes hash() {
-    Bytes signature = Objects.requireNonNullElse(batch.message().signature(), Bytes.EMPTY);
-    return Sha256.of(head.concat(signature)).slice(0, HASH_BYTES);
+    Bytes cached = hash;
+    if (cached == null) {
+      Bytes signature = Objects.requireNonNullElse(batch.message().signature(), Bytes.EMPTY);
+      cached = Sha256.of(head.concat(signature)).slice(0, HASH_BYTES);
+      hash = cached;
+    }
+    return cached;
   }
 
   /** Returns the acknowledgement of a record, whose duplicates have these originals. */

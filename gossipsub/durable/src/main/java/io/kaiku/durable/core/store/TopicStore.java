@@ -35,6 +35,26 @@ public interface TopicStore {
    */
   void append(StoredBatch batch);
 
+  /**
+   * Adds the first of some ascending batches of one stream, and as many of the others as it can
+   * write with it. It throws as {@link #append} does, and has then added none.
+   *
+   * @return how many it has added
+   */
+  default int appendSome(List<StoredBatch> batches) {
+    for (int added = 0; added < batches.size(); added++) {
+      try {
+        append(batches.get(added));
+      } catch (StoreException.Full e) {
+        if (added == 0) {
+          throw e;
+        }
+        return added;
+      }
+    }
+    return batches.size();
+  }
+
   /** Makes all earlier writes durable. It does no I/O if there are none. */
   void sync();
 

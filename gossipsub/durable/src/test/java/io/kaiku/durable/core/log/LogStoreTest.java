@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.kaiku.durable.core.store.Batches;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.EventStoreContract;
 import io.kaiku.durable.core.store.Ranges;
@@ -53,6 +54,48 @@ class LogStoreTest extends EventStoreContract {
   @Override
   protected void damage(Bytes stored) throws IOException {
     Disks.damage(disk, stored);
+  }
+
+  @Test
+  void smallBatchesShareAWriteOrAreAllRefused() {
+    topic.append(event(A, 1));
+    long operations = disk.operations();
+    assertThat(topic.appendSome(List.of(event(A, 2), event(A, 3), event(A, 4)))).isEqualTo(3);
+    assertThat(disk.operations()).isEqualTo(operations + 1);
+
+    topic.sync();
+    disk.capacity(disk.used() + 300);
+    assertThatThrownBy(() -> topic.appendSome(List.of(event(A, 5), event(A, 6), event(A, 7))))
+        .isInstanceOf(StoreException.Full.class);
+    disk.capacity(Long.MAX_VALUE);
+    disk.crash();
+    assertThat(LogStore.open(disk, random, SMALL).topic(TOPIC).held(A)).isEqualTo(Ranges.of(1, 4));
+  }
+
+  @Test
+  void aSequentialReaderGetsBatchesThatWereReadAheadAndChecked() throws Exception {
+    options = LogStore.Options.DEFAULT;
+    reopen();
+    appendEvents(topic, A, 1, 20);
+    damage(event(A, 15).body());
+    for (long number = 1; number <= 14; number++) {
+      long before = disk.bytesRead();
+      assertThat(topic.read(A, number)).isEqualTo(event(A, number));
+      assertThat(disk.bytesRead() > before).isEqualTo(number <= 3);
+    }
+    assertThat(topic.read(A, 15)).isNull();
+    assertThat(topic.takeDamaged()).containsExactly(A);
+    assertThat(readAll(topic)).hasSize(19);
+  }
+
+  @Test
+  void theScrubberRestsAfterABatchThatExceedsItsBudget() throws Exception {
+    options = LogStore.Options.DEFAULT;
+    reopen();
+    for (int number = 1; number <= 10; number++) {
+      topic.append(batch(A, number, 1, 0, 10_000));
+    }
+    assertThat(Batches.scrubAll(topic, 1_000)).isBetween(85, 105);
   }
 
   @Test

@@ -18,6 +18,7 @@ import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 
 /** Performs random operations on a topic, and knows what it must and may hold after a crash. */
 final class StoreModel {
@@ -85,20 +86,32 @@ final class StoreModel {
     // Mostly the successor; otherwise an earlier batch that was lost, or one after a gap.
     int slot = random.nextInt(4) > 0 ? next[index] : random.nextInt(next[index] + 3);
     next[index] = Math.max(next[index], slot + 1);
-    StoredBatch batch =
-        Batches.batch(
-            Batches.stream(name, index), 1 + 3L * slot, 3, 10L * slot, slot * 7_919 % 700);
-    if (!topic.held(batch.stream()).contains(batch.first())) {
-      forgetDamaged(topic);
-      boolean isNew = written.add(batch);
-      try {
-        topic.append(batch);
-        held.add(batch);
-      } catch (StoreException.Full full) {
-        assertThat(topic.held(batch.stream()).contains(batch.first())).isFalse();
-        if (isNew) {
-          written.remove(batch);
-        }
+    List<StoredBatch> run =
+        IntStream.range(slot, slot + Math.max(1, slot % 4))
+            .mapToObj(
+                at ->
+                    Batches.batch(
+                        Batches.stream(name, index), 1 + 3L * at, 3, 10L * at, at * 7_919 % 700))
+            .takeWhile(batch -> !topic.held(batch.stream()).contains(batch.first()))
+            .toList();
+    if (run.isEmpty()) {
+      return;
+    }
+    forgetDamaged(topic);
+    List<StoredBatch> fresh = run.stream().filter(batch -> !written.contains(batch)).toList();
+    written.addAll(fresh);
+    int added;
+    try {
+      added = topic.appendSome(run);
+    } catch (StoreException.Full full) {
+      added = 0;
+    }
+    held.addAll(run.subList(0, added));
+    next[index] = Math.max(next[index], slot + added);
+    for (StoredBatch batch : run.subList(added, run.size())) {
+      assertThat(topic.held(batch.stream()).contains(batch.first())).isFalse();
+      if (fresh.contains(batch)) {
+        written.remove(batch);
       }
     }
   }

@@ -17,6 +17,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -54,6 +55,21 @@ public abstract class EventStoreContract {
   protected void crashAndReopen() throws Exception {
     crash();
     openTopic();
+  }
+
+  @Test
+  void aRunOfBatchesIsStoredLikeSingleOnes() throws Exception {
+    List<StoredBatch> run =
+        LongStream.rangeClosed(1, 60).mapToObj(number -> event(A, number)).toList();
+    for (int added = 0; added < run.size(); ) {
+      added += topic.appendSome(run.subList(added, run.size()));
+      assertThat(topic.held(A)).isEqualTo(Ranges.of(1, added));
+    }
+    topic.sync();
+    crashAndReopen();
+    assertThat(readAll(topic)).isEqualTo(run);
+    assertThatThrownBy(() -> topic.appendSome(List.of(event(A, 61), event(A, 61))))
+        .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
