@@ -74,7 +74,7 @@ final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity, S
     return envelope.message() instanceof DurableMessage.Append
             || envelope.message() instanceof DurableMessage.Forwarded
         ? List.of(encoded)
-        : Envelope.splitAfterBatches(encoded);
+        : Envelope.splitBetweenPublishers(encoded);
   }
 
   @Override

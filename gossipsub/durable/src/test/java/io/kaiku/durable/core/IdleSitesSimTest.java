@@ -70,7 +70,7 @@ class IdleSitesSimTest {
 
   @Test
   void aLatePullOfAnEarlierSessionLosesNoEvent() {
-    var late = new Pull(1, "us", true, new OriginVector(), List.of(), 1, 0, List.of(), false);
+    var late = new Pull(1, "us", true, new OriginVector(), List.of(), 1, 0, List.of(), false, true);
     sites.keeper("eu").receive(sites.keeper("us").id, late);
     sites.isolate("ap");
     eu.store(1);

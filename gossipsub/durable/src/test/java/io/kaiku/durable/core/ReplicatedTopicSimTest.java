@@ -7,6 +7,7 @@ import io.kaiku.durable.core.consume.Replay;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -23,6 +24,7 @@ import io.kaiku.simkit.SimDisk;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -34,6 +36,47 @@ class ReplicatedTopicSimTest {
   private static final TopicSpec SMALL =
       DurableWorld.specOf(
           new Manifest.Retention(DurableWorld.DAY_MS, 24 << 10, true), Manifest.Access.OPEN);
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aBacklogIsSentByPublisherOnlyToAKeeperThatRestoresItsOrder(boolean readsOrder) {
+    SiteWorld sites = SiteWorld.of(1, 1, 1);
+    List<SimPublisher> publishers = List.of(sites.addPublisher("eu"), sites.addPublisher("eu"));
+    sites.isolate("us");
+    sites.keeper("us").tamper =
+        message ->
+            message instanceof DurableMessage.Pull pull && !readsOrder
+                ? new DurableMessage.Pull(
+                    pull.request(),
+                    pull.site(),
+                    pull.continues(),
+                    pull.held(),
+                    pull.forwarded(),
+                    pull.limit(),
+                    pull.sharedId(),
+                    pull.sites(),
+                    pull.parks(),
+                    false)
+                : message;
+    sites.world.run(30_000); // The session ends.
+    var isRegrouped = new AtomicBoolean();
+    sites.keeper("eu").tamper =
+        message -> {
+          if (message instanceof DurableMessage.Supply supply
+              && !supply.shipment().order().isEmpty()) {
+            isRegrouped.set(true);
+          }
+          return message;
+        };
+    for (int i = 0; i < 20; i++) {
+      publishers.get(i % 2).store(1);
+    }
+
+    sites.heal();
+    sites.assertFlawless();
+
+    assertThat(isRegrouped.get()).isEqualTo(readsOrder);
+  }
 
   @Test
   void aSiteThatIsCutOffStoresAndConsumes() {

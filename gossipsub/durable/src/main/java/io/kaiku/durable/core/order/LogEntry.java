@@ -47,6 +47,9 @@ public record LogEntry(
   /** The version that has added replicated topics. */
   public static final int SITES_VERSION = 2;
 
+  /** The most that the numbers of an import take, with their tags. */
+  private static final int IMPORT_BYTES = 9 * 11;
+
   /** Returns the lowest version that can hold some data. */
   public static int versionFor(boolean hasSites) {
     return hasSites ? SITES_VERSION : 1;
@@ -91,10 +94,18 @@ public record LogEntry(
 
   /** Returns an upper bound for the size of a command in an entry. */
   public static int sizeOf(LogCommand command) {
-    Batch batch = batchOf(command);
     return 32
-        + (batch == null ? 0 : batch.message().encodedSize())
-        + (command instanceof LogCommand.Publish ? 0 : toWire(command).build().getSerializedSize());
+        + switch (command) {
+          case LogCommand.Publish publish -> publish.batch().message().encodedSize();
+          // A backlog has an import for each event, and encoding it would cost as much as hashing
+          // it.
+          case LogCommand.Import imported ->
+              IMPORT_BYTES
+                  + 3 * imported.place().site().length()
+                  + imported.duplicates().size()
+                  + imported.batch().message().encodedSize();
+          default -> toWire(command).build().getSerializedSize();
+        };
   }
 
   private static LogWire.Command.Builder toWire(LogCommand command) {

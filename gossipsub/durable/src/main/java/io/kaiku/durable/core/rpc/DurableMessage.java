@@ -147,6 +147,7 @@ public sealed interface DurableMessage {
    * @param sharedId see {@link TopicSite}
    * @param sites all sites of the topic, or none if it continues a session
    * @param parks whether the sender would rather send an {@link IdleCheck} than further pulls
+   * @param readsOrder whether the sender accepts a {@link Shipment#order}, as release 1.2 does not
    */
   record Pull(
       long request,
@@ -157,7 +158,8 @@ public sealed interface DurableMessage {
       long limit,
       long sharedId,
       List<String> sites,
-      boolean parks)
+      boolean parks,
+      boolean readsOrder)
       implements Addressed {
     @Override
     public long client() {

@@ -39,6 +39,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -122,7 +123,7 @@ public record Envelope(String topic, DurableMessage message) {
       case Append append -> append.batches();
       case Page page -> page.batches();
       case PagePart part -> part.batches();
-      case Supply supply -> supply.shipment().batches();
+      case Supply supply -> supply.shipment().sentBatches();
       case Forwarded forwarded -> new Envelope(topic, forwarded.message()).batches();
       default -> List.of();
     };
@@ -170,7 +171,8 @@ public record Envelope(String topic, DurableMessage message) {
             number(body.getLimit()),
             body.getSharedId(),
             body.getSitesList(),
-            body.getParks());
+            body.getParks(),
+            body.getReadsOrder());
       }
       case IDLE_CHECK -> new DurableMessage.IdleCheck();
       case IDLE_REPORT ->
@@ -373,21 +375,39 @@ public record Envelope(String topic, DurableMessage message) {
     return batches;
   }
 
-  /** Cuts a local encoding into consecutive parts, of which none has more than one batch. */
-  public static List<Bytes> splitAfterBatches(Bytes encoded) {
+  /**
+   * Cuts a local encoding into consecutive parts, of which none has the batches of more than one
+   * publisher's stream.
+   */
+  public static List<Bytes> splitBetweenPublishers(Bytes encoded) {
     List<Bytes> parts = new ArrayList<>();
     int start = 0;
     try {
+      int end = 0;
+      StreamId previous = null;
       for (Bytes batch : batchSlicesOf(encoded)) {
-        int end = batch.offset() - encoded.offset() + batch.size();
-        parts.add(encoded.slice(start, end));
-        start = end;
+        StreamId stream = publisherOf(batch);
+        if (end > 0 && (stream == null || !stream.equals(previous))) {
+          parts.add(encoded.slice(start, end));
+          start = end;
+        }
+        previous = stream;
+        end = batch.offset() - encoded.offset() + batch.size();
       }
     } catch (MalformedException e) {
       throw new IllegalArgumentException("not the encoding of an envelope", e);
     }
     parts.add(encoded.slice(start));
     return parts;
+  }
+
+  /** Returns null if the batch cannot be decoded, as when a later release has stored it. */
+  private static @Nullable StreamId publisherOf(Bytes batch) {
+    try {
+      return GossipMessage.decodeBatch(KeptBatch.signedPartOf(batch)).batch().stream();
+    } catch (MalformedException e) {
+      return null;
+    }
   }
 
   private static List<Bytes> batchSlicesOf(Bytes encoded) throws MalformedException {

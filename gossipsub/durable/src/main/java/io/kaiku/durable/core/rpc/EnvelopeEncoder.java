@@ -73,7 +73,8 @@ final class EnvelopeEncoder {
                       .setLimit(request.limit())
                       .setSharedId(request.sharedId())
                       .addAllSites(request.sites())
-                      .setParks(request.parks()));
+                      .setParks(request.parks())
+                      .setReadsOrder(request.readsOrder()));
           case DurableMessage.IdleCheck() -> wire.setIdleCheck(true);
           case DurableMessage.IdleReport(long epoch, List<Long> changed) ->
               wire.setIdleReport(

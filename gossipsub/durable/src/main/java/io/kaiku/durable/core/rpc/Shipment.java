@@ -12,10 +12,12 @@ import org.jspecify.annotations.Nullable;
  * A part of a site's log as another site receives it: the records that it has asked for, and
  * between them what it must have before it goes on.
  *
- * @param batches encoded records
+ * @param batches encoded records, in the order of the log
  * @param needs in the order of their positions
+ * @param order the indexes of the records in the order in which a message has them, or none if that
+ *     is the order of the log
  */
-public record Shipment(List<Bytes> batches, List<Need> needs) {
+public record Shipment(List<Bytes> batches, List<Need> needs, List<Integer> order) {
   public static final Shipment EMPTY = new Shipment(List.of(), List.of());
 
   /** The most needs. One record can have a few for each origin. */
@@ -73,6 +75,16 @@ public record Shipment(List<Bytes> batches, List<Need> needs) {
     }
   }
 
+  /** Creates a shipment whose records are sent in the order of the log. */
+  public Shipment(List<Bytes> batches, List<Need> needs) {
+    this(batches, needs, List.of());
+  }
+
+  /** Returns the records in the order in which a message has them. */
+  List<Bytes> sentBatches() {
+    return order.isEmpty() ? batches : order.stream().map(batches::get).toList();
+  }
+
   /** Returns what it counts against the limit of a session. */
   public long weight() {
     return batches.stream().mapToLong(Bytes::size).sum()
@@ -80,7 +92,7 @@ public record Shipment(List<Bytes> batches, List<Need> needs) {
   }
 
   Wire.Supply.Builder toWire() {
-    var wire = Wire.Supply.newBuilder();
+    var wire = Wire.Supply.newBuilder().addAllOrder(order);
     for (Need need : needs) {
       wire.addNeeds(
           Wire.Need.newBuilder()
@@ -104,6 +116,23 @@ public record Shipment(List<Bytes> batches, List<Need> needs) {
               OriginEnd.fromWire(need.getEnd()),
               ValueDecoder.number(need.getGoneMs())));
     }
-    return new Shipment(batches, needs);
+    List<Integer> order = List.copyOf(wire.getOrderList());
+    return new Shipment(order.isEmpty() ? batches : inLogOrder(batches, order), needs, order);
+  }
+
+  private static List<Bytes> inLogOrder(List<Bytes> sent, List<Integer> order)
+      throws MalformedException {
+    var batches = new Bytes[sent.size()];
+    for (int at = 0; at < order.size(); at++) {
+      int index = order.get(at);
+      if (order.size() != sent.size()
+          || index < 0
+          || index >= sent.size()
+          || batches[index] != null) {
+        throw new MalformedException("the order of a shipment does not list each record once");
+      }
+      batches[index] = sent.get(at);
+    }
+    return List.of(batches);
   }
 }

@@ -18,6 +18,23 @@ public final class SignedBatches {
   private SignedBatches() {}
 
   /**
+   * Returns a batch without verifying it, or null unless it is well-formed and belongs to the
+   * topic.
+   */
+  public static @Nullable KeptBatch decode(String topic, Bytes encoded) {
+    try {
+      KeptBatch kept = KeptBatch.decode(encoded);
+      Batch batch = kept.signed();
+      return batch.stream().topic().equals(topic)
+              && Math.max(batch.last(), kept.last()) <= Batch.MAX_NUMBER
+          ? kept
+          : null;
+    } catch (MalformedException e) {
+      return null;
+    }
+  }
+
+  /**
    * Returns the batches in their order, or null unless all are well-formed, belong to the topic,
    * have an allowed author and carry its signature.
    */
@@ -29,18 +46,11 @@ public final class SignedBatches {
     List<KeptBatch> batches = new ArrayList<>();
     Map<StreamId, List<Batch>> byStream = new LinkedHashMap<>();
     for (Bytes body : encoded) {
-      KeptBatch kept;
-      try {
-        kept = KeptBatch.decode(body);
-      } catch (MalformedException e) {
+      KeptBatch kept = decode(topic, body);
+      if (kept == null || !isAllowed.test(kept.signed().stream().author())) {
         return null;
       }
       Batch batch = kept.signed();
-      if (!batch.stream().topic().equals(topic)
-          || Math.max(batch.last(), kept.last()) > Batch.MAX_NUMBER
-          || !isAllowed.test(batch.stream().author())) {
-        return null;
-      }
       batches.add(kept);
       byStream.computeIfAbsent(batch.stream(), stream -> new ArrayList<>()).add(batch);
     }

@@ -13,6 +13,7 @@ import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Shipment;
 import io.kaiku.durable.core.rpc.TopicSite;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
@@ -76,6 +77,11 @@ final class Exporter {
     final List<Bytes> batches = new ArrayList<>();
     final List<Shipment.Need> needs = new ArrayList<>();
 
+    /** The indexes of each publisher's batches. */
+    final Map<StreamId, List<Integer>> byPublisher = new LinkedHashMap<>();
+
+    boolean readsOrder;
+
     Set<Long> forwarded = Collections.emptySet();
     OriginIndex.Place place;
 
@@ -93,9 +99,28 @@ final class Exporter {
       this.place = place;
     }
 
-    void add(Bytes record, OriginEnd end) {
+    /**
+     * Removes the next shipment. A link compresses only adjacent batches of one publisher together,
+     * so they are sent next to each other.
+     */
+    Shipment takeShipment() {
+      List<Integer> order = new ArrayList<>();
+      if (readsOrder && byPublisher.size() > 1 && byPublisher.size() < batches.size()) {
+        byPublisher.values().forEach(order::addAll);
+      }
+      var shipment = new Shipment(List.copyOf(batches), List.copyOf(needs), order);
+      batches.clear();
+      needs.clear();
+      byPublisher.clear();
+      return shipment;
+    }
+
+    void add(KeptBatch record, OriginEnd end) {
       requirePassed();
-      batches.add(record);
+      byPublisher
+          .computeIfAbsent(record.signed().stream(), same -> new ArrayList<>())
+          .add(batches.size());
+      batches.add(record.encoded());
       known.raise(end);
       sent += record.size() + Shipment.ITEM_BYTES;
     }
@@ -152,6 +177,7 @@ final class Exporter {
     }
     session.known.raiseTo(pull.held(), tables.origins().held());
     session.forwarded = new HashSet<>(pull.forwarded());
+    session.readsOrder = pull.readsOrder();
     session.limit = Math.max(session.limit, pull.limit());
     session.pulledMs = context.nowMs();
     Leadership leader = context.leader();
@@ -282,7 +308,7 @@ final class Exporter {
       if (end.site().equals(tables.entry().site().name())
           || session.forwarded.contains(end.origin())
           || origins.held().endOf(end.origin()) == null) {
-        session.add(record.encoded(), end);
+        session.add(record, end);
       } else {
         session.passed.raise(end);
       }
@@ -292,9 +318,7 @@ final class Exporter {
   }
 
   private void send(PeerId to, Session session, Shipment.@Nullable Inventory inventory) {
-    var shipment = new Shipment(List.copyOf(session.batches), List.copyOf(session.needs));
-    session.batches.clear();
-    session.needs.clear();
+    Shipment shipment = session.takeShipment();
     context.send(to, topic, new Supply(session.id, session.number++, shipment, inventory, null));
   }
 }

@@ -139,12 +139,10 @@ final class FeedQueue {
   }
 
   private boolean appendRecord(Bytes encoded) {
-    List<KeptBatch> decoded =
-        SignedBatches.verify(topic, List.of(encoded), author -> true, message -> true);
-    if (decoded == null || !decoded.getFirst().isRecord()) {
+    KeptBatch record = SignedBatches.decode(topic, encoded);
+    if (record == null || !record.isRecord()) {
       return false;
     }
-    KeptBatch record = decoded.getFirst();
     OriginEnd end = OriginPlace.of(record, site).endAfter(record.count());
     append(new Item(end, record, runOf(record.signed()), 0, encoded.size() + Shipment.ITEM_BYTES));
     return record.signed().largestEventBytes() <= Manifest.MAX_EVENT_BYTES;

@@ -267,7 +267,8 @@ final class SiteFeed {
             session.limit,
             home.sharedId(),
             continues ? List.of() : home.all(),
-            state == State.Active.PARKING));
+            state == State.Active.PARKING,
+            true));
   }
 
   private boolean mayPark(TopicSite home, OriginTable origins) {

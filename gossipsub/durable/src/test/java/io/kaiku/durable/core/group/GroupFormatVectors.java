@@ -137,7 +137,8 @@ class GroupFormatVectors {
         "description.waiting",
         new Envelope("orders", new Description(1, 2, manifest, 3, STORE, null, null, null, sites)),
         "pull.parking",
-        new Envelope("orders", new Pull(1, "west", false, held, List.of(), 2, 3, sites, true)),
+        new Envelope(
+            "orders", new Pull(1, "west", false, held, List.of(), 2, 3, sites, true, false)),
         "supply.paused",
         new Envelope("orders", new Supply(1, 2, Shipment.EMPTY, inventory, Refusal.OTHER_TOPIC)),
         "idle.check",
@@ -190,7 +191,7 @@ class GroupFormatVectors {
                 null,
                 LEADER,
                 List.of()),
-        "pull", new Pull(1, "west", true, held, List.of(7L), 1 << 20, 0, List.of(), false),
+        "pull", new Pull(1, "west", true, held, List.of(7L), 1 << 20, 0, List.of(), false, false),
         "supply",
             new Supply(
                 1,

@@ -62,6 +62,18 @@ class SiteFormatVectors {
   }
 
   @Test
+  void theSizeOfAnImportBoundsItsEncoding() {
+    var place =
+        new OriginPlace(-1, "€".repeat(20), Batch.MAX_NUMBER, 1L << 47, Batch.MAX_NUMBER, -1);
+    var command =
+        new LogCommand.Import(
+            -1, -1, place, batch(1, 4_096), Batch.MAX_NUMBER, Bytes.wrap(new byte[512]));
+
+    assertThat(entry(1, command).encode().size() - entry(1).encode().size())
+        .isBetween(LogEntry.sizeOf(command) - 64, LogEntry.sizeOf(command));
+  }
+
+  @Test
   void pinnedRecordsAreDecoded() throws Exception {
     List<Bytes> records = read("records");
     Lineage imported = KeptBatch.decode(records.get(1)).lineage();
