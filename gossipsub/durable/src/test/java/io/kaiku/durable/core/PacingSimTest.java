@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntSupplier;
 import org.junit.jupiter.api.Test;
 
 /** Checks how clients adapt the rate of their messages to the time that the responses take. */
@@ -49,6 +50,51 @@ class PacingSimTest {
       waitedMs += publisher.open.size();
     }
     return waitedMs / EVENTS;
+  }
+
+  @Test
+  void aBurstSharesOneBatchOnlyWhileTheKeeperIsBusy() {
+    setRoundTripMs(4);
+    SimPublisher publisher = connectedPublisher();
+    IntSupplier batchesOfBurst =
+        () -> {
+          int before = publisher.receipts.size();
+          publisher.publish(1);
+          world.run(1);
+          publisher.store(1);
+          return publisher.receipts.size() - before;
+        };
+    assertThat(batchesOfBurst.getAsInt()).isEqualTo(2);
+
+    setRoundTripMs(80);
+    publisher.store(1);
+    assertThat(batchesOfBurst.getAsInt()).isEqualTo(1);
+
+    world.run(3_000);
+    assertThat(batchesOfBurst.getAsInt()).isEqualTo(2);
+  }
+
+  @Test
+  void keepersPollForABusyTopicLessOftenWhileManyAreInUse() {
+    var group = DurableWorld.ordered(1, 3);
+    SimPublisher publisher = group.addPublisher();
+    publisher.publishEvery(50);
+    var polls = new AtomicInteger();
+    group.keeper(0).tamper =
+        message -> {
+          polls.addAndGet(message instanceof DurableMessage.Read ? 1 : 0);
+          return message;
+        };
+    group.run(5_000);
+    assertThat(polls.get()).isGreaterThanOrEqualTo(12);
+
+    for (int i = 0; i < 50; i++) {
+      group.operator().declare("topic-" + i, DurableWorld.SPEC);
+    }
+    group.run(3_000);
+    polls.set(0);
+    group.run(5_000);
+    assertThat(polls.get()).isBetween(2, 8);
   }
 
   @Test

@@ -28,6 +28,7 @@ import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
@@ -42,6 +43,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -95,6 +97,7 @@ public final class Keeper {
   final ReadServer reads;
   private final QuiescentMembers quiescent;
   private final StateSync state;
+  private final IntSupplier activeTopics;
   private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
   private long giveUpMs;
   private @Nullable KeeperStatus recentStatus;
@@ -168,6 +171,7 @@ public final class Keeper {
     clock = config.clock;
     state = new StateSync(context);
     quiescent = host.quiescent;
+    activeTopics = host.activeUntilMs::size;
     streams.load(saved);
     lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams, config.maxDeadLetters);
@@ -434,6 +438,7 @@ public final class Keeper {
 
   private void onPage(PeerId from, Page page) {
     ReplicaChanges changes = page.changes().replica();
+    long before = context.changes.latest();
     if (changes != null
         && (changes.manifest() == null ? 0 : changes.manifest().topicId())
             != context.manifest.topicId()) {
@@ -443,6 +448,10 @@ public final class Keeper {
         && context.manifest.isKeeper(from)) {
       expiry.onReplica(page.changes().horizonMs());
       copySubscriptions(changes);
+      // Trimming waits for polls before it removes an event.
+      if (context.changes.latest() == before && context.order.trimming().equals(Trimming.NONE)) {
+        replicator.onRoutinePage(from, activeTopics.getAsInt());
+      }
     }
   }
 

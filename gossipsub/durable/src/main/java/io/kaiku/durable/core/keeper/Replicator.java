@@ -42,6 +42,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class Replicator {
   private static final long POLL_MS = 500;
+  private static final long POLL_MS_PER_TOPIC = 25;
+
+  /** The alert for events with too few copies tolerates those of the last five seconds. */
+  private static final long MAX_POLL_MS = 2_500;
+
   static final long TIMEOUT_MS = 5_000;
   private static final Backoff TIMEOUTS = new Backoff(TIMEOUT_MS, 60_000);
 
@@ -332,6 +337,18 @@ final class Replicator {
         && replica.request == part.request()
         && store(replica, part.batches())) {
       replica.dueMs = Math.max(replica.dueMs, context.nowMs + replica.timeoutMs);
+    }
+  }
+
+  /**
+   * Lengthens the pause after a response that had nothing new but the other keeper's copies of
+   * records. While events are being stored, each busy topic has such a response for every poll.
+   */
+  void onRoutinePage(PeerId from, int activeTopics) {
+    Replica replica = replicaOf(from);
+    if (replica.request == 0 && !isAhead(replica)) {
+      replica.dueMs =
+          context.nowMs + Math.clamp(activeTopics * POLL_MS_PER_TOPIC, POLL_MS, MAX_POLL_MS);
     }
   }
 

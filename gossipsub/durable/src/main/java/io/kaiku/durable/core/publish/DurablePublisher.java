@@ -76,6 +76,17 @@ public final class DurablePublisher
   private static final long MAX_BUSY_PAUSE_MS = 50;
 
   /**
+   * While the keepers are busy, even a batch that has no predecessor waits for their delay divided
+   * by this number. The first event of a burst would otherwise get a batch of its own.
+   */
+  private static final int DELAY_PER_LINGER = 16;
+
+  private static final long MAX_LINGER_MS = 4;
+
+  /** The time after a batch during which its delay shows how busy the keepers are. */
+  private static final long RECENT_MS = 2_000;
+
+  /**
    * The unacknowledged batches beyond which further ones may be {@link InTransit}. With small
    * events, the caller's default window ends soon after these.
    */
@@ -99,7 +110,9 @@ public final class DurablePublisher
   private boolean ticking;
   private boolean isQuietTimerSet;
   private long sealedMs;
-  private boolean isPausing;
+
+  /** When the earliest timer for the end of a pause fires. */
+  private long sealDueMs = Long.MAX_VALUE;
 
   /**
    * Until when it sends one batch at a time, because the topic has been full. A refusal then needs
@@ -196,7 +209,7 @@ public final class DurablePublisher
           tick(nowMs, out);
         }
       }
-      case In.Fired(Timer timer) when timer == Timer.SEAL -> isPausing = false;
+      case In.Fired(Timer timer) when timer == Timer.SEAL -> sealDueMs = Long.MAX_VALUE;
       case In.Fired(Timer timer) when timer == Timer.QUIET -> {
         isQuietTimerSet = false;
         if (!ticking) {
@@ -230,9 +243,10 @@ public final class DurablePublisher
     seal(nowMs, out);
     if (sender != null) {
       sender.send(nowMs, out);
-      if (!isPausing && !queue.isEmpty() && nowMs < pauseEndMs(sender)) {
-        isPausing = true;
-        out.after(pauseEndMs(sender) - nowMs, Timer.SEAL);
+      long dueMs = queue.isEmpty() ? nowMs : pauseEndMs(sender);
+      if (nowMs < dueMs && dueMs < sealDueMs) {
+        sealDueMs = dueMs;
+        out.after(dueMs - nowMs, Timer.SEAL);
       }
     }
   }
@@ -324,6 +338,12 @@ public final class DurablePublisher
 
   private long pauseEndMs(StreamSender current) {
     PathLatency latency = current.latency();
+    if (current.batches() == 0) {
+      long queuedMs = queue.getFirst().deadlineMs - TIMEOUT_MS;
+      return queuedMs - sealedMs > RECENT_MS
+          ? queuedMs
+          : queuedMs + Math.min(latency.excessMs() / DELAY_PER_LINGER, MAX_LINGER_MS);
+    }
     return sealedMs
         + Math.max(
             Math.clamp(latency.excessMs(), MIN_PAUSE_MS, MAX_BUSY_PAUSE_MS),
@@ -334,7 +354,6 @@ public final class DurablePublisher
     return !queue.isEmpty()
         && (sender == null || (nowMs < singleUntilMs ? isAcknowledged() : sender.hasRoom()))
         && (sender == null
-            || sender.batches() == 0
             || (sender.batches() < MAX_PARTIAL_BATCHES && nowMs >= pauseEndMs(sender))
             || (sender.waitingBytes() < MAX_UNACKNOWLEDGED_BYTES
                 && (queuedBytes >= maxBatchBytes || queue.size() >= Batch.MAX_EVENTS)));
