@@ -207,6 +207,7 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             .put("concurrency", options.concurrency)
             .put("handlerMs", options.handlerMs)
             .put("storeMiB", options.storeMiB)
+            .put("smallKeepers", options.smallKeepers)
             .put("fileSystem", fileSystem)
             .put("jvmOptions", options.jvmOptions)
             .put("jdk", System.getProperty("java.runtime.version"))
@@ -216,12 +217,13 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     lines.addFirst(
         String.format(
             Locale.ROOT,
-            "%s; window %d MiB; backlog %d MiB; store %d MiB; file system" + " %s%s%s%s",
+            "%s; window %d MiB; backlog %d MiB; store %d MiB; file system" + " %s%s%s%s%s",
             runner.describe(options.seconds, options.warmUpS),
             options.windowMiB,
             options.backlogMiB,
             options.storeMiB,
             fileSystem,
+            options.smallKeepers ? "; small keepers" : "",
             options.topics == 1 ? "" : "; " + options.topics + " topics",
             options.deduplicationS == 0 ? "" : "; event IDs for " + options.deduplicationS + " s",
             options.roundTripMs == 0 ? "" : "; round trip " + options.roundTripMs + " ms"));

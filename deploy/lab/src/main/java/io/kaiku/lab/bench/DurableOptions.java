@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
@@ -13,6 +14,28 @@ import picocli.CommandLine.Option;
 final class DurableOptions {
   private static final int TARGET_CONCURRENCY = 1_000;
   private static final int TARGET_HANDLER_MS = 100;
+
+  private static final List<String> KEEPER_JVM =
+      List.of(
+          "-Xmx256m",
+          "-XX:FreqInlineSize=35",
+          "-XX:MaxInlineLevel=5",
+          "-XX:InlineSmallCode=600",
+          "-Dio.netty.leakDetection.level=disabled");
+
+  private static final List<String> SPARE_MEMORY =
+      List.of(
+          "-XX:MinHeapFreeRatio=80",
+          "-XX:MaxHeapFreeRatio=85",
+          "-XX:G1HeapRegionSize=4m",
+          "-XX:+IgnoreUnrecognizedVMOptions",
+          "-XX:+UseTransparentHugePages",
+          "-Xlog:pagesize=off",
+          "-Dio.netty.allocator.lowMemory=false");
+
+  /** In a small container, the JVM itself chooses the serial collector. */
+  private static final List<String> LITTLE_MEMORY =
+      List.of("-Xms32m", "-XX:MinHeapFreeRatio=10", "-XX:MaxHeapFreeRatio=30", "-XX:+UseSerialGC");
 
   @Option(
       names = "--seconds",
@@ -99,6 +122,13 @@ final class DurableOptions {
   int storeMiB;
 
   @Option(
+      names = "--small-keepers",
+      description =
+          "Give the keepers the JVM options that they have in a container of 512 MiB, instead of"
+              + " those for 1 GB or more. Their page cache is not limited.")
+  boolean smallKeepers;
+
+  @Option(
       names = "--directory",
       paramLabel = "DIR",
       defaultValue = "${sys:java.io.tmpdir}",
@@ -114,6 +144,15 @@ final class DurableOptions {
           "An option for the JVMs of all clients and keepers; repeatable. {name} in it is replaced"
               + " with a name such as kaiku-3-keeper2.")
   List<String> jvmOptions = new ArrayList<>();
+
+  /**
+   * Returns the JVM options that the launcher gives a keeper, as Kafka's script does for a broker.
+   */
+  List<String> keeperJvm() {
+    return Stream.concat(
+            KEEPER_JVM.stream(), (smallKeepers ? LITTLE_MEMORY : SPARE_MEMORY).stream())
+        .toList();
+  }
 
   /** Returns whether {@link DurableWorkload#CONCURRENT_TARGET} applies. */
   boolean hasConcurrentTarget() {

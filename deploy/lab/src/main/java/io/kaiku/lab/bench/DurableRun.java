@@ -32,22 +32,6 @@ final class DurableRun implements AutoCloseable {
   /** The heap of a subscriber. */
   private static final List<String> SMALL_HEAP = List.of("-Xmx256m");
 
-  /** Keepers get the options of the launcher, as Kafka's brokers get those of its script. */
-  private static final List<String> KEEPER_JVM =
-      List.of(
-          "-Xmx256m",
-          "-XX:FreqInlineSize=35",
-          "-XX:MaxInlineLevel=5",
-          "-XX:InlineSmallCode=600",
-          "-XX:MinHeapFreeRatio=80",
-          "-XX:MaxHeapFreeRatio=85",
-          "-XX:G1HeapRegionSize=4m",
-          "-XX:+IgnoreUnrecognizedVMOptions",
-          "-XX:+UseTransparentHugePages",
-          "-Xlog:pagesize=off",
-          "-Dio.netty.allocator.lowMemory=false",
-          "-Dio.netty.leakDetection.level=disabled");
-
   /**
    * The rate of the warm-up for latency. At the measured rate, the JIT compiler would need minutes.
    */
@@ -185,7 +169,7 @@ final class DurableRun implements AutoCloseable {
     Objects.requireNonNull(layout);
     return startWorker(
         "keeper" + (index + 1),
-        KEEPER_JVM,
+        options.keeperJvm(),
         layout.addressesForKeepers(),
         layout.keeperSettings(index, topics),
         layout.keyOf(index).toString());

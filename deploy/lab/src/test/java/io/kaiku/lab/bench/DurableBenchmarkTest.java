@@ -49,7 +49,7 @@ class DurableBenchmarkTest {
   @Timeout(600)
   void aGroupIsMeasuredAcrossSitesAndWhenIdle(@TempDir Path logs) throws IOException {
     String command =
-        "bench durable --runs 1 --only other-site,idle --seconds 1 --warm-up 0"
+        "bench durable --runs 1 --only other-site,idle --seconds 1 --warm-up 0 --small-keepers"
             + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
     try (var bench = new LabProcess(logs, command.split(" "))) {
       JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
