@@ -5,16 +5,19 @@ import java.util.stream.IntStream;
 
 /**
  * The schedule of systems that are all warm and are measured in turn. The speed of a shared machine
- * can change by a factor of two within a minute, which short slices spread over all of them.
+ * can change by a factor of two within minutes, which the slices spread over all of them.
  */
 final class Turns {
-  /** The start of a flood's slice, in which the link fills, is not measured. */
-  static final int SETTLING_S = 1;
+  /**
+   * The start of a flood's slice, is not measured. Until its queues have settled, NATS delivers
+   * less than it carries.
+   */
+  static final int SETTLING_S = 6;
 
-  private static final int SLICE_S = 3;
+  private static final int SLICE_S = 10;
 
-  /** The rivals reach their rates within ten seconds. */
-  private static final int MAX_RIVAL_WARM_UP_S = 24;
+  /** By then, the rivals' clients have been compiled, and their heaps have grown. */
+  private static final int MAX_RIVAL_WARM_UP_S = 45;
 
   private Turns() {}
 
