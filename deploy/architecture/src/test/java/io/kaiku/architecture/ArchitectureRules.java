@@ -170,6 +170,7 @@ final class ArchitectureRules {
             "identify",
             "kademlia",
             "gossipsub",
+            "trust",
             "node",
             "wire",
             "simkit",

@@ -3,6 +3,7 @@ package io.kaiku.netty.socket;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.netty.engine.ChannelOperations;
@@ -232,7 +233,7 @@ public final class DedicatedSockets {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-      attempt.fail(String.valueOf(cause.getMessage()));
+      attempt.fail(Causes.describe(cause));
     }
   }
 }

@@ -25,7 +25,7 @@ final class Volume {
   final Reserve reserve;
   final IndexCache indexes;
   final ActiveIndexes activeIndexes;
-  final ReadAhead readAhead = new ReadAhead();
+  final RecordPrefetch readAhead = new RecordPrefetch();
 
   /** The index files that join the next sync. Nothing depends on them, so sealing does not wait. */
   final Set<String> unsyncedIndexes = new LinkedHashSet<>();

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * Saves the system calls for small records that are read in the order of their segment. A store has
  * one buffer, because each reader gets many records in one step.
  */
-final class ReadAhead {
+final class RecordPrefetch {
   private static final int BUFFER_BYTES = 64 << 10;
   private static final int MAX_RECORD_BYTES = 8 << 10;
 
