@@ -70,6 +70,7 @@ final class EventDecoder<T> {
   // The last event whose service was looked up.
   private NumberedEvent.@Nullable Origin attributedOrigin;
   private EventAttributes attributedAttributes = EventAttributes.NONE;
+  private String attributedFrom = "";
   private String attributedService = "";
 
   // The result of the last comparison, because it is slow.
@@ -218,9 +219,10 @@ final class EventDecoder<T> {
   String serviceOf(NumberedEvent event, String from, EventAttributes attributes) {
     if (event.origin() != attributedOrigin
         || attributes != attributedAttributes
-        || !from.equals(publisher.id)) {
+        || !from.equals(attributedFrom)) {
       attributedOrigin = event.origin();
       attributedAttributes = attributes;
+      attributedFrom = from;
       attributedService = serviceOf(event.origin().stream().author(), from, attributes);
     }
     return attributedService;
