@@ -106,7 +106,7 @@ class BorderNodesTest {
     Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
     var isRunning = new AtomicBoolean(true);
     var calls = new AtomicInteger();
-    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning, BUSES);
+    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning, 8 << 20, BUSES);
     var caller =
         CompletableFuture.runAsync(
             () -> {

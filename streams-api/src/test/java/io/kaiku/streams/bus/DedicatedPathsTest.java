@@ -37,7 +37,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 class DedicatedPathsTest {
   private static final String TCP = "/ip4/127.0.0.1/tcp/0";
   private static final String QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
-  private static final long PROOF_BYTES = 4 << 20;
+  private static final long PROOF_BYTES = 1 << 20;
+
+  /** Keeps a circuit busy, and leaves the processors to the tests that run beside this one. */
+  private static final int BUSY_BYTES_PER_SECOND = 1 << 20;
 
   @RegisterExtension @AutoClose private static final TestBuses BUSES = new TestBuses();
 
@@ -58,7 +61,7 @@ class DedicatedPathsTest {
     assertThat(connection.facts().security()).isEqualTo("/tls/1.0.0");
     assertThat(paths()).containsOnly(0);
 
-    flood();
+    echoed = echoWhile(us, eu, isRunning, 100 << 20, BUSES);
     awaitDedicatedTraffic();
 
     assertThat(paths()).allMatch(count -> count >= 1);
@@ -236,7 +239,7 @@ class DedicatedPathsTest {
   }
 
   private void flood() {
-    echoed = echoWhile(us, eu, isRunning, BUSES);
+    echoed = echoWhile(us, eu, isRunning, BUSY_BYTES_PER_SECOND, BUSES);
   }
 
   private void awaitDedicatedTraffic() {

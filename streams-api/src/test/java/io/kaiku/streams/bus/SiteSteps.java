@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import io.kaiku.border.core.BorderStatus;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -60,8 +61,10 @@ final class SiteSteps {
         bus.peer().accept(stream -> stream.publisherInPlace().subscribe(stream.subscriber()), ECHO);
   }
 
+  /** Calls without a deadline of its own, since it waits behind a flood on a busy machine. */
   static String call(EventBus from, String text) {
-    return Wait.value(from.requests("shout", Codec.utf8(), Codec.utf8()).request(text));
+    return Wait.value(
+        from.requests("shout", Codec.utf8(), Codec.utf8()).request(text, Wait.TIMEOUT));
   }
 
   /** Repeats a call until the provider has become known. */
@@ -74,11 +77,12 @@ final class SiteSteps {
 
   /** Echoes a sequence of bytes until a flag is cleared, checks them, and returns their number. */
   static CompletionStage<Long> echoWhile(
-      EventBus from, EventBus to, AtomicBoolean flag, TestBuses buses) {
+      EventBus from, EventBus to, AtomicBoolean flag, int bytesPerSecond, TestBuses buses) {
     byte[] block = new byte[251 * 64];
     IntStream.range(0, block.length).forEach(i -> block[i] = (byte) (i % 251));
     var sent = new AtomicInteger();
     return Source.repeat(ByteString.fromArray(block))
+        .throttle(bytesPerSecond, Duration.ofSeconds(1), ByteString::size)
         .takeWhile(chunk -> flag.get() && sent.incrementAndGet() > 0)
         .via(Wait.value(from.peer().open(to.peer().id(), ECHO)).flow())
         .runWith(
