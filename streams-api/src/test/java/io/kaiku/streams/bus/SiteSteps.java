@@ -2,13 +2,13 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.time.Duration;
 import io.kaiku.border.core.BorderStatus;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
