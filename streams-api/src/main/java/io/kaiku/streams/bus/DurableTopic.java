@@ -275,9 +275,20 @@ public final class DurableTopic<T> extends EventLog<T> {
             publish(() -> entryOf(event, meta, operation.context()), this::publisher, maxBlockMs));
   }
 
-  /** Publishes like {@link #publishInTurn} an event that was observed when it entered an outbox. */
-  CompletionStage<Stored> relay(T event, Meta meta) {
-    return publish(() -> entryOf(event, meta, Map.of()), this::publisher, -1);
+  /**
+   * Publishes events that were observed when they entered an outbox, so that none is stored without
+   * those before it. It never blocks.
+   *
+   * @return the results of all events, or of only the first if the backend cannot ensure that or
+   *     has not been used yet
+   */
+  List<? extends CompletionStage<Stored>> relay(List<Batch.Entry> entries) {
+    if (!(publisher instanceof TopicBackend.RunPublisher runs)) {
+      return List.of(publish(entries::getFirst, this::publisher, -1));
+    }
+    var results = entries.stream().map(entry -> new Result<Stored>(stored -> stored)).toList();
+    runs.publishRun(entries, results);
+    return results;
   }
 
   /** Stores an event of {@link EventTopic#publish}, which has already encoded and observed it. */

@@ -1,11 +1,15 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.jdbc.OutboxLoop;
 import io.kaiku.streams.internal.jdbc.OutboxTable;
 import io.kaiku.streams.internal.jdbc.OutboxTopic;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -49,15 +53,23 @@ public final class OutboxRelay implements AutoCloseable {
     var unused = Blocking.join(stop());
   }
 
-  private CompletableFuture<Stored> publish(OutboxTable.Row row) {
+  /** Publishes the rows before the first that is refused, which waits until it is the first. */
+  private List<? extends CompletionStage<?>> publish(List<OutboxTable.Row> rows) {
+    List<Batch.Entry> entries = new ArrayList<>();
     try {
-      String id = row.headers().getOrDefault(JdbcPositions.ID_HEADER, "");
-      Meta meta = Meta.key(row.key()).headers(row.headers()).eventId(id);
-      return topic
-          .relay(row.payload(), row.subject().isEmpty() ? meta : meta.subject(row.subject()))
-          .toCompletableFuture();
-    } catch (KaikuException.Misconfigured e) {
-      return CompletableFuture.failedFuture(e);
+      rows.forEach(row -> entries.add(entryOf(row)));
+    } catch (KaikuException e) {
+      if (entries.isEmpty()) {
+        return List.of(CompletableFuture.failedFuture(e));
+      }
     }
+    return topic.relay(entries);
+  }
+
+  private Batch.Entry entryOf(OutboxTable.Row row) {
+    String id = row.headers().getOrDefault(JdbcPositions.ID_HEADER, "");
+    Meta meta = Meta.key(row.key()).headers(row.headers()).eventId(id);
+    return topic.entryOf(
+        row.payload(), row.subject().isEmpty() ? meta : meta.subject(row.subject()), Map.of());
   }
 }

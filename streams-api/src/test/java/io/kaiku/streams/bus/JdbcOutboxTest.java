@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -136,6 +137,22 @@ class JdbcOutboxTest extends JdbcFixture {
     consume(keeper, BOOK);
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(1, 2);
+  }
+
+  @Test
+  void theEventsOfAKeyShareARoundUpToOneThatIsRefused() throws Exception {
+    commit("one", IntStream.rangeClosed(1, 100).toArray());
+    database.execute("UPDATE kaiku_outbox SET subject = '*' WHERE payload = '90'");
+    database.execute(
+        "CREATE TABLE deletions (at timestamptz);"
+            + " CREATE RULE counted AS ON DELETE TO kaiku_outbox"
+            + " DO ALSO INSERT INTO deletions VALUES (now())");
+
+    outbox.startRelay();
+
+    Wait.until("it is refused", () -> database.count("kaiku_outbox WHERE refusal <> ''") == 1);
+    assertThat(Orders.replay(keeper)).isEqualTo(IntStream.range(1, 90).boxed().toList());
+    assertThat(database.count("(SELECT DISTINCT at FROM deletions) rounds")).isBetween(1, 2);
   }
 
   void killActiveRelay() {

@@ -55,6 +55,15 @@ public interface TopicBackend {
     void publish(Batch.Entry entry, long maxBlockMs, Outcome outcome);
   }
 
+  /** A publisher that can keep events in order even if some of them fail. */
+  interface RunPublisher extends Publisher {
+    /**
+     * Publishes events so that none is stored without those before it. It never blocks, so the
+     * caller must limit the number of events without a result.
+     */
+    void publishRun(List<Batch.Entry> entries, List<? extends Outcome> outcomes);
+  }
+
   /**
    * Receives the result of an event, on a thread that it shares with other events. It must not
    * block.

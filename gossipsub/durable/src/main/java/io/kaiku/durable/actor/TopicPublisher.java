@@ -16,6 +16,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +34,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class TopicPublisher
     extends TopicClient<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event>
-    implements TopicBackend.Publisher {
+    implements TopicBackend.RunPublisher {
   private static final Logger LOG = LoggerFactory.getLogger(TopicPublisher.class);
 
   /** An estimate of a pending event's memory beyond its bytes, with its futures and map entries. */
@@ -51,7 +52,7 @@ public final class TopicPublisher
   private final boolean isLive;
 
   /** The events that the machine has not seen. Guarded by this. */
-  private Queued queued = new Queued(new ArrayList<>(), new ArrayList<>());
+  private Queued queued = Queued.empty();
 
   /** The bytes of further events at which the actor is woken. Guarded by this. */
   private long wakeBytes;
@@ -85,7 +86,11 @@ public final class TopicPublisher
   }
 
   /** The content is kept apart, so that a payload can be collected once it is in a batch. */
-  private record Queued(List<Pending> events, List<Batch.Entry> entries) {}
+  private record Queued(List<Pending> events, List<Batch.Entry> entries, BitSet followers) {
+    static Queued empty() {
+      return new Queued(new ArrayList<>(), new ArrayList<>(), new BitSet());
+    }
+  }
 
   TopicPublisher(
       DurableModule module,
@@ -102,35 +107,56 @@ public final class TopicPublisher
 
   @Override
   public void publish(Batch.Entry entry, long maxBlockMs, TopicBackend.Outcome outcome) {
-    PublishException refusal = window.acquire(topic, entry.size(), maxBlockMs);
-    if (refusal != null) {
-      module.publisherMetrics.onFailed(topic, DurableFailure.Kind.NOT_STORED, 1);
-      outcome.onFailed(
-          new DurableFailure(DurableFailure.Kind.NOT_STORED, String.valueOf(refusal.getMessage())));
-      return;
+    publish(List.of(entry), maxBlockMs, List.of(outcome));
+  }
+
+  @Override
+  public void publishRun(List<Batch.Entry> entries, List<? extends TopicBackend.Outcome> outcomes) {
+    publish(entries, -1, outcomes);
+  }
+
+  private void publish(
+      List<Batch.Entry> entries, long maxBlockMs, List<? extends TopicBackend.Outcome> outcomes) {
+    List<Pending> events = new ArrayList<>(entries.size());
+    for (Batch.Entry entry : entries) {
+      PublishException refusal = window.acquire(topic, entry.size(), maxBlockMs);
+      if (refusal != null) {
+        refuse(outcomes.subList(events.size(), outcomes.size()), refusal);
+        break;
+      }
+      events.add(new Pending(entry.size(), outcomes.get(events.size())));
     }
-    var event = new Pending(entry.size(), outcome);
     try {
       TopicPublisher current = this;
-      while (!current.enqueue(event, entry)) {
+      while (!events.isEmpty() && !current.enqueue(events, entries)) {
         current = module.publisher(destination, pubSub);
       }
     } catch (DurableFailure e) {
-      fail(List.of(event), DurableFailure.Kind.NOT_STORED, String.valueOf(e.getMessage()));
+      fail(events, DurableFailure.Kind.NOT_STORED, String.valueOf(e.getMessage()));
     }
   }
 
-  /** Returns false if the event has to go to a successor. */
-  private synchronized boolean enqueue(Pending event, Batch.Entry entry) {
+  private void refuse(List<? extends TopicBackend.Outcome> outcomes, PublishException refusal) {
+    module.publisherMetrics.onFailed(topic, DurableFailure.Kind.NOT_STORED, outcomes.size());
+    var failure =
+        new DurableFailure(DurableFailure.Kind.NOT_STORED, String.valueOf(refusal.getMessage()));
+    outcomes.forEach(outcome -> outcome.onFailed(failure));
+  }
+
+  /** Returns false if the events have to go to a successor. */
+  private synchronized boolean enqueue(List<Pending> events, List<Batch.Entry> entries) {
     if (suspended) {
       return false;
     }
-    queued.events.add(event);
-    queued.entries.add(entry);
+    queued.followers.set(queued.events.size() + 1, queued.events.size() + events.size());
+    for (int i = 0; i < events.size(); i++) {
+      queued.events.add(events.get(i));
+      queued.entries.add(entries.get(i));
+      queuedBytes += Math.max(events.get(i).bytes, Batch.MAX_BYTES / Batch.MAX_EVENTS);
+    }
     if (aborted) {
       abort();
     } else {
-      queuedBytes += Math.max(event.bytes, Batch.MAX_BYTES / Batch.MAX_EVENTS);
       wakeAt(wakeBytes);
     }
     return true;
@@ -163,7 +189,7 @@ public final class TopicPublisher
   private synchronized Queued takeQueued() {
     Queued taken = queued;
     queuedBytes = 0;
-    queued = new Queued(new ArrayList<>(), new ArrayList<>());
+    queued = Queued.empty();
     return taken;
   }
 
@@ -178,7 +204,7 @@ public final class TopicPublisher
         isLive
             ? pubSub.settings().router().maxMessageBytes(pubSub.publishConfig(topic))
             : Batch.MAX_BYTES;
-    return new DurablePublisher.Publish(firstToken, taken.entries, maxBatchBytes);
+    return new DurablePublisher.Publish(firstToken, taken.entries, taken.followers, maxBatchBytes);
   }
 
   @Override

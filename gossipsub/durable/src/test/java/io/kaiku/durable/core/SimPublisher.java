@@ -15,6 +15,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -137,7 +138,27 @@ final class SimPublisher
     Bytes payload = Bytes.utf8(name() + " " + published + " " + "x".repeat(paddingBytes));
     command(
         new DurablePublisher.Publish(
-            published, List.of(new Batch.Entry(attributes.encode(), payload)), Batch.MAX_BYTES));
+            published,
+            List.of(new Batch.Entry(attributes.encode(), payload)),
+            new BitSet(),
+            Batch.MAX_BYTES));
+  }
+
+  /** Publishes events of one key with one command, two in each batch, and awaits their results. */
+  void publishInPairs(int events, boolean isRun) {
+    List<Batch.Entry> entries = new ArrayList<>();
+    for (int i = 0; i < events; i++) {
+      checker().published(new Event(name(), ++published));
+      open.add(published);
+      entries.add(
+          new Batch.Entry(
+              new EventAttributes("k", "a", Map.of()).encode(),
+              Bytes.utf8(name() + " " + published + " " + "x".repeat(4_000))));
+    }
+    var followers = new BitSet();
+    followers.set(1, events, isRun);
+    command(new DurablePublisher.Publish(published - events + 1, entries, followers, 10_000));
+    awaitResults();
   }
 
   static Event eventAt(Batch batch, int index) {

@@ -403,6 +403,21 @@ class TrimmingSimTest {
     assertThat(publisher.receipts.getLast().first()).isEqualTo(4);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anEventOfARunDoesNotOvertakeThoseThatAFullQueueHasRefused(boolean isRun) {
+    DurableWorld world = worldOf(9, 1, Policy.WORK_QUEUE, 3, false);
+    SimPublisher publisher = world.addPublisher();
+    publisher.publishInPairs(6, isRun);
+    addMember(world, "a");
+
+    publisher.publishInPairs(400, isRun);
+
+    List<Long> stored = numbersOf(publisher.acknowledged);
+    assertThat(stored).startsWith(1L, 2L, 3L, 4L);
+    assertThat(stored.getLast() == stored.size()).as("%s has no gap", stored).isEqualTo(isRun);
+  }
+
   @Test
   void aDeadLetterCanBeRetriedForAWeek() {
     DurableWorld world = worldOf(10, 1, Policy.WORK_QUEUE, 0, true);

@@ -7,19 +7,18 @@ import io.kaiku.streams.KaikuException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.Function;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes the rows of one topic in rounds. A round has only one event of each key, because a
- * publish can fail while a later one succeeds. The public methods are thread-safe, and the others
+ * Publishes the rows of one topic in rounds. The public methods are thread-safe, and the others
  * belong to the thread of the {@link OutboxLoop}.
  */
 public final class OutboxTopic {
@@ -29,7 +28,7 @@ public final class OutboxTopic {
   final OutboxTable table;
   final Counters counters;
 
-  private final Function<OutboxTable.Row, CompletableFuture<?>> publisher;
+  private final RowPublisher publisher;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LogThrottle refusalLog = new LogThrottle();
   private final List<InFlight> round = new ArrayList<>();
@@ -43,15 +42,19 @@ public final class OutboxTopic {
   /** A row that is being published. Its result is the failure, or null once it is stored. */
   private record InFlight(OutboxTable.Row row, CompletableFuture<@Nullable Throwable> result) {}
 
-  /**
-   * Creates an outbox publisher that stands by.
-   *
-   * @param publisher publishes a row without blocking
-   */
-  public OutboxTopic(
-      OutboxTable table,
-      Function<OutboxTable.Row, CompletableFuture<?>> publisher,
-      Counters counters) {
+  /** Publishes the rows of one key without blocking. */
+  @FunctionalInterface
+  public interface RowPublisher {
+    /**
+     * Publishes one or more of the first rows, so that none is stored without those before it.
+     *
+     * @return the results of the rows that it has published
+     */
+    List<? extends CompletionStage<?>> publish(List<OutboxTable.Row> rows);
+  }
+
+  /** Creates an outbox publisher that stands by. */
+  public OutboxTopic(OutboxTable table, RowPublisher publisher, Counters counters) {
     this.table = table;
     this.publisher = publisher;
     this.counters = counters;
@@ -122,27 +125,32 @@ public final class OutboxTopic {
     List<OutboxTable.Row> rows = waiting.isEmpty() ? table.next(connection) : waiting;
     unread = !rows.isEmpty();
     waiting = new ArrayList<>();
-    Set<String> keys = new HashSet<>();
+    Map<Object, List<OutboxTable.Row>> runs = new LinkedHashMap<>();
     for (OutboxTable.Row row : rows) {
-      if (row.key().isEmpty() || keys.add(row.key())) {
-        round.add(
-            new InFlight(
-                row,
-                publisher
-                    .apply(row)
-                    .handle(
-                        (stored, cause) ->
-                            cause instanceof CompletionException ? cause.getCause() : cause)));
-      } else {
-        waiting.add(row);
-      }
+      runs.computeIfAbsent(row.key().isEmpty() ? row.id() : row.key(), key -> new ArrayList<>())
+          .add(row);
     }
+    runs.values().forEach(this::publish);
     if (isPublishing()) {
       var unused =
           CompletableFuture.allOf(
                   round.stream().map(InFlight::result).toArray(CompletableFuture<?>[]::new))
               .thenRun(onResults);
     }
+  }
+
+  private void publish(List<OutboxTable.Row> run) {
+    List<? extends CompletionStage<?>> results = publisher.publish(run);
+    for (int i = 0; i < results.size(); i++) {
+      CompletionStage<@Nullable Throwable> failed =
+          results
+              .get(i)
+              .handle(
+                  (stored, cause) ->
+                      cause instanceof CompletionException ? cause.getCause() : cause);
+      round.add(new InFlight(run.get(i), failed.toCompletableFuture()));
+    }
+    waiting.addAll(run.subList(results.size(), run.size()));
   }
 
   /** Ends the round if all its events have a result, and returns the rows that are stored. */
@@ -159,7 +167,7 @@ public final class OutboxTopic {
           || cause instanceof KaikuException.Misconfigured) {
         refuse(connection, event.row, Causes.describe(cause), nowMs);
       } else {
-        failure = cause;
+        failure = failure == null ? cause : failure;
       }
     }
     round.clear();

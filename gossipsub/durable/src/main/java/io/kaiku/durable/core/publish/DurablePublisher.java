@@ -20,6 +20,7 @@ import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -130,9 +131,11 @@ public final class DurablePublisher
    * Publishes events. The caller limits their size, and the number of events without a result.
    *
    * @param firstToken identifies the first event in its result; the others follow
+   * @param followers the indexes of the events that must not be stored without the one before them
    * @param maxBatchBytes the most bytes that the topic's live subscribers accept in a message
    */
-  public record Publish(long firstToken, List<Batch.Entry> entries, int maxBatchBytes)
+  public record Publish(
+      long firstToken, List<Batch.Entry> entries, BitSet followers, int maxBatchBytes)
       implements Command {}
 
   /** A timer. */
@@ -173,7 +176,7 @@ public final class DurablePublisher
    */
   public record Idle(@Nullable OpenStream stream) implements Event {}
 
-  private record Queued(long token, Batch.Entry entry, long deadlineMs) {}
+  private record Queued(long token, Batch.Entry entry, boolean isFollower, long deadlineMs) {}
 
   /**
    * Creates a publisher that signs as the local peer.
@@ -239,6 +242,7 @@ public final class DurablePublisher
         Objects.requireNonNull(stream).writer().takeBack(unused);
       }
       sender = null;
+      failFollowers(out);
     }
     seal(nowMs, out);
     if (sender != null) {
@@ -266,7 +270,8 @@ public final class DurablePublisher
     maxBatchBytes = Math.min(Batch.MAX_BYTES, events.maxBatchBytes);
     long token = events.firstToken;
     for (Batch.Entry entry : events.entries) {
-      queue.add(new Queued(token++, entry, nowMs + TIMEOUT_MS));
+      boolean isFollower = events.followers.get((int) (token - events.firstToken));
+      queue.add(new Queued(token++, entry, isFollower, nowMs + TIMEOUT_MS));
       queuedBytes += entry.encodedSize();
     }
   }
@@ -315,6 +320,20 @@ public final class DurablePublisher
       tokens.add(dequeue().token);
     }
     out.emit(new NotStored(tokens, PublishChecks.explain(view, nowMs), isDenied(nowMs)));
+  }
+
+  /**
+   * Fails the next events, if the one that they follow will not be in their stream. A timeout needs
+   * no such step, because they have its deadline.
+   */
+  private void failFollowers(Outbox<DurableMessage, Timer, Event> out) {
+    List<Long> tokens = new ArrayList<>();
+    while (!queue.isEmpty() && queue.getFirst().isFollower) {
+      tokens.add(dequeue().token);
+    }
+    if (!tokens.isEmpty()) {
+      out.emit(new NotStored(tokens, "an event that must precede it has failed", false));
+    }
   }
 
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
@@ -431,6 +450,7 @@ public final class DurablePublisher
         deadlinesMs.add(event.deadlineMs);
       } else {
         out.emit(new NotStored(List.of(event.token), objection, true));
+        failFollowers(out);
       }
     }
     return tokens;
