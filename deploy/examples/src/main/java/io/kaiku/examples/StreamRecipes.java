@@ -118,7 +118,8 @@ final class StreamRecipes {
         .flatMapSequential(
             order ->
                 Mono.fromCompletionStage(
-                    orders.publishInTurn(order, Meta.key(order.customer()).eventId(order.id()))))
+                    orders.publishInTurn(order, Meta.key(order.customer()).eventId(order.id()))),
+            1024)
         .then();
   }
 }
