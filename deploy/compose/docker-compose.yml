@@ -242,7 +242,8 @@ services:
           issue /run/kaiku-founder/admin --seed eu-1:4001,eu-2:4001
         fi
         issue relay --seed 127.0.0.1:4001
-        for service in keeper border gateway member; do issue $$service --seed eu-1:4001,eu-2:4001; done
+        for service in keeper border gateway member; do issue $$service --seed eu-1:4001,eu-2:4001 & jobs+=($$!); done
+        for job in "$${jobs[@]}"; do wait "$$job"; done
 
   # On the first run, creates the keepers' keys and their manifest, and founds their group in the volume of eu-1.
   keeper-keys:
