@@ -25,9 +25,9 @@ import kamon.metric.Instrument;
  * A process with a default event bus that publishes numbered events as fast as it may. The events
  * of the first topic and of every second one after it are incompressible.
  *
- * <p>The arguments are the number of topics, and the number of subscribers to wait for. The input
- * commands are {@code probe N}, which sends N events of another topic and N calls, {@code collect},
- * which measures the live heap, and {@code finish}, which ends the flood.
+ * <p>The arguments are the number of topics, the number of subscribers to wait for, and any seeds.
+ * The input commands are {@code probe N}, which sends N events of another topic and N calls, {@code
+ * collect}, which measures the live heap, and {@code finish}, which ends the flood.
  */
 public final class FloodPublisher {
   static final int EVENT_BYTES = 1024;
@@ -36,8 +36,7 @@ public final class FloodPublisher {
   static final String PROBES = "probes";
   static final String CALLS = "calls";
 
-  private final EventBus bus =
-      EventBus.builder().dataCentre("eu").listen("0.0.0.0:4001").startBlocking();
+  private final EventBus bus;
   private final AtomicReference<String> failure = new AtomicReference<>("");
   private final AtomicLong maxLiveBytes = new AtomicLong();
   private volatile boolean finishing;
@@ -45,14 +44,16 @@ public final class FloodPublisher {
   /** The number of published events once the flood has ended, and 0 until then. */
   private volatile long total;
 
-  private FloodPublisher() {}
+  private FloodPublisher(String... seeds) {
+    bus = EventBus.builder().dataCentre("eu").listen("0.0.0.0:4001").seeds(seeds).startBlocking();
+  }
 
   /** Runs until its input ends. */
   public static void main(String[] arguments) {
     // Gauges are sampled only once Kamon has been started. Its modules are not needed.
     Kamon.initWithoutAttaching(
         ConfigFactory.load().withValue("kamon.modules", ConfigFactory.empty().root()));
-    var process = new FloodPublisher();
+    var process = new FloodPublisher(Arrays.copyOfRange(arguments, 2, arguments.length));
     Lab.emit("ready", Map.of("peerId", process.bus.id()));
     Lab.emitStates(process::state);
     Thread.ofPlatform()

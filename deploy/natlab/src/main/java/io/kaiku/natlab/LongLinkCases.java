@@ -20,6 +20,7 @@ abstract class LongLinkCases implements Runnable {
   private static final Host SENDER = new Host("publisher", "eu", "host1", "10.1.0.2");
   private static final Host RECEIVER = new Host("subscriber", "us", "host2", "10.2.0.2");
   private static final int ROUND_TRIP_MS = 80;
+  private static final int BORDER_PORT = 4002;
   private static final String LARGE_HEAP = "-Xmx1g";
 
   @Option(
@@ -46,6 +47,9 @@ abstract class LongLinkCases implements Runnable {
   static final class Throughput extends LongLinkCases {
     private static final int PACKETS_PER_LOSS = 1_000;
 
+    @Option(names = "--border", description = "Connect the sites through two border nodes.")
+    private boolean hasBorders;
+
     private record Rates(double lossless, double lossy) {}
 
     @Override
@@ -61,8 +65,11 @@ abstract class LongLinkCases implements Runnable {
           tcp = measure(receiver);
         }
       }
-      Flood flood = Flood.start(LARGE_HEAP, 1, 1);
+      Flood flood = hasBorders ? Flood.throughBorders() : Flood.start(LARGE_HEAP, 1, 1);
       Rates bus = measure(flood.subscriber());
+      if (hasBorders) {
+        Lab.step("a dedicated socket joins the border nodes", LongLinkCases::requireTwoSockets);
+      }
       compare("no loss", bus.lossless(), tcp.lossless());
       compare("0.1 % loss", bus.lossy(), tcp.lossy());
       flood.finish();
@@ -199,6 +206,33 @@ abstract class LongLinkCases implements Runnable {
           publisher, subscribe(RECEIVER.namespace(), LARGE_HEAP, publisher, topics, labels));
     }
 
+    /** Starts a border node on the host of each service, and the services behind them. */
+    static Flood throughBorders() {
+      String near = startBorder(SENDER, List.of());
+      String far = startBorder(RECEIVER, List.of("--seed=" + near));
+      return new Flood(
+          java(SENDER.namespace(), LARGE_HEAP, FloodPublisher.class, List.of("1", "1", near)),
+          java(
+              RECEIVER.namespace(),
+              LARGE_HEAP,
+              FloodSubscriber.class,
+              List.of(far, "1", RECEIVER.dataCentre())));
+    }
+
+    private static String startBorder(Host host, List<String> seeds) {
+      String address = "/ip4/" + host.address() + "/tcp/" + BORDER_PORT;
+      List<String> arguments = new ArrayList<>(List.of("node", "--border", "--json"));
+      arguments.addAll(
+          List.of(
+              "--data-centre=" + host.dataCentre(),
+              "--listen=" + address,
+              "--announce=" + address));
+      arguments.addAll(seeds);
+      return address
+          + "/p2p/"
+          + java(host.namespace(), LARGE_HEAP, io.kaiku.app.Main.class, arguments).peerId();
+    }
+
     /** Ends the flood, waits for all of its events, and returns the publisher's last state. */
     JsonNode finish() {
       publisher.command("finish");
@@ -211,6 +245,18 @@ abstract class LongLinkCases implements Runnable {
           () -> await(subscriber, total + " events", state -> received(state) == total));
       return await(publisher, "running", state -> true);
     }
+  }
+
+  /**
+   * Fails unless the sites are connected by the link of their border nodes and a further socket.
+   */
+  private static void requireTwoSockets() {
+    String sockets =
+        "ip netns exec "
+            + SENDER.namespace()
+            + " ss -Htn state established dst "
+            + RECEIVER.address();
+    Lab.sh("[ $(" + sockets + " | grep -c :" + BORDER_PORT + ") -ge 2 ]");
   }
 
   final void createSites(int count) {
