@@ -132,10 +132,14 @@ class DedicatedPathsTest {
     startSites("", "");
     flood();
     awaitDedicatedTraffic();
+    byte[] used = link.greeting;
+    int sockets = link.dedicatedSockets.get();
+    link.fault = Fault.DISCARD;
+    Wait.until("another token is expected", () -> link.dedicatedSockets.get() > sockets);
 
     int port = addressOf(euBorder).port(Protocol.TCP).orElseThrow();
     try (var replay = new Socket(InetAddress.getLoopbackAddress(), port)) {
-      replay.getOutputStream().write(link.greeting);
+      replay.getOutputStream().write(used);
       replay.shutdownOutput();
 
       assertThat(replay.getInputStream().readAllBytes()).asString().doesNotContain("/kaiku/socket");
