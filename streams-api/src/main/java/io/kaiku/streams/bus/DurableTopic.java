@@ -275,19 +275,22 @@ public final class DurableTopic<T> extends EventLog<T> {
             publish(() -> entryOf(event, meta, operation.context()), this::publisher, maxBlockMs));
   }
 
+  /** Returns whether {@link #relay} can take several events. It cannot before its first use. */
+  boolean relaysRuns() {
+    return publisher instanceof TopicBackend.RunPublisher;
+  }
+
   /**
-   * Publishes events that were observed when they entered an outbox, so that none is stored without
-   * those before it. It never blocks.
-   *
-   * @return the results of all events, or of only the first if the backend cannot ensure that or
-   *     has not been used yet
+   * Publishes the first of some events that were observed when they entered an outbox, with those
+   * that can be stored in the same step, and returns their results. It never blocks.
    */
   List<? extends CompletionStage<Stored>> relay(List<Batch.Entry> entries) {
     if (!(publisher instanceof TopicBackend.RunPublisher runs)) {
       return List.of(publish(entries::getFirst, this::publisher, -1));
     }
-    var results = entries.stream().map(entry -> new Result<Stored>(stored -> stored)).toList();
-    runs.publishRun(entries, results);
+    List<Batch.Entry> run = entries.subList(0, runs.runLengthOf(entries));
+    var results = run.stream().map(entry -> new Result<Stored>(stored -> stored)).toList();
+    runs.publishRun(run, results);
     return results;
   }
 

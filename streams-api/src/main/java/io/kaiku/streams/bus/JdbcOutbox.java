@@ -32,7 +32,8 @@ import javax.sql.DataSource;
  *
  * <p>The events of a key are published in the order in which their transactions have committed. A
  * trigger ensures that, and {@link #open} and {@link #add} fail without it. In an ordered topic,
- * they are also handled in that order after another outbox publisher has taken over.
+ * they are also handled in that order after another outbox publisher has taken over. After the
+ * deduplication window, the last events of a key can be repeated, again in their order.
  *
  * @param <T> the event type
  */

@@ -54,16 +54,19 @@ public final class OutboxRelay implements AutoCloseable {
   }
 
   /** Publishes the rows before the first that is refused, which waits until it is the first. */
-  private List<? extends CompletionStage<?>> publish(List<OutboxTable.Row> rows) {
+  private List<CompletionStage<Boolean>> publish(List<OutboxTable.Row> rows) {
     List<Batch.Entry> entries = new ArrayList<>();
     try {
-      rows.forEach(row -> entries.add(entryOf(row)));
+      rows.subList(0, topic.relaysRuns() ? rows.size() : 1)
+          .forEach(row -> entries.add(entryOf(row)));
     } catch (KaikuException e) {
       if (entries.isEmpty()) {
         return List.of(CompletableFuture.failedFuture(e));
       }
     }
-    return topic.relay(entries);
+    return topic.relay(entries).stream()
+        .map(result -> result.thenApply(Stored::duplicate))
+        .toList();
   }
 
   private Batch.Entry entryOf(OutboxTable.Row row) {

@@ -143,16 +143,44 @@ class JdbcOutboxTest extends JdbcFixture {
   void theEventsOfAKeyShareARoundUpToOneThatIsRefused() throws Exception {
     commit("one", IntStream.rangeClosed(1, 100).toArray());
     database.execute("UPDATE kaiku_outbox SET subject = '*' WHERE payload = '90'");
-    database.execute(
-        "CREATE TABLE deletions (at timestamptz);"
-            + " CREATE RULE counted AS ON DELETE TO kaiku_outbox"
-            + " DO ALSO INSERT INTO deletions VALUES (now())");
+    recordDeletions();
 
     outbox.startRelay();
 
     Wait.until("it is refused", () -> database.count("kaiku_outbox WHERE refusal <> ''") == 1);
     assertThat(Orders.replay(keeper)).isEqualTo(IntStream.range(1, 90).boxed().toList());
-    assertThat(database.count("(SELECT DISTINCT at FROM deletions) rounds")).isBetween(1, 2);
+    assertThat(rowsOfRounds()).containsExactly("1", "88");
+  }
+
+  @Test
+  void aRepeatedEventSharesNoRunWithANewOne() throws Exception {
+    commit("one", 1, 2, 3);
+    database.execute("CREATE TABLE copies AS SELECT * FROM kaiku_outbox");
+    OutboxRelay first = outbox.startRelay();
+    awaitRows(0);
+    first.close();
+    database.execute(
+        "INSERT INTO kaiku_outbox (topic, key, subject, headers, payload)"
+            + " SELECT topic, key, subject, headers, payload FROM copies ORDER BY id");
+    commit("one", 4, 5, 6);
+    recordDeletions();
+
+    outbox.startRelay();
+
+    awaitRows(0);
+    assertThat(Orders.replay(keeper)).containsExactly(1, 2, 3, 4, 5, 6);
+    assertThat(rowsOfRounds()).containsExactly("1", "1", "1", "1", "2");
+  }
+
+  private void recordDeletions() {
+    database.execute(
+        "CREATE TABLE deletions (id bigint, at timestamptz);"
+            + " CREATE RULE counted AS ON DELETE TO kaiku_outbox"
+            + " DO ALSO INSERT INTO deletions VALUES (OLD.id, now())");
+  }
+
+  private List<String> rowsOfRounds() {
+    return database.column("SELECT count(*) FROM deletions GROUP BY at ORDER BY min(id)");
   }
 
   void killActiveRelay() {

@@ -55,11 +55,14 @@ public interface TopicBackend {
     void publish(Batch.Entry entry, long maxBlockMs, Outcome outcome);
   }
 
-  /** A publisher that can keep events in order even if some of them fail. */
+  /** A publisher that can store a run of events in one step. */
   interface RunPublisher extends Publisher {
+    /** Returns how many of the first events fit into a run, which is at least one. */
+    int runLengthOf(List<Batch.Entry> entries);
+
     /**
-     * Publishes events so that none is stored without those before it. It never blocks, so the
-     * caller must limit the number of events without a result.
+     * Publishes a run. No event is stored without those before it, and their IDs are remembered for
+     * the same time. It never blocks, so the caller must limit the events without a result.
      */
     void publishRun(List<Batch.Entry> entries, List<? extends Outcome> outcomes);
   }

@@ -111,6 +111,17 @@ public final class TopicPublisher
   }
 
   @Override
+  public int runLengthOf(List<Batch.Entry> entries) {
+    int room = Math.min(Batch.MAX_BYTES, maxBatchBytes());
+    int length = 0;
+    while (length < Math.min(entries.size(), Batch.MAX_EVENTS)
+        && entries.get(length).encodedSize() <= room) {
+      room -= entries.get(length++).encodedSize();
+    }
+    return Math.max(1, length);
+  }
+
+  @Override
   public void publishRun(List<Batch.Entry> entries, List<? extends TopicBackend.Outcome> outcomes) {
     publish(entries, -1, outcomes);
   }
@@ -200,11 +211,14 @@ public final class TopicPublisher
     }
     long firstToken = nextToken;
     taken.events.forEach(event -> submitted.put(nextToken++, event));
-    int maxBatchBytes =
-        isLive
-            ? pubSub.settings().router().maxMessageBytes(pubSub.publishConfig(topic))
-            : Batch.MAX_BYTES;
-    return new DurablePublisher.Publish(firstToken, taken.entries, taken.followers, maxBatchBytes);
+    return new DurablePublisher.Publish(
+        firstToken, taken.entries, taken.followers, maxBatchBytes());
+  }
+
+  private int maxBatchBytes() {
+    return isLive
+        ? pubSub.settings().router().maxMessageBytes(pubSub.publishConfig(topic))
+        : Batch.MAX_BYTES;
   }
 
   @Override

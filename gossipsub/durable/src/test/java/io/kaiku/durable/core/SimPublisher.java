@@ -144,8 +144,8 @@ final class SimPublisher
             Batch.MAX_BYTES));
   }
 
-  /** Publishes events of one key with one command, two in each batch, and awaits their results. */
-  void publishInPairs(int events, boolean isRun) {
+  /** Publishes events with one command, of which three fit into a batch, and awaits the results. */
+  void publishLarge(int events, BitSet followers) {
     List<Batch.Entry> entries = new ArrayList<>();
     for (int i = 0; i < events; i++) {
       checker().published(new Event(name(), ++published));
@@ -153,10 +153,8 @@ final class SimPublisher
       entries.add(
           new Batch.Entry(
               new EventAttributes("k", "a", Map.of()).encode(),
-              Bytes.utf8(name() + " " + published + " " + "x".repeat(4_000))));
+              Bytes.utf8(name() + " " + published + " " + "x".repeat(3_000))));
     }
-    var followers = new BitSet();
-    followers.set(1, events, isRun);
     command(new DurablePublisher.Publish(published - events + 1, entries, followers, 10_000));
     awaitResults();
   }

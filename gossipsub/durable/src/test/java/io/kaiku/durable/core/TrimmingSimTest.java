@@ -23,6 +23,7 @@ import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.SeedRunner;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -403,19 +404,16 @@ class TrimmingSimTest {
     assertThat(publisher.receipts.getLast().first()).isEqualTo(4);
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void anEventOfARunDoesNotOvertakeThoseThatAFullQueueHasRefused(boolean isRun) {
-    DurableWorld world = worldOf(9, 1, Policy.WORK_QUEUE, 3, false);
-    SimPublisher publisher = world.addPublisher();
-    publisher.publishInPairs(6, isRun);
-    addMember(world, "a");
+  @Test
+  void aFullQueueStoresOrRefusesARunAsAWhole() {
+    SimPublisher publisher = worldOf(9, 1, Policy.WORK_QUEUE, 2, false).addPublisher();
+    var followers = new BitSet();
+    followers.set(3, 5);
 
-    publisher.publishInPairs(400, isRun);
+    publisher.publishLarge(5, followers);
 
-    List<Long> stored = numbersOf(publisher.acknowledged);
-    assertThat(stored).startsWith(1L, 2L, 3L, 4L);
-    assertThat(stored.getLast() == stored.size()).as("%s has no gap", stored).isEqualTo(isRun);
+    assertThat(numbersOf(publisher.acknowledged)).containsExactly(1L, 2L);
+    assertThat(publisher.notStored).hasSize(1);
   }
 
   @Test

@@ -52,9 +52,14 @@ public final class StreamWriter {
    * @param maxBytes the most bytes that the topic's peers accept in a message
    */
   public boolean fits(Batch.Entry entry, int maxBytes) {
+    return fits(1, entry.encodedSize(), maxBytes);
+  }
+
+  /** Returns whether several events may be added. They always may if they are the first. */
+  public boolean fits(int events, int encodedBytes, int maxBytes) {
     return entries.isEmpty()
-        || (entries.size() < Batch.MAX_EVENTS
-            && bytes + entry.encodedSize() <= Math.min(Batch.MAX_BYTES, maxBytes));
+        || (entries.size() + events <= Batch.MAX_EVENTS
+            && bytes + encodedBytes <= Math.min(Batch.MAX_BYTES, maxBytes));
   }
 
   /** Adds an event that {@link #fits}. */

@@ -7,11 +7,12 @@ import io.kaiku.streams.KaikuException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,6 +21,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Publishes the rows of one topic in rounds. The public methods are thread-safe, and the others
  * belong to the thread of the {@link OutboxLoop}.
+ *
+ * <p>A round has one event of a key, or a run of them that the keepers store in one step. A run
+ * needs an event of its key that has just been stored as new. Otherwise it could join a repeated
+ * event to a new one, and a later retry could store the older one again but skip the newer.
  */
 public final class OutboxTopic {
   /** Operators configure the logger by the name of the public class. */
@@ -32,6 +37,10 @@ public final class OutboxTopic {
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LogThrottle refusalLog = new LogThrottle();
   private final List<InFlight> round = new ArrayList<>();
+
+  /** The keys that may have runs, until the table is read again. */
+  private final Set<String> freshKeys = new HashSet<>();
+
   private List<OutboxTable.Row> waiting = new ArrayList<>();
   private boolean active;
   private boolean unread;
@@ -39,18 +48,18 @@ public final class OutboxTopic {
   private @Nullable Throwable failure;
   private volatile boolean stopping;
 
-  /** A row that is being published. Its result is the failure, or null once it is stored. */
-  private record InFlight(OutboxTable.Row row, CompletableFuture<@Nullable Throwable> result) {}
+  /** A row that is being published. */
+  private record InFlight(OutboxTable.Row row, CompletableFuture<Boolean> isDuplicate) {}
 
   /** Publishes the rows of one key without blocking. */
   @FunctionalInterface
   public interface RowPublisher {
     /**
-     * Publishes one or more of the first rows, so that none is stored without those before it.
+     * Publishes one or more of the first rows, which are stored in one step.
      *
-     * @return the results of the rows that it has published
+     * @return for each published row, whether it was a duplicate
      */
-    List<? extends CompletionStage<?>> publish(List<OutboxTable.Row> rows);
+    List<CompletionStage<Boolean>> publish(List<OutboxTable.Row> rows);
   }
 
   /** Creates an outbox publisher that stands by. */
@@ -122,7 +131,11 @@ public final class OutboxTopic {
     if (!active || stopping || isPublishing() || !unread) {
       return;
     }
-    List<OutboxTable.Row> rows = waiting.isEmpty() ? table.next(connection) : waiting;
+    List<OutboxTable.Row> rows = waiting;
+    if (rows.isEmpty()) {
+      freshKeys.clear();
+      rows = table.next(connection);
+    }
     unread = !rows.isEmpty();
     waiting = new ArrayList<>();
     Map<Object, List<OutboxTable.Row>> runs = new LinkedHashMap<>();
@@ -134,35 +147,34 @@ public final class OutboxTopic {
     if (isPublishing()) {
       var unused =
           CompletableFuture.allOf(
-                  round.stream().map(InFlight::result).toArray(CompletableFuture<?>[]::new))
-              .thenRun(onResults);
+                  round.stream().map(InFlight::isDuplicate).toArray(CompletableFuture<?>[]::new))
+              .whenComplete((done, cause) -> onResults.run());
     }
   }
 
   private void publish(List<OutboxTable.Row> run) {
-    List<? extends CompletionStage<?>> results = publisher.publish(run);
+    List<CompletionStage<Boolean>> results =
+        publisher.publish(freshKeys.contains(run.getFirst().key()) ? run : run.subList(0, 1));
     for (int i = 0; i < results.size(); i++) {
-      CompletionStage<@Nullable Throwable> failed =
-          results
-              .get(i)
-              .handle(
-                  (stored, cause) ->
-                      cause instanceof CompletionException ? cause.getCause() : cause);
-      round.add(new InFlight(run.get(i), failed.toCompletableFuture()));
+      round.add(new InFlight(run.get(i), results.get(i).toCompletableFuture()));
     }
     waiting.addAll(run.subList(results.size(), run.size()));
   }
 
   /** Ends the round if all its events have a result, and returns the rows that are stored. */
   List<Long> finishRound(Connection connection, long nowMs) throws SQLException {
-    if (round.isEmpty() || !round.stream().allMatch(event -> event.result.isDone())) {
+    if (round.isEmpty() || !round.stream().allMatch(event -> event.isDuplicate.isDone())) {
       return List.of();
     }
     List<Long> stored = new ArrayList<>();
     for (InFlight event : round) {
-      Throwable cause = event.result.join();
+      Throwable cause =
+          event.isDuplicate.isCompletedExceptionally() ? event.isDuplicate.exceptionNow() : null;
       if (cause == null) {
         stored.add(event.row.id());
+        if (!event.isDuplicate.join()) {
+          freshKeys.add(event.row.key());
+        }
       } else if (cause instanceof KaikuException.PublishRefused
           || cause instanceof KaikuException.Misconfigured) {
         refuse(connection, event.row, Causes.describe(cause), nowMs);

@@ -131,7 +131,8 @@ public final class DurablePublisher
    * Publishes events. The caller limits their size, and the number of events without a result.
    *
    * @param firstToken identifies the first event in its result; the others follow
-   * @param followers the indexes of the events that must not be stored without the one before them
+   * @param followers the indexes of the events that must share a batch with the one before them.
+   *     Such a run must fit into a batch
    * @param maxBatchBytes the most bytes that the topic's live subscribers accept in a message
    */
   public record Publish(
@@ -176,7 +177,9 @@ public final class DurablePublisher
    */
   public record Idle(@Nullable OpenStream stream) implements Event {}
 
-  private record Queued(long token, Batch.Entry entry, boolean isFollower, long deadlineMs) {}
+  /** An event with the size of the run that it begins, which is 0 if it continues one. */
+  private record Queued(
+      long token, Batch.Entry entry, int runEvents, int runBytes, long deadlineMs) {}
 
   /**
    * Creates a publisher that signs as the local peer.
@@ -242,7 +245,6 @@ public final class DurablePublisher
         Objects.requireNonNull(stream).writer().takeBack(unused);
       }
       sender = null;
-      failFollowers(out);
     }
     seal(nowMs, out);
     if (sender != null) {
@@ -268,10 +270,14 @@ public final class DurablePublisher
 
   private void enqueue(Publish events, long nowMs) {
     maxBatchBytes = Math.min(Batch.MAX_BYTES, events.maxBatchBytes);
-    long token = events.firstToken;
-    for (Batch.Entry entry : events.entries) {
-      boolean isFollower = events.followers.get((int) (token - events.firstToken));
-      queue.add(new Queued(token++, entry, isFollower, nowMs + TIMEOUT_MS));
+    for (int i = 0; i < events.entries.size(); i++) {
+      Batch.Entry entry = events.entries.get(i);
+      int end = events.followers.get(i) ? i : events.followers.nextClearBit(i + 1);
+      int bytes = 0;
+      for (int member = i; member < end; member++) {
+        bytes += events.entries.get(member).encodedSize();
+      }
+      queue.add(new Queued(events.firstToken + i, entry, end - i, bytes, nowMs + TIMEOUT_MS));
       queuedBytes += entry.encodedSize();
     }
   }
@@ -320,20 +326,6 @@ public final class DurablePublisher
       tokens.add(dequeue().token);
     }
     out.emit(new NotStored(tokens, PublishChecks.explain(view, nowMs), isDenied(nowMs)));
-  }
-
-  /**
-   * Fails the next events, if the one that they follow will not be in their stream. A timeout needs
-   * no such step, because they have its deadline.
-   */
-  private void failFollowers(Outbox<DurableMessage, Timer, Event> out) {
-    List<Long> tokens = new ArrayList<>();
-    while (!queue.isEmpty() && queue.getFirst().isFollower) {
-      tokens.add(dequeue().token);
-    }
-    if (!tokens.isEmpty()) {
-      out.emit(new NotStored(tokens, "an event that must precede it has failed", false));
-    }
   }
 
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
@@ -441,18 +433,24 @@ public final class DurablePublisher
       LongStream.Builder deadlinesMs,
       Outbox<DurableMessage, Timer, Event> out) {
     List<Long> tokens = new ArrayList<>();
-    while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
+    String objection = null;
+    while (!queue.isEmpty() && fits(queue.getFirst(), writer)) {
       Queued event = dequeue();
-      String objection = PublishChecks.objectionToDevice(view, event.entry);
+      if (objection == null || event.runEvents > 0) {
+        objection = PublishChecks.objectionToDevice(view, event.entry);
+      }
       if (objection == null) {
         writer.add(event.entry);
         tokens.add(event.token);
         deadlinesMs.add(event.deadlineMs);
       } else {
         out.emit(new NotStored(List.of(event.token), objection, true));
-        failFollowers(out);
       }
     }
     return tokens;
+  }
+
+  private boolean fits(Queued event, StreamWriter writer) {
+    return event.runEvents == 0 || writer.fits(event.runEvents, event.runBytes, maxBatchBytes);
   }
 }
