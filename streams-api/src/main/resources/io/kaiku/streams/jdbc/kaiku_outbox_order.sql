@@ -6,6 +6,9 @@ CREATE OR REPLACE FUNCTION kaiku_outbox_order() RETURNS trigger LANGUAGE plpgsql
 -- A scan of the table or its index would make serializable transactions conflict, so rows are found by ctid.
 SET enable_seqscan = off
 AS $$
+DECLARE
+  -- Only static statements keep their plans. They reach this table unless the transaction has changed its search path.
+  is_visible boolean := to_regclass('kaiku_outbox') = TG_RELID;
 BEGIN
   IF TG_OP = 'INSERT' THEN
     -- The rows of a role that may only insert keep their numbers.
@@ -14,11 +17,19 @@ BEGIN
     END IF;
     -- This update queues the trigger again, behind the application's deferred constraints, which may wait for other transactions.
     EXECUTE format('SET CONSTRAINTS %I.%I DEFERRED', TG_TABLE_SCHEMA, TG_NAME);
-    EXECUTE format('UPDATE %s SET topic = topic WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;
+    IF is_visible THEN
+      UPDATE kaiku_outbox SET topic = topic WHERE ctid = NEW.ctid;
+    ELSE
+      EXECUTE format('UPDATE %s SET topic = topic WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;
+    END IF;
   ELSE
     -- The first key is "Kaik" in ASCII.
     PERFORM pg_advisory_xact_lock(1264675179, TG_RELID::int);
-    EXECUTE format('UPDATE %s SET id = DEFAULT WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;
+    IF is_visible THEN
+      UPDATE kaiku_outbox SET id = DEFAULT WHERE ctid = NEW.ctid;
+    ELSE
+      EXECUTE format('UPDATE %s SET id = DEFAULT WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;
+    END IF;
   END IF;
   RETURN NULL;
 END

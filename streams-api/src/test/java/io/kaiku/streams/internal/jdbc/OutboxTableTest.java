@@ -79,6 +79,24 @@ class OutboxTableTest {
     assertThat(events()).containsExactly(1, 2, 3, 4);
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"SET LOCAL search_path = ''", "CREATE TEMP TABLE kaiku_outbox (topic text)"})
+  void aTransactionThatHidesTheTableBeforeItsCommitIsStillOrdered(String change) throws Exception {
+    try (Connection early = begin(database.direct());
+        Connection late = begin(database.direct())) {
+      add(late, 1);
+      late.commit();
+      add(late, 3);
+      execute(late, change);
+      add(early, 2);
+      early.commit();
+      late.commit();
+    }
+
+    assertThat(events()).containsExactly(1, 2, 3);
+  }
+
   @Test
   void aDeferredConstraintThatWaitsDoesNotHoldUpOtherCommits() throws Exception {
     database.execute(
