@@ -58,7 +58,7 @@ class BusyLogTest {
             RatisInternals.read(
                 RatisInternals.read(RatisInternals.read(log, "cache"), "closedSegments"),
                 "segments");
-    assertThat(closed).hasSize(2);
+    assertThat(closed).hasSizeGreaterThanOrEqualTo(2); // A new term also closes a segment.
     Method hasCache = closed.getFirst().getClass().getDeclaredMethod("hasCache");
     hasCache.setAccessible(true);
 

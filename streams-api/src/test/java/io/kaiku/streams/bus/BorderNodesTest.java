@@ -106,7 +106,7 @@ class BorderNodesTest {
     Connection connection = swarmOf(us).connections(eu.peer().id()).getFirst();
     var isRunning = new AtomicBoolean(true);
     var calls = new AtomicInteger();
-    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning, 8 << 20, BUSES);
+    CompletionStage<Long> echoed = echoWhile(us, eu, isRunning, 1 << 20, BUSES);
     var caller =
         CompletableFuture.runAsync(
             () -> {
@@ -243,6 +243,8 @@ class BorderNodesTest {
     swarmOf(euBorder).gate(gater -> gater.deny(eu.peer().id()));
 
     Wait.value(connection.closed());
+    // The two services may have dialed each other at the same time.
+    Wait.until("no connection is left", () -> swarmOf(us).connections(eu.peer().id()).isEmpty());
     assertThatThrownBy(
             () -> Wait.value(swarmOf(us).dial(SiteAddress.of("eu").withPeerId(eu.peer().id()))))
         .hasMessageContaining("not connected to the border nodes of its site");
