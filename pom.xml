@@ -581,6 +581,7 @@
       <id>system</id>
       <properties>
         <test.tags>system &amp; !long</test.tags>
+        <test.timeout>10 m</test.timeout>
       </properties>
     </profile>
 

@@ -19,7 +19,6 @@ import io.kaiku.trust.ServiceCertificate;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -108,7 +107,7 @@ class ActorTreeTest {
             return validated;
           };
       peer.topic("orders", TopicRules.signed().withValidator(validator)).join();
-      Wait.value(remote.topic("orders").ready(1, Duration.ofMinutes(1)));
+      Wait.value(remote.topic("orders").ready(1, Wait.TIMEOUT));
       Wait.value(remote.topic("orders").publish(Bytes.EMPTY));
       Wait.value(validated);
       Wait.value(EventBus.of(peer).topic("invoices", Codec.utf8()).durable().publish("42"));

@@ -11,7 +11,6 @@ import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -106,7 +105,7 @@ class PrivateBusTest {
       var unusedByOther = other.topic("orders").join();
       var unusedBySecond = second.topic("orders").join();
       var unusedByFirst = first.topic("open").join();
-      Wait.value(other.topic("open").ready(1, Duration.ofSeconds(20)));
+      Wait.value(other.topic("open").ready(1, Wait.TIMEOUT));
       assertDelivers(first, second);
       assertThat(first.topic("orders").peers().peers()).containsExactly(second.id());
       assertThat(other.topic("orders").peers().peers()).isEmpty();
@@ -128,7 +127,7 @@ class PrivateBusTest {
     var received =
         topic.source(Buffer.spilling()).map(Object::toString).runWith(Sink.head(), system);
     Wait.value(from.connect(to.addresses().getFirst()));
-    Wait.value(from.topic("orders").ready(1, Duration.ofSeconds(20)));
+    Wait.value(from.topic("orders").ready(1, Wait.TIMEOUT));
     Wait.value(from.topic("orders").publish(Bytes.utf8("sold")));
     assertThat(Wait.value(received)).isNotEmpty();
   }

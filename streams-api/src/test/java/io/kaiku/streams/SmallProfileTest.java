@@ -13,7 +13,6 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -95,7 +94,7 @@ class SmallProfileTest {
     try (var output = small.inputReader(StandardCharsets.UTF_8)) {
       String address = nextReport(output);
       EventTopic<Bytes> load = topic(hub, "load");
-      Wait.value(hub.topic("load").ready(1, Duration.ofMinutes(1)));
+      Wait.value(hub.topic("load").ready(1, Wait.TIMEOUT));
       List<Long> heaps = new ArrayList<>();
       for (int round = 1; round <= Integer.getInteger("soak.rounds", 10); round++) {
         Wait.value(peers.remove(1).stop());

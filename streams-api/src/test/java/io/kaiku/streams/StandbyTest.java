@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -136,7 +135,7 @@ class StandbyTest {
     seed.close();
     Peer restarted = start(returning);
     await(restarted, standby.id(), "seed", State.SERVING);
-    Wait.value(restarted.topic("news").ready(1, Duration.ofMinutes(1)));
+    Wait.value(restarted.topic("news").ready(1, Wait.TIMEOUT));
 
     Peer newcomer = start(builders.get(3).seeds(addressOf(standby)));
     assertThat(Wait.value(newcomer.seeded())).isEqualTo(standby.id());

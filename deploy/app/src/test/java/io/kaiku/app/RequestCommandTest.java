@@ -8,7 +8,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -55,7 +54,7 @@ class RequestCommandTest {
     EventTopic<String> orders = bus.topic("orders", Codec.utf8());
     try (var first = KaikuProcess.start(command);
         var second = KaikuProcess.start(command)) {
-      Wait.value(orders.ready(2, Duration.ofMinutes(1)));
+      Wait.value(orders.ready(2, Wait.TIMEOUT));
 
       var bothPrint =
           CompletableFuture.runAsync(

@@ -77,7 +77,7 @@ class ActorCrashTest {
     topic(carol).subscribe(event -> atCarol.add(event.value()));
     bob.peer().handle("/test/echo", peer -> Flow.of(ByteString.class));
     for (EventBus each : List.of(alice, bob, carol)) {
-      Wait.value(topic(each).ready(2, Duration.ofSeconds(60)));
+      Wait.value(topic(each).ready(2, Wait.TIMEOUT));
     }
     Set<String> echoed = ConcurrentHashMap.newKeySet();
     Pair<BoundedSourceQueue<ByteString>, PeerSubstream> stream = echo(echoed);
@@ -104,7 +104,7 @@ class ActorCrashTest {
         "every event of bob at carol",
         () ->
             atCarol.stream().filter(event -> PublishLoop.number(event) >= 0).count() == published);
-    Wait.value(topic(alice).ready(2, Duration.ofSeconds(60)));
+    Wait.value(topic(alice).ready(2, Wait.TIMEOUT));
     assertThat(stream.second().closed().toCompletableFuture()).isNotDone();
     assertThat(alice.peer().stopped().toCompletableFuture()).isNotDone();
   }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -69,7 +68,7 @@ class DataCentresTest {
   /** Waits until all peers are connected to each other and know each other's data centre. */
   private void awaitFullMesh(int others) {
     for (EventBus bus : buses) {
-      Wait.value(bus.topic("news", Codec.utf8()).ready(others, Duration.ofSeconds(60)));
+      Wait.value(bus.topic("news", Codec.utf8()).ready(others, Wait.TIMEOUT));
       for (EventBus other : buses) {
         Wait.until(
             "the data centre is known",

@@ -6,7 +6,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
-import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
@@ -28,7 +27,7 @@ class DuplicateKeyTest {
         EventBus first = replica(seed)) {
       Set<String> atSeed = subscribe(seed);
       Set<String> atFirst = subscribe(first);
-      Wait.value(topic(first).ready(1, Duration.ofSeconds(60)));
+      Wait.value(topic(first).ready(1, Wait.TIMEOUT));
       try (EventBus second = replica(seed)) {
         Set<String> atSecond = subscribe(second);
         log.awaitLine(SHARED.peerId().toString(), "another process is using the key of this peer");

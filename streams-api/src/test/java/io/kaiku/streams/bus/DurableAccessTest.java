@@ -13,7 +13,6 @@ import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -100,7 +99,7 @@ class DurableAccessTest {
     EventBus keeper = keeper(list("durable.topics.orders.readers", shop), shop);
     List<Integer> seen = new CopyOnWriteArrayList<>();
     Orders.of(outsider).live().subscribe(event -> seen.add(event.value()));
-    Wait.value(shop.peer().topic("orders").ready(1, Duration.ofMinutes(1)));
+    Wait.value(shop.peer().topic("orders").ready(1, Wait.TIMEOUT));
 
     Orders.publish(shop, 1, 1);
     Wait.value(Orders.of(shop).live().live().publish(2));
@@ -337,7 +336,7 @@ class DurableAccessTest {
         buses.start("eu", Orders.keptIn(directory.resolve("second")) + FORWARDING, first);
     var joined = buses.start("eu", "", first, second).peer().topic("orders").join();
     List<Topic> topics = List.of(first.peer().topic("orders"), second.peer().topic("orders"));
-    topics.forEach(topic -> Wait.value(topic.ready(2, Duration.ofMinutes(1))));
+    topics.forEach(topic -> Wait.value(topic.ready(2, Wait.TIMEOUT)));
     Wait.until(
         "the keepers know each other",
         () -> first.peer().runtime().durableModule().isKeeper("orders", second.peer().id()));

@@ -13,7 +13,6 @@ import io.kaiku.harness.Wait;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.uplink.actor.Destinations;
 import java.io.IOException;
-import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
@@ -90,8 +89,7 @@ class FalseKeeperTest extends PolicyFixture {
     EventBus reports =
         network.start("reports", Orders.keptIn(directory.resolve("data")) + settings, neighbour);
     var unused = reports.requests("marker", Codec.utf8(), Codec.utf8()).respond(request -> "");
-    Wait.value(
-        neighbour.requests("marker", Codec.utf8(), Codec.utf8()).ready(1, Duration.ofMinutes(1)));
+    Wait.value(neighbour.requests("marker", Codec.utf8(), Codec.utf8()).ready(1, Wait.TIMEOUT));
     return reports;
   }
 }

@@ -8,7 +8,6 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -43,7 +42,7 @@ class FrozenPeerTest {
       healthy.topic("t", Codec.utf8()).subscribe(event -> received.add(event.value()));
       frozen = startSubscriber(TestBuses.hostAndPort(publisher));
       EventTopic<String> topic = publisher.topic("t", Codec.utf8());
-      Wait.value(topic.ready(2, Duration.ofMinutes(1)));
+      Wait.value(topic.ready(2, Wait.TIMEOUT));
       Wait.until(
           "both peers acknowledge",
           () -> Wait.value(topic.publish("hello")).received().size() == 2);

@@ -201,7 +201,7 @@ class LoneCatalogueTest {
 
     Wait.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
     EventBus shop = BUSES.start("eu", "", keeper, screen);
-    Wait.value(shop.peer().topic("orders").ready(1, Duration.ofMinutes(1)));
+    Wait.value(shop.peer().topic("orders").ready(1, Wait.TIMEOUT));
     try (var log = new CapturedLog()) {
       Orders.publish(shop, 2, 2);
       log.awaitLine("orders", "receive none of this peer's events");

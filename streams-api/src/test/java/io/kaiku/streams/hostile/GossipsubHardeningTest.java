@@ -22,7 +22,6 @@ import io.kaiku.streams.hostile.harness.RawYamuxFrame;
 import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -155,7 +154,7 @@ class GossipsubHardeningTest {
         Topic topic = fixture.victim.topic(name);
         fixture.bystander.topic(name).join();
         topic.join();
-        Wait.value(topic.ready(1, Duration.ofSeconds(60)));
+        Wait.value(topic.ready(1, Wait.TIMEOUT));
       }
       Topic attackersTopic = fixture.victim.topic("topic 9999");
       attackersTopic.join();

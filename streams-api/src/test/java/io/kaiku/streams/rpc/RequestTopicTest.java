@@ -109,7 +109,7 @@ class RequestTopicTest {
     EventBus remote = BUSES.start("us", "", client);
     List<Registration> near = List.of(respondWithId(server), respondWithId(second));
     respondWithId(remote);
-    Wait.value(prices(client).ready(3, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(3, Wait.TIMEOUT));
 
     assertThat(
             Stream.generate(this::ask)
@@ -130,7 +130,7 @@ class RequestTopicTest {
             request -> {
               throw new CallException(Code.NOT_FOUND, "none");
             });
-    Wait.value(prices(client).ready(3, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(3, Wait.TIMEOUT));
 
     Replies<String> replies = Wait.value(prices(client).requestAll("?", LONG_TIMEOUT));
 
@@ -209,7 +209,7 @@ class RequestTopicTest {
               server.peer().disconnect(client.peer().id());
               return disconnected.get();
             });
-    Wait.value(prices(client).ready(2, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(2, Wait.TIMEOUT));
 
     CompletionStage<String> reply =
         prices(client).request("?", LONG_TIMEOUT.withIdempotent(idempotent));
@@ -234,7 +234,7 @@ class RequestTopicTest {
               entered.complete(null);
               return finish.get();
             });
-    Wait.value(prices(client).ready(2, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(2, Wait.TIMEOUT));
     CompletionStage<String> running = prices(client).request("?", LONG_TIMEOUT);
     Wait.value(entered);
 
@@ -285,7 +285,7 @@ class RequestTopicTest {
     respondWithId(server);
     EventBus listed = BUSES.start("us", "", client);
     respondWithId(listed);
-    Wait.value(prices(client).ready(2, Duration.ofMinutes(1)));
+    Wait.value(prices(client).ready(2, Wait.TIMEOUT));
 
     var restricted = prices(client, ServiceRules.open().withServers(listed.id()));
 

@@ -278,7 +278,7 @@ class ServiceTest {
               @Override
               public void clear(boolean dryRun) {}
             });
-    Wait.value(client.rpc().service(NewerStock.class).ready(2, Duration.ofMinutes(1)));
+    Wait.value(client.rpc().service(NewerStock.class).ready(2, Wait.TIMEOUT));
     assertThat(newer.audit()).isEqualTo("audited");
   }
 

@@ -6,7 +6,6 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 /** The payload limit of a topic implies the RPC and queue limits that it needs. */
@@ -20,7 +19,7 @@ class LargeEventsTest {
   private static void assertCarriesALargeEvent(Topic from, Topic to) {
     ManualSubscriber collector = ManualSubscriber.eager();
     to.subscribe(Buffer.spilling(), collector);
-    Wait.value(from.ready(1, Duration.ofMinutes(1)));
+    Wait.value(from.ready(1, Wait.TIMEOUT));
 
     Wait.value(from.publish(Bytes.wrap(new byte[SIZE])));
 
@@ -40,7 +39,7 @@ class LargeEventsTest {
         Peer subscriber = start("")) {
       Wait.value(subscriber.connect(publisher.addresses().getFirst()));
       subscriber.topic("small").join();
-      Wait.value(publisher.topic("small").ready(1, Duration.ofMinutes(1)));
+      Wait.value(publisher.topic("small").ready(1, Wait.TIMEOUT));
       Wait.value(publisher.topic("small").publish(Bytes.utf8("opens the link")));
       TopicRules large = TopicRules.signed().withMaxBytes(SIZE);
 

@@ -11,7 +11,6 @@ import io.kaiku.streams.Keys;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.testing.TestBuses;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -58,7 +57,7 @@ class RouterTest {
   }
 
   private static Topic ready(Peer peer, int others) {
-    Wait.value(peer.topic("t").ready(others, Duration.ofMinutes(1)));
+    Wait.value(peer.topic("t").ready(others, Wait.TIMEOUT));
     return peer.topic("t");
   }
 

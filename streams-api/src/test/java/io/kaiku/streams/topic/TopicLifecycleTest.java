@@ -7,7 +7,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.testing.CallbackSubscriber;
 import java.lang.ref.WeakReference;
-import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
@@ -145,7 +144,7 @@ class TopicLifecycleTest {
     // A local publish would be kept for 10 s, for a first remote subscriber.
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").startBlocking()) {
       Wait.value(remote.connect(peer.addresses().getFirst()));
-      Wait.value(remote.topic("t").ready(1, Duration.ofMinutes(1)));
+      Wait.value(remote.topic("t").ready(1, Wait.TIMEOUT));
       Wait.value(remote.topic("t").publish(Bytes.utf8("x")));
     }
     WeakReference<Bytes> id = Wait.value(delivered);

@@ -97,7 +97,7 @@ class AdminServerTest {
             .thenCompose(done -> kept.publish("1", identified))
             .thenCompose(stored -> kept.publish("1", identified)));
     neighbour.topic(TOPIC).ready(0, Duration.ofSeconds(1));
-    Wait.value(live.peer().topic(TOPIC).ready(1, Duration.ofSeconds(20)));
+    Wait.value(live.peer().topic(TOPIC).ready(1, Wait.TIMEOUT));
     routes =
         new AdminApi(
                 live,

@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -62,8 +61,8 @@ class ReplicaRestartTest {
     for (int i = 0; i < 3; i++) {
       start();
     }
-    Wait.value(orders.ready(3, Duration.ofMinutes(1)));
-    Wait.value(prices.ready(3, Duration.ofMinutes(1)));
+    Wait.value(orders.ready(3, Wait.TIMEOUT));
+    Wait.value(prices.ready(3, Wait.TIMEOUT));
     var unused = load.scheduleAtFixedRate(this::sendLoad, 0, 5, TimeUnit.MILLISECONDS);
     await("all replicas have a share", () -> working.size() == 3);
   }
