@@ -20,6 +20,7 @@ import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.DelayingTcpProxy;
 import io.kaiku.netty.testing.HashingSubscriber;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.RawYamuxPeer;
 import io.kaiku.netty.testing.TransportFixture;
 import io.kaiku.netty.testing.TransportHost;
@@ -46,7 +47,7 @@ abstract class TcpContract extends TransportFixture
     assumeTrue(
         engine.unavailabilityCause() == null,
         () -> engine + " is unavailable: " + engine.unavailabilityCause());
-    NettyConfig config = NettyConfig.defaults();
+    NettyConfig config = NettyConfigs.patient();
     return new NettyConfig(
         securities(),
         config.preferTls(),

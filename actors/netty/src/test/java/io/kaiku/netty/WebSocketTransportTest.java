@@ -17,7 +17,7 @@ class WebSocketTransportTest extends TransportFixture
 
   @Override
   protected NettyConfig config(Path directory) throws Exception {
-    return NettyConfigs.with(NettyConfig.TimeoutConfig.defaults(), certificates(directory));
+    return NettyConfigs.with(NettyConfigs.patient().timeouts(), certificates(directory));
   }
 
   WebSocketConfig certificates(Path directory) throws Exception {

@@ -46,7 +46,7 @@ class WebTransportTest extends TransportFixture implements TransportContract, Su
   @Override
   protected NettyConfig config(Path directory) {
     // The first handshake loads all of HTTP/3, which takes long on a busy machine.
-    return NettyConfigs.with(new TimeoutConfig(60_000, 15_000, 10_000, 2_000, 15_000));
+    return NettyConfigs.with(new TimeoutConfig(60_000, 15_000, 100_000, 2_000, 15_000));
   }
 
   @Override

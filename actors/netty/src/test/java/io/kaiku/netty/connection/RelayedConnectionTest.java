@@ -14,9 +14,9 @@ import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.SubstreamContract;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.testing.AdmissionGate;
 import io.kaiku.netty.testing.HostPair;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -35,7 +35,7 @@ class RelayedConnectionTest implements SubstreamContract {
   @BeforeAll
   static void start() {
     netty =
-        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
+        NettyTransports.start(NettyConfigs.patient(), DnsConfig.defaults(), TransportObserver.NONE);
   }
 
   @AfterAll

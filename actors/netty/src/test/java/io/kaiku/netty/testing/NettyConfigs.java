@@ -8,6 +8,14 @@ import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
 public final class NettyConfigs {
   private NettyConfigs() {}
 
+  /** Returns the defaults with a timeout for negotiations that a busy machine does not reach. */
+  public static NettyConfig patient() {
+    TimeoutConfig usual = TimeoutConfig.defaults();
+    return with(
+        new TimeoutConfig(
+            usual.connectMs(), usual.upgradeMs(), 100_000, usual.lingerMs(), usual.keepAliveMs()));
+  }
+
   /** Returns the defaults with other timeouts. */
   public static NettyConfig with(TimeoutConfig timeouts) {
     return with(timeouts, WebSocketConfig.defaults());

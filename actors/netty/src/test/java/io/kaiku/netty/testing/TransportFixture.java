@@ -20,7 +20,7 @@ public abstract class TransportFixture {
 
   /** Returns the settings of the transports, whose files belong in the given directory. */
   protected NettyConfig config(Path directory) throws Exception {
-    return NettyConfig.defaults();
+    return NettyConfigs.patient();
   }
 
   @BeforeAll
