@@ -277,7 +277,7 @@ public final class DurableTopic<T> extends EventLog<T> {
 
   /** Returns whether {@link #relay} can take several events. It cannot before its first use. */
   boolean relaysRuns() {
-    return publisher instanceof TopicBackend.RunPublisher;
+    return publisher instanceof TopicBackend.RunPublisher runs && runs.takesRuns();
   }
 
   /**

@@ -60,6 +60,18 @@ abstract class JdbcFixture {
     return Orders.keptIn(directory.resolve(name));
   }
 
+  void recordDeletions() {
+    database.execute(
+        "CREATE TABLE deletions (id bigint, at timestamptz);"
+            + " CREATE RULE counted AS ON DELETE TO kaiku_outbox"
+            + " DO ALSO INSERT INTO deletions VALUES (OLD.id, now())");
+  }
+
+  /** Returns how many rows the outbox has deleted in each round since {@link #recordDeletions}. */
+  List<String> rowsOfRounds() {
+    return database.column("SELECT count(*) FROM deletions GROUP BY at ORDER BY min(id)");
+  }
+
   /** Starts a consumer that gives up an event after one failure. */
   DurableConsumer consume(EventBus bus, JdbcHandler<Integer> handler) {
     return Orders.of(bus)

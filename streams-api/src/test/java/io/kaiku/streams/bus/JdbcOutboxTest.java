@@ -172,17 +172,6 @@ class JdbcOutboxTest extends JdbcFixture {
     assertThat(rowsOfRounds()).containsExactly("1", "1", "1", "1", "2");
   }
 
-  private void recordDeletions() {
-    database.execute(
-        "CREATE TABLE deletions (id bigint, at timestamptz);"
-            + " CREATE RULE counted AS ON DELETE TO kaiku_outbox"
-            + " DO ALSO INSERT INTO deletions VALUES (OLD.id, now())");
-  }
-
-  private List<String> rowsOfRounds() {
-    return database.column("SELECT count(*) FROM deletions GROUP BY at ORDER BY min(id)");
-  }
-
   void killActiveRelay() {
     database.execute(
         "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"

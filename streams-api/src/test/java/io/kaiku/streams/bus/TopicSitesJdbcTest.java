@@ -18,11 +18,34 @@ class TopicSitesJdbcTest extends JdbcFixture {
     return Catalogues.keeperIn(directory.resolve(name));
   }
 
-  @Test
-  void twoSitesThatShareADatabaseApplyEachEventOnce() throws SQLException {
+  private EventBus addSite() {
     EventBus us = buses.start("us", keptIn("us"), keeper);
     Wait.until("both keepers are known", () -> new KeeperGroups(us.peer()).status("").size() == 2);
     Wait.value(us.catalogue().declare(TopicDefinition.of("orders").withSites("eu", "us")));
+    return us;
+  }
+
+  @Test
+  void anotherSiteCouldRepeatOnlyOneEventOfAKey() throws SQLException {
+    JdbcOutbox<Integer> outbox = JdbcOutbox.open(database.pool(), Orders.of(addSite()));
+    try (Connection connection = database.direct().getConnection()) {
+      connection.setAutoCommit(false);
+      for (int number = 1; number <= 4; number++) {
+        outbox.add(connection, number, Meta.key("one"));
+      }
+      connection.commit();
+    }
+    recordDeletions();
+
+    outbox.startRelay();
+
+    Wait.until("no row is left", () -> database.count("kaiku_outbox") == 0);
+    assertThat(rowsOfRounds()).containsExactly("1", "1", "1", "1");
+  }
+
+  @Test
+  void twoSitesThatShareADatabaseApplyEachEventOnce() throws SQLException {
+    EventBus us = addSite();
     List<EventBus> sites = List.of(keeper, us);
     for (EventBus site : sites) {
       Wait.value(

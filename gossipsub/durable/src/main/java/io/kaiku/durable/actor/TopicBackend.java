@@ -57,6 +57,12 @@ public interface TopicBackend {
 
   /** A publisher that can store a run of events in one step. */
   interface RunPublisher extends Publisher {
+    /**
+     * Returns whether the topic is known to have one site. Each site of a replicated topic has its
+     * own IDs, so one could repeat the beginning of a run whose end another then skips.
+     */
+    boolean takesRuns();
+
     /** Returns how many of the first events fit into a run, which is at least one. */
     int runLengthOf(List<Batch.Entry> entries);
 

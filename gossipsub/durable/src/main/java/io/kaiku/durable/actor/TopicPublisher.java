@@ -63,6 +63,9 @@ public final class TopicPublisher
   /** Whether it has ended because it was idle. Guarded by this. */
   private boolean suspended;
 
+  /** Whether the latest acknowledgement was for a topic that is not replicated. */
+  private volatile boolean hasOneSite;
+
   // The following fields are used only in the actor.
   private final Map<Long, Pending> submitted = new HashMap<>();
   private long nextToken;
@@ -108,6 +111,12 @@ public final class TopicPublisher
   @Override
   public void publish(Batch.Entry entry, long maxBlockMs, TopicBackend.Outcome outcome) {
     publish(List.of(entry), maxBlockMs, List.of(outcome));
+  }
+
+  @Override
+  public boolean takesRuns() {
+    TopicPublisher current = module.publishers.get(destination);
+    return current != null && current.hasOneSite;
   }
 
   @Override
@@ -255,8 +264,14 @@ public final class TopicPublisher
   @Override
   void onEvent(DurablePublisher.Event result) {
     switch (result) {
-      case DurablePublisher.Stored(Batch batch, List<Long> tokens, Receipt receipt) ->
-          onStored(batch, receipt, take(tokens));
+      case DurablePublisher.Stored(
+              Batch batch,
+              List<Long> tokens,
+              Receipt receipt,
+              boolean isReplicated) -> {
+        hasOneSite = !isReplicated;
+        onStored(batch, receipt, take(tokens));
+      }
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) ->
           fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->

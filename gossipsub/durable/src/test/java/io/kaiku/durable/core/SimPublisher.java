@@ -174,7 +174,11 @@ final class SimPublisher
       case DurablePublisher.InTransit(List<Long> tokens) ->
           assertThat(tokens).allMatch(open::contains);
       case DurablePublisher.Idle report -> idle = report.stream();
-      case DurablePublisher.Stored(Batch batch, List<Long> tokens, Receipt receipt) -> {
+      case DurablePublisher.Stored(
+              Batch batch,
+              List<Long> tokens,
+              Receipt receipt,
+              boolean isReplicated) -> {
         receipts.add(receipt);
         stored += batch.count();
         close(tokens);

@@ -158,8 +158,10 @@ public final class DurablePublisher
    * A batch and all before it in its stream meet the acknowledgement rule.
    *
    * @param tokens its last events; the outcome of those before them has been reported as unknown
+   * @param isReplicated whether other sites store events of the topic too
    */
-  public record Stored(Batch batch, List<Long> tokens, Receipt receipt) implements Event {}
+  public record Stored(Batch batch, List<Long> tokens, Receipt receipt, boolean isReplicated)
+      implements Event {}
 
   /** The events fill a long path, so the caller may admit as many more. Their result follows. */
   public record InTransit(List<Long> tokens) implements Event {}

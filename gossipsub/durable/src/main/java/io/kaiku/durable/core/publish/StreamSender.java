@@ -234,7 +234,8 @@ final class StreamSender {
       borrowedBytes -= done.borrowedBytes;
       view.config.memory().resize(borrowedBytes);
       delay = null;
-      out.emit(new Stored(done.batch, done.tokens, receipt));
+      boolean isReplicated = Objects.requireNonNull(view.manifest()).site().isReplicated();
+      out.emit(new Stored(done.batch, done.tokens, receipt, isReplicated));
     }
     Refusal refusal = pending.isEmpty() ? null : pending.getFirst().refusal;
     if (refusal == null || route == null) {
