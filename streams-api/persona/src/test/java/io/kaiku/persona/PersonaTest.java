@@ -105,8 +105,9 @@ class PersonaTest {
                 current.get() == null
                     ? null
                     : () -> {
+                      String previous = current.get();
                       current.set("restored");
-                      return () -> current.set("left");
+                      return () -> current.set(previous);
                     });
     current.set("caller");
     try (tracer) {

@@ -139,8 +139,9 @@ class RecordsTest {
                 current.get() == null
                     ? null
                     : () -> {
+                      String previous = current.get();
                       current.set("restored");
-                      return () -> current.set("left");
+                      return () -> current.set(previous);
                     });
     current.set("caller");
     try (tracer) {
