@@ -40,7 +40,7 @@ final class MessageStreamSender {
   /** The empty message, which requests an acknowledgement of all earlier messages. */
   private static final Bytes ACK_REQUEST = Varint.delimited(Bytes.EMPTY);
 
-  /** How long a peer may acknowledge nothing before it counts as stalled. */
+  /** How long a near peer may acknowledge nothing before it counts as stalled. */
   private static final long STALL_MS = 1_000;
 
   /**
@@ -469,10 +469,7 @@ final class MessageStreamSender {
             || polling
             || withAcks(AckTracker::hasUnrequested, false)
             || withAcks(AckTracker::isWaiting, false);
-    return pending
-        && !recovery.isIdle()
-        && silenceMs(nowMs) < STALL_MS
-        && queue.pace(nowMs) != Pace.STUCK;
+    return pending && !recovery.isIdle() && !isStalled(nowMs) && pace(nowMs) != Pace.STUCK;
   }
 
   /**
@@ -482,13 +479,25 @@ final class MessageStreamSender {
   boolean isSlow(long nowMs) {
     return recovery.isSuspended()
         || queue.hasRecentlyOverflowed(nowMs)
-        || (acks == null ? queue.headAgeMs(nowMs) : silenceMs(nowMs)) > STALL_MS;
+        || (acks == null ? queue.headAgeMs(nowMs) > STALL_MS : isStalled(nowMs));
   }
 
   /** Returns how well the peer keeps up with the queue. */
   Pace pace(long nowMs) {
     Pace pace = queue.pace(nowMs);
-    return pace != Pace.READY && silenceMs(nowMs) > STALL_MS ? Pace.STUCK : pace;
+    if (pace == Pace.READY || (pace != Pace.STUCK && silenceMs(nowMs) <= STALL_MS)) {
+      return pace;
+    }
+    // A publisher does not wait for a stuck peer, and a flood would then overrun its cache.
+    return mayBeInSlowStart(nowMs) ? Pace.SLOW : Pace.STUCK;
+  }
+
+  private boolean isStalled(long nowMs) {
+    return silenceMs(nowMs) > STALL_MS && !mayBeInSlowStart(nowMs);
+  }
+
+  private boolean mayBeInSlowStart(long nowMs) {
+    return withAcks(tracker -> tracker.mayBeInSlowStart(STALL_MS, nowMs), false);
   }
 
   boolean isLimited() {

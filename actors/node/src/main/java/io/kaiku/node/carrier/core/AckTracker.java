@@ -34,6 +34,8 @@ public final class AckTracker<F> {
   private static final int REQUESTS_PER_ROUND_TRIP = 16;
 
   private static final long MAX_PATH_INTERVAL_MS = 10;
+  private static final int SLOW_START_ROUND_TRIPS = 6;
+  private static final long MAX_SLOW_START_MS = 3_000;
 
   /** An outstanding request, with the keys and the retained frames that it covers. */
   private record Request(List<Object> keys, int frames, long bytes, long sentAtMs) {}
@@ -186,6 +188,16 @@ public final class AckTracker<F> {
    */
   public long silenceMs(long nowMs) {
     return requests.isEmpty() ? 0 : nowMs - silentSinceMs;
+  }
+
+  /**
+   * Returns whether an acknowledgement is awaited, but for no longer than {@code baseMs} and a slow
+   * start of TCP. A new or idle connection and a circuit that changes its path need several round
+   * trips for a first batch.
+   */
+  public boolean mayBeInSlowStart(long baseMs, long nowMs) {
+    long slowStartMs = Math.clamp(SLOW_START_ROUND_TRIPS * roundTripMs, 0, MAX_SLOW_START_MS);
+    return !requests.isEmpty() && silenceMs(nowMs) <= baseMs + slowStartMs;
   }
 
   /** Returns the acknowledgement timeout, which is at least {@code minMs}. */

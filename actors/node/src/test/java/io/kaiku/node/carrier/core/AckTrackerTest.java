@@ -6,6 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class AckTrackerTest {
 
@@ -34,6 +36,19 @@ class AckTrackerTest {
     assertThat(acks.onResponses(7, 5)).as("more responses than requests").containsExactly("b");
     assertThat(acks.abandon()).containsExactly("c");
     assertThat(acks.abandon()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 1000", "80, 1480", "400, 3400", "900, 4000"})
+  void aSlowStartExcusesSixRoundTripsOfSilenceAndAtMostThreeSeconds(long roundTrip, long excused) {
+    send("a", 0);
+    acks.onResponses(1, roundTrip);
+    assertThat(acks.mayBeInSlowStart(1_000, roundTrip)).as("with nothing to await").isFalse();
+
+    send("b", 10_000);
+
+    assertThat(acks.mayBeInSlowStart(1_000, 10_000 + excused)).isTrue();
+    assertThat(acks.mayBeInSlowStart(1_000, 10_001 + excused)).isFalse();
   }
 
   @Test
