@@ -6,6 +6,7 @@ import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.services.core.TopicFilter;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import java.util.ArrayList;
@@ -66,6 +67,7 @@ class SparseTopicsTest {
         "the job knows the subscription",
         () ->
             offers.subscribers().stream()
+                .filter(offer -> offer.topics().mayContain(TopicFilter.Key.of("audit")))
                 .anyMatch(offer -> offer.peer().equals(subscriber.peer().id())));
 
     var result = Wait.value(job.topic("audit", Codec.utf8()).publish("done"));
