@@ -9,7 +9,7 @@ COPY ${JAR} /tmp/app.jar
 # image contains no key. A JDK before 25 ignores the options of the cache.
 RUN java -Djarmode=tools -jar /tmp/app.jar extract --destination /app \
  && echo --enable-native-access=ALL-UNNAMED -XX:FreqInlineSize=35 -XX:MaxInlineLevel=5 -XX:InlineSmallCode=600 \
-      -XX:+IgnoreUnrecognizedVMOptions -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching > /app/options \
+      -XX:+IgnoreUnrecognizedVMOptions -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching -Xms64m > /app/options \
  && mkdir /tmp/trial && cd /tmp/trial \
  && KAIKU_TRUST_HOME=off java @/app/options -XX:AOTCacheOutput=/app/app.aot -Dspring.context.exit=onRefresh -jar /app/app.jar \
  && rm -rf /tmp/*
