@@ -42,14 +42,15 @@ public final class FloodSubscriber {
   }
 
   private void subscribe(EventBus bus, String topic) {
-    var next = new AtomicLong();
+    // The first event may have any number, because a subscriber can join a running flood.
+    var next = new AtomicLong(-1);
     var unused =
         bus.topic(topic, Codec.bytes())
             .subscribe(
                 event -> {
                   long number = event.value().beLong(0);
                   long expected = next.getAndSet(number + 1);
-                  if (number != expected) {
+                  if (expected >= 0 && number != expected) {
                     failure.compareAndSet(
                         "", topic + " delivered event " + number + " instead of " + expected);
                   }

@@ -52,6 +52,7 @@ import picocli.CommandLine.Command;
       LongLinkCases.Throughput.class,
       LongLinkCases.Sharing.class,
       LongLinkCases.StalledNeighbours.class,
+      LongLinkCases.SlowStart.class,
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
       BrowserCase.class,

@@ -192,6 +192,26 @@ abstract class LongLinkCases implements Runnable {
     }
   }
 
+  /** Floods new connections, which TCP's slow start limits for several seconds. */
+  @Command(
+      name = "slow-start",
+      description = "A flood has no gap on a new link of 400 ms, alone or beside a near one.")
+  static final class SlowStart extends LongLinkCases {
+    @Override
+    public void run() {
+      createSites(2);
+      Lab.sh("\"$LAB\" delay 200");
+      Flood flood = Flood.start("-Xmx256m", 1, 1);
+      Lab.step("the only subscriber has no gap", () -> megabits(flood.subscriber(), seconds));
+      for (Host host : List.of(SENDER, RECEIVER)) {
+        List<String> sites = List.of(host.dataCentre());
+        PeerProcess added = subscribe(host.namespace(), LARGE_HEAP, flood.publisher(), 1, sites);
+        Lab.step("a further one in " + sites + " has no gap", () -> megabits(added, seconds));
+      }
+      flood.finish();
+    }
+  }
+
   /** A publisher, and the subscriber that must receive all of its events. */
   private record Flood(PeerProcess publisher, PeerProcess subscriber) {
     static Flood start(String heap, int topics, int subscribers) {
