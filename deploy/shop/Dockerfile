@@ -15,6 +15,6 @@ RUN java -Djarmode=tools -jar /tmp/app.jar extract --destination /app \
  && rm -rf /tmp/*
 USER 65532:65532
 # The image has no curl, so bash sends the readiness probe.
-HEALTHCHECK --interval=2s --timeout=10s --start-period=3m CMD ["bash", "-c", \
+HEALTHCHECK --interval=5s --timeout=10s --start-period=3m CMD ["bash", "-c", \
   "exec 3<> /dev/tcp/127.0.0.1/8080 && printf 'GET /actuator/health/readiness HTTP/1.0\\r\\n\\r\\n' >&3 && [[ $(cat <&3) == HTTP/1.?\\ 200* ]]"]
 ENTRYPOINT ["java", "@/app/options", "-XX:AOTCache=/app/app.aot", "-jar", "/app/app.jar"]

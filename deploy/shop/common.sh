@@ -78,7 +78,7 @@ await() {
   local end=$((SECONDS + 240))
   until "${@:2}"; do
     ((SECONDS < end)) || fail_with_logs "timed out after 240 s while waiting for $1"
-    sleep 0.5
+    sleep 1
   done
 }
 
