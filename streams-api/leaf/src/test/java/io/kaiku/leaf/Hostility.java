@@ -230,7 +230,8 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   private static KeptBatch record(long number, Bytes previous, Bytes batch) {
     try {
       return KeptBatch.of(
-          new KeptBatch.Header(LOG, number, 1, 1, 0, 0, Bytes.EMPTY, previous, null, 0),
+          new KeptBatch.Header(
+              LOG, number, 1, 1, 0, 0, Bytes.EMPTY, previous, null, 0, Bytes.EMPTY),
           KeptBatch.decode(batch).signed());
     } catch (MalformedException e) {
       throw new AssertionError(e);

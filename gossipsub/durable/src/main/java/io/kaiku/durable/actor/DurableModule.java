@@ -75,6 +75,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final CatalogueMirror mirror;
   final MemberRights memberRights;
   final KnownTopics known = new KnownTopics(this);
+  final TableClient tables = new TableClient(this);
   final SuspendedStreams suspended = new SuspendedStreams();
   final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
   final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(new SecureRandom().nextLong());
@@ -218,6 +219,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   public CatalogueClient catalogue() {
     return new CatalogueClient(this, settings);
+  }
+
+  public TableClient tables() {
+    return tables;
   }
 
   public KnownTopics knownTopics() {

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -98,6 +100,10 @@ final class KeeperSetup {
         settings.catalogue.prefixes(),
         new Policy(managers, finder, rights, settings),
         this::topicConfig,
+        () ->
+            MessageAuthor.of(
+                context.get().self().identity(),
+                TimeUnit.MILLISECONDS.toNanos(System.currentTimeMillis())),
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
         whyNoGroup(),

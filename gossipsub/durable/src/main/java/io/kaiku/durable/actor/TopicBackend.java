@@ -82,6 +82,11 @@ public interface TopicBackend {
     void onStored(StreamId stream, int index, Receipt receipt);
 
     void onFailed(DurableFailure failure);
+
+    /** Returns whether the event must be refused unless its topic is a table. */
+    default boolean needsTable() {
+      return false;
+    }
   }
 
   /** A replay that one thread reads at its own pace. */

@@ -51,7 +51,9 @@ abstract class TopicClient<C, T, E> extends ChildActor<C, DurableMessage, T, E>
 
   @Override
   public void onManifest(Manifest manifest, Tools tools) {
-    if (this instanceof TopicPublisher || this instanceof SubscriptionClient) {
+    // The writes of a table can go to another site than its reads.
+    if ((this instanceof TopicPublisher && manifest.table() == null)
+        || this instanceof SubscriptionClient) {
       module.sites.onManifest(topic, manifest, tools);
     }
   }

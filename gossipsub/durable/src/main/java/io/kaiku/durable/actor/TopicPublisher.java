@@ -7,7 +7,9 @@ import io.kaiku.durable.core.publish.OpenStream;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Enforcement;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.PublishWindow;
@@ -15,6 +17,7 @@ import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
+import io.kaiku.node.protocol.Tools;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -70,6 +73,10 @@ public final class TopicPublisher
   private final Map<Long, Pending> submitted = new HashMap<>();
   private long nextToken;
   private boolean isOrdered;
+
+  /** The writes of a table are not gossiped, because some of them do not take effect. */
+  private boolean isTable;
+
   private boolean hasReportedWithholding;
 
   /** The keepers that restrict the readers, and when each has last reported that. */
@@ -219,9 +226,15 @@ public final class TopicPublisher
       return null;
     }
     long firstToken = nextToken;
-    taken.events.forEach(event -> submitted.put(nextToken++, event));
+    var writes = new BitSet();
+    for (Pending event : taken.events) {
+      if (event.outcome.needsTable()) {
+        writes.set((int) (nextToken - firstToken));
+      }
+      submitted.put(nextToken++, event);
+    }
     return new DurablePublisher.Publish(
-        firstToken, taken.entries, taken.followers, maxBatchBytes());
+        firstToken, taken.entries, taken.followers, writes, maxBatchBytes());
   }
 
   private int maxBatchBytes() {
@@ -274,6 +287,10 @@ public final class TopicPublisher
       }
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) ->
           fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
+      case DurablePublisher.Unfit(long token, Refusal refusal) ->
+          fail(
+              take(List.of(token)),
+              DurableFailure.refused(DurableFailure.Kind.NOT_STORED, refusal.text()));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->
           fail(take(tokens), DurableFailure.Kind.OUTCOME_UNKNOWN, cause);
       case DurablePublisher.InTransit(List<Long> tokens) -> onInTransit(tokens);
@@ -323,6 +340,12 @@ public final class TopicPublisher
   }
 
   @Override
+  public void onManifest(Manifest manifest, Tools tools) {
+    isTable = manifest.table() != null;
+    super.onManifest(manifest, tools);
+  }
+
+  @Override
   public void onEnforcement(PeerId keeper, Enforcement enforcement) {
     super.onEnforcement(keeper, enforcement);
     long nowMs = KeeperActor.monotonicMs();
@@ -336,6 +359,9 @@ public final class TopicPublisher
    * report a gap.
    */
   private boolean mayGossip() {
+    if (isTable) {
+      return false;
+    }
     if (!isLive || restrictingMs.isEmpty() || module.lists().of(topic).subscribers() != null) {
       return isLive;
     }

@@ -100,6 +100,9 @@ public final class ScriptedKeeper implements AutoCloseable {
             List.of(),
             (manager, any) -> true,
             ScriptedKeeper::configOf,
+            () -> {
+              throw new AssertionError("it has no table");
+            },
             ms -> START_MS + ms,
             (group, founds, applied) -> new SoloLog(),
             "",

@@ -259,6 +259,9 @@ class OrderedYearSimTest {
             (topic, manifest) ->
                 new Keeper.Config(
                     topic, SELF, manifest, 0, message -> true, OrderedYearSimTest::clockMs),
+            () -> {
+              throw new AssertionError("it has no table");
+            },
             OrderedYearSimTest::clockMs,
             null,
             "",

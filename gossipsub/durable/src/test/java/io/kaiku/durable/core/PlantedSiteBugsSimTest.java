@@ -74,7 +74,8 @@ class PlantedSiteBugsSimTest {
                 old.duplicates(),
                 old.previous(),
                 new Lineage(place, "us", List.of(), List.of()),
-                0),
+                0,
+                Bytes.EMPTY),
             record.signed())
         .encoded();
   }

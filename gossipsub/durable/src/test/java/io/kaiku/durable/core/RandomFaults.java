@@ -3,6 +3,7 @@ package io.kaiku.durable.core;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.simkit.Loss;
 import io.kaiku.simkit.SimDisk;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
@@ -53,10 +54,10 @@ final class RandomFaults {
       case 4 -> process.freeze();
       case 5 -> world.partition(someProcesses().toArray(SimProcess<?, ?, ?>[]::new));
       case 6 -> process.mutedTo = someProcesses().map(other -> other.id).toList()::contains;
-      case 7 -> world.any(world.publishers).mutedTo = keeper.id::equals;
+      case 7 -> anyClient(world.publishers).mutedTo = keeper.id::equals;
       case 8 -> world.net.loss((message, own) -> own.nextInt(5) == 0);
       case 9 ->
-          (movesKeeperClock && random.nextInt(4) > 0 ? skewed : world.any(world.publishers))
+          (movesKeeperClock && random.nextInt(4) > 0 ? skewed : anyClient(world.publishers))
                   .clockErrorMs =
               clockErrorMs();
       case 10, 11 -> keeper.disk.crashAfter(random.nextInt(60));
@@ -67,7 +68,7 @@ final class RandomFaults {
       case 16 -> keeper.isLogStalled = true;
       case 17 -> {
         keeper.clingsToLead = true;
-        world.partition(keeper, world.any(world.publishers), world.any(world.members));
+        world.partition(keeper, anyClient(world.publishers), anyClient(world.members));
       }
       case 18 -> Optional.ofNullable(keeper.log).ifPresent(log -> log.campaign(true));
       case 19 -> {
@@ -182,6 +183,13 @@ final class RandomFaults {
    */
   private long clockErrorMs() {
     return random.nextLong(-15, 15) * (random.nextBoolean() ? 2 * DurableWorld.DAY_MS : 60_000);
+  }
+
+  /** Returns one of some clients, or if the world has none of their kind, of the others. */
+  private SimProcess<?, ?, ?> anyClient(List<? extends SimProcess<?, ?, ?>> clients) {
+    return clients.isEmpty()
+        ? world.any(world.processes.stream().filter(one -> !(one instanceof SimKeeper)).toList())
+        : world.any(clients);
   }
 
   private Stream<SimProcess<?, ?, ?>> someProcesses() {

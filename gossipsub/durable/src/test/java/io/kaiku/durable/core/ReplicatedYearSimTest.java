@@ -174,6 +174,9 @@ class ReplicatedYearSimTest {
               (topic, manifest) ->
                   new Keeper.Config(
                       topic, id, manifest, 0, message -> true, ReplicatedYearSimTest::clockMs),
+              () -> {
+                throw new AssertionError("it has no table");
+              },
               ReplicatedYearSimTest::clockMs,
               null,
               "",

@@ -221,6 +221,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
         List.of(),
         new Policy(),
         this::configOf,
+        this::author,
         this::clockMs,
         (group, founds, appliedIndex) -> log = new SimGroupLog(this, group, founds, appliedIndex),
         "",

@@ -3,6 +3,7 @@ package io.kaiku.durable.core;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -101,6 +102,11 @@ abstract class SimProcess<C, T, E> {
 
   DurableHistoryChecker checker() {
     return world.checkerOf(topic);
+  }
+
+  MessageAuthor author() {
+    return new MessageAuthor(
+        id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1);
   }
 
   long newId() {

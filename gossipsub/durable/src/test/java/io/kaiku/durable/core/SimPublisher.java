@@ -10,7 +10,6 @@ import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -54,14 +53,7 @@ final class SimPublisher
   Machine<DurablePublisher.Command, Envelope, DurablePublisher.Timer, DurablePublisher.Event>
       create(RandomGenerator random) {
     open.clear();
-    return onTopic(
-        new DurablePublisher(
-            config(),
-            new MessageAuthor(
-                id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1),
-            mailbox,
-            resumed,
-            random));
+    return onTopic(new DurablePublisher(config(), author(), mailbox, resumed, random));
   }
 
   @Override
@@ -141,6 +133,7 @@ final class SimPublisher
             published,
             List.of(new Batch.Entry(attributes.encode(), payload)),
             new BitSet(),
+            new BitSet(),
             Batch.MAX_BYTES));
   }
 
@@ -155,7 +148,9 @@ final class SimPublisher
               new EventAttributes("k", "a", Map.of()).encode(),
               Bytes.utf8(name() + " " + published + " " + "x".repeat(3_000))));
     }
-    command(new DurablePublisher.Publish(published - events + 1, entries, followers, 10_000));
+    command(
+        new DurablePublisher.Publish(
+            published - events + 1, entries, followers, new BitSet(), 10_000));
     awaitResults();
   }
 
@@ -174,6 +169,10 @@ final class SimPublisher
       case DurablePublisher.InTransit(List<Long> tokens) ->
           assertThat(tokens).allMatch(open::contains);
       case DurablePublisher.Idle report -> idle = report.stream();
+      case DurablePublisher.Unfit unfit ->
+          onEvent(
+              new DurablePublisher.NotStored(
+                  List.of(unfit.token()), unfit.refusal().text(), false));
       case DurablePublisher.Stored(
               Batch batch,
               List<Long> tokens,

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
@@ -74,6 +75,11 @@ public final class KeeperView {
   /** The seeds that keep the topic for other sites, and the sites that they have last named. */
   private final Set<PeerId> elsewhere = new HashSet<>();
 
+  private final boolean writes;
+
+  /** The home site of a table to which it writes, or an empty string. */
+  private String home = "";
+
   private List<String> sites = List.of();
   private List<PeerId> seeds = List.of();
   private Authorizer authorizer = Authorizer.LISTS_ONLY;
@@ -115,7 +121,14 @@ public final class KeeperView {
    */
   public record Route(PeerId keeper, Leadership leader) {}
 
+  /** Creates the view of a client that uses the keepers of its own site. */
   public KeeperView(ClientConfig config) {
+    this(config, false);
+  }
+
+  /** Creates a view that, if {@code writes}, uses the keepers of a table's home site. */
+  public KeeperView(ClientConfig config, boolean writes) {
+    this.writes = writes;
     this.config = config;
     this.client = config.id();
   }
@@ -219,6 +232,12 @@ public final class KeeperView {
   public void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (nowMs >= probeDueMs) {
       seeds = config.seeds().get();
+      if (!home.isEmpty()) {
+        seeds =
+            Stream.concat(seeds.stream(), config.trust().unlistedKeepersIn(home).stream())
+                .distinct()
+                .toList();
+      }
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
       elsewhere.retainAll(seeds);
 
@@ -252,7 +271,9 @@ public final class KeeperView {
 
   private boolean isBystander(PeerId seed, long nowMs) {
     if (elsewhere.contains(seed)) {
-      return nearest(nowMs) != null;
+      // The home of a table may have moved there.
+      return nearest(nowMs) != null
+          && Collections.disjoint(elsewhere, home.isEmpty() ? List.of() : keepers());
     }
     return descriptionOf(seed).refusal() == Refusal.NOT_KEPT
         && nowMs - contactOf(seed).heardMs < BYSTANDER_PROBE_MS
@@ -338,6 +359,14 @@ public final class KeeperView {
    * A client stays with its keepers when their topic gets sites, because a move breaks its order.
    */
   private boolean isOtherSite(Manifest offered) {
+    TableRules table = offered.table();
+    if (writes && table != null && offered.site().isReplicated() && !table.home().isEmpty()) {
+      if (offered.site().isRemoved() || (manifest != null && succeeds(manifest, offered))) {
+        return true;
+      }
+      home = table.home();
+      return !table.isWrittenIn(offered.site());
+    }
     if (manifest != null && manifest.topicId() == offered.topicId()) {
       return false;
     }
@@ -354,10 +383,28 @@ public final class KeeperView {
         .equals(used.isEmpty() ? config.siteAmong(offered.site().all()) : used);
   }
 
+  /**
+   * Returns whether a site is the home of a table, and has removed the site of another manifest.
+   */
+  private static boolean succeeds(Manifest later, Manifest earlier) {
+    TableRules table = later.table();
+    return table != null
+        && table.home().equals(later.site().name())
+        && later.site().refusal() == null
+        && earlier.site().isReplicated()
+        && later.site().isSameTopic(earlier.site())
+        && !later.site().all().contains(earlier.site().name());
+  }
+
   /** Returns why it has found keepers only in other sites, or null. */
   @Nullable String explainSites() {
     if (manifest != null || elsewhere.isEmpty()) {
       return null;
+    }
+    if (!home.isEmpty()) {
+      return "no keeper of "
+          + home
+          + " responds, which is the home site of the table and takes its writes";
     }
     String site = config.siteAmong(sites);
     return sites.contains(site)
@@ -427,7 +474,9 @@ public final class KeeperView {
           .findFirst()
           .ifPresent(first -> adopt(first, nowMs, out));
     } else if (offered != null
-        && (offered.version() > manifest.version() || isReplacedBy(offered))) {
+        && (offered.version() > manifest.version()
+            || isReplacedBy(offered)
+            || (writes && succeeds(offered, manifest)))) {
       adopt(offered, nowMs, out);
     }
     if (offered != null && keepers().contains(from)) {

@@ -14,11 +14,14 @@ public sealed interface RequestEvent<R> {
   /** The request has failed. If the outcome is {@code UNAVAILABLE}, it may still take effect. */
   record Failed<R>(Outcome outcome, String cause) implements RequestEvent<R> {}
 
-  static <R> RequestEvent<R> unavailable(String cause) {
+  static <R> Failed<R> unavailable(String cause) {
     return new Failed<>(Outcome.UNAVAILABLE, cause);
   }
 
-  static <R> RequestEvent<R> refused(Refusal refusal) {
+  static <R> Failed<R> refused(Refusal refusal) {
+    if (refusal == Refusal.NO_TABLE) {
+      return new Failed<>(Outcome.REFUSED, refusal.text());
+    }
     return new Failed<>(
         refusal.isDenial() ? Outcome.DENIED : Outcome.UNAVAILABLE,
         "the keepers refuse, because " + refusal.text());

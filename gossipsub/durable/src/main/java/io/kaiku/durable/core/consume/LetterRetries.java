@@ -82,7 +82,7 @@ final class LetterRetries {
                 StoredEvent.Origin.of(batch), batch, (int) (place.number() - batch.first()));
         EventAttributes attributes = EventAttributes.decode(event.entry().attributes());
         if (BucketOffsets.bucketOf(attributes.key(), place.number()) == retry.bucket()
-            && !batch.isDuplicate(event.index())
+            && !batch.isDuplicate((int) (place.number() - batch.first()))
             && filter.test(attributes.subject())) {
           queued.put(place, retry);
           jobs.accept(new MemberJob(event, attributes.key(), retry.bucket(), retry.letter()));

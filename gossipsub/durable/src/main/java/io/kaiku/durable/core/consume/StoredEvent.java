@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.EventVersion;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
+import io.kaiku.durable.core.rpc.TableRow;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,22 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
       this(stream, first, firstSeqno, timeMs, place, service, "", 0, null);
     }
 
+    /**
+     * Returns the origin of one row that a leader has repeated, which keeps its author and version.
+     */
+    private Origin ofCopy(TableRow row, int index) {
+      return new Origin(
+          new StreamId(stream.topic(), row.author(), stream.epoch()),
+          first + index,
+          firstSeqno + index,
+          timeMs,
+          new EventRef(place.stream(), place.number() + index),
+          row.service(),
+          site,
+          siteTimeMs,
+          row.version());
+    }
+
     public static Origin of(KeptBatch kept) {
       Batch batch = kept.signed();
       Lineage lineage = kept.lineage();
@@ -61,10 +78,11 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
   public static StoredEvent of(Origin origin, KeptBatch batch, int index) {
     Batch.Entry entry = batch.entry(index);
     boolean isSmall = 2L * entry.size() < entry.payload().array().length;
-    return new StoredEvent(
-        origin,
-        index,
-        isSmall ? new Batch.Entry(entry.attributes().compact(), entry.payload().compact()) : entry);
+    Batch.Entry own =
+        isSmall ? new Batch.Entry(entry.attributes().compact(), entry.payload().compact()) : entry;
+    return batch.hasCopies() && index > 0
+        ? new StoredEvent(origin.ofCopy(batch.copies().rows().get(index - 1), index), 0, own)
+        : new StoredEvent(origin, index, own);
   }
 
   /** Returns its number in the stream of its publisher. */

@@ -19,6 +19,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -228,8 +229,13 @@ final class Applier implements Sequencer.Output {
       membership.roster = sequencer.roster();
       membership.deleted =
           context.catalogue.deletedIn(sequencer).stream().map(TopicEntry::id).toList();
+      membership.recreated =
+          context.catalogue.deletedIn(sequencer).stream()
+              .flatMap(old -> Stream.ofNullable(sequencer.entries().get(old.name())))
+              .filter(entry -> entry.spec().table() != null && !membership.isMember())
+              .toList();
       membership.hasStoppedCleanly = false;
-      membership.hasSites = sequencer.hasSites();
+      membership.formatVersion = sequencer.formatVersion();
       if (membership.isMember()) {
         membership.mark = sequencer.mark();
         membership.isReplaced = false;

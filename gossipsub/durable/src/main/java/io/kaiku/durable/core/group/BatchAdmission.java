@@ -2,6 +2,7 @@ package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.RowTable;
 import io.kaiku.durable.core.order.Ruling;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
@@ -14,6 +15,8 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.rpc.TableRules;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -145,6 +148,11 @@ final class BatchAdmission {
     if (context.topics.exceedsMaxEvents(batch, tables, () -> admittedTo(batch.stream().topic()))) {
       return Refusal.EVENT_LIMIT;
     }
+    RowTable rows = tables.rows();
+    refusal = rows == null ? null : refusalOfWrites(batch, rows, tables.entry(), sequencer);
+    if (refusal != null) {
+      return refusal;
+    }
     if (batch.header().timeMs() > clockMs + DurableMessage.MAX_CLOCK_LEAD_MS) {
       return Refusal.FUTURE;
     }
@@ -175,6 +183,24 @@ final class BatchAdmission {
       return Refusal.LOG_LIMIT;
     }
     return proposer.hasRoom(batch.stream().topic()) ? null : Refusal.BUSY;
+  }
+
+  private @Nullable Refusal refusalOfWrites(
+      Batch batch, RowTable rows, TopicEntry entry, Sequencer sequencer) {
+    TableRules rules = Objects.requireNonNull(entry.spec().table());
+    boolean isFull = context.limits.keys(sequencer).isReached();
+    boolean isTooLarge = rows.index().liveBytes() >= entry.spec().retention().maxBytes();
+    for (int index = 0; index < batch.count(); index++) {
+      Batch.Entry event = batch.entry(index);
+      if (isTooLarge && rows.growthOf(event) > 0) {
+        return Refusal.TABLE_SIZE_LIMIT;
+      }
+      Refusal refusal = isFull && rows.addsKey(event) ? Refusal.KEY_LIMIT : rules.refusalOf(event);
+      if (refusal != null) {
+        return refusal;
+      }
+    }
+    return null;
   }
 
   private long admittedTo(String topic) {

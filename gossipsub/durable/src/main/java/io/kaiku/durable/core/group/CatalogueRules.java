@@ -6,8 +6,10 @@ import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -137,6 +139,10 @@ final class CatalogueRules {
   Decision declare(String name, TopicSpec spec, TopicSite site, Sequencer sequencer) {
     CatalogueConfig.Configured configured = context.config.configured().get(name);
     List<String> prefixes = context.config.prefixes();
+    if (spec.table() != null && (configured != null || hasPublisherOrder(name))) {
+      return Decision.refused(
+          name + " cannot be a table, because these keepers have it as a topic");
+    }
     if (configured != null || hasPublisherOrder(name)) {
       return create(name, configured == null ? spec : configured.spec(), site, sequencer);
     }
@@ -217,6 +223,7 @@ final class CatalogueRules {
     }
     TopicSpec spec = entry.spec();
     String objection = objectionToTrimming(entry, sequencer);
+    objection = objection != null ? objection : objectionToTable(entry, sequencer);
     if (objection != null) {
       return Decision.refused("the topic " + entry.name() + " " + objection);
     }
@@ -261,6 +268,47 @@ final class CatalogueRules {
     return sequencer.hasLatestRules()
         ? null
         : feature + ", until all its keepers are upgraded to release 2.0";
+  }
+
+  private static @Nullable String objectionToTable(TopicEntry entry, Sequencer sequencer) {
+    TopicSpec spec = entry.spec();
+    TableRules rules = spec.table();
+    TopicEntry old = sequencer.entries().get(entry.name());
+    TableRules before = old == null ? rules : old.spec().table();
+    if (rules == null || before == null) {
+      return Objects.equals(rules, before) ? null : "cannot become a table, or cease to be one";
+    }
+    if (!spec.equals(spec.asTable(rules))
+        || !spec.options().trimming().equals(Trimming.NONE)
+        || spec.options().purged() > 0
+        || Mailbox.isPostbox(entry.name())) {
+      return "is a table, which keeps the latest event of each key. It cannot be purged, and cannot"
+          + " have a maximum age, a quota, a deduplication window or a limit that discards events";
+    }
+    List<String> sites = entry.site().all();
+    if (!sites.isEmpty() && rules.writers().isEmpty()) {
+      return "is a table with sites, so it must state a home site that takes all writes, or that"
+          + " every site writes and the latest write wins";
+    }
+    boolean hadSites = old != null && old.site().isReplicated();
+    boolean isChanged = !rules.writers().equals(before.writers());
+    if (old != null && old.site().isRemoved() && !entry.site().isRemoved()) {
+      return "is the table of a removed site, with which deleted keys would return; delete it in"
+                 + " this site first";
+    }
+    // Two sites would decide conditions while the change goes from one to the other.
+    if (hadSites && isChanged && (before.home().isEmpty() || sites.contains(before.home()))) {
+      return "cannot change the sites that write it, unless its home site has been removed first";
+    }
+    String place = TopicSite.of(sequencer.roster().plan().keepers());
+    if ((old == null ? sites.isEmpty() : isChanged)
+        && !rules.home().isEmpty()
+        && !(sites.isEmpty() ? List.of(place) : sites).contains(rules.home())) {
+      return "cannot have the home site " + rules.home() + ", where it has no keepers";
+    }
+    return sequencer.hasLatestRules()
+        ? null
+        : "cannot be a table until all its keepers are upgraded to release 2.0";
   }
 
   private Decision change(TopicEntry entry, CatalogueRequest request, Sequencer sequencer) {

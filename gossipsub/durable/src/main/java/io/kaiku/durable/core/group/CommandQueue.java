@@ -71,6 +71,8 @@ final class CommandQueue {
         switch (command) {
           case LogCommand.Publish publish -> publish.batch().stream().topic();
           case LogCommand.Import imported -> imported.batch().stream().topic();
+          case LogCommand.Copy copy -> copy.batch().stream().topic();
+          case LogCommand.SkipAll skip -> skip.topic();
           case LogCommand.Skip skip -> skip.topic(); // It must not overtake the imports.
           default -> Envelope.GROUP;
         };

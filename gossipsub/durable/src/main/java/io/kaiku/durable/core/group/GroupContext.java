@@ -92,7 +92,8 @@ final class GroupContext implements GroupView {
         StoredCatalogue.read(
             store,
             checkpoint == null ? Collections.emptyMap() : checkpoint.entries(),
-            membership.deleted);
+            membership.deleted,
+            membership.recreated);
     stored
         .values()
         .forEach(entry -> membership.revision = Math.max(membership.revision, entry.version()));

@@ -81,6 +81,7 @@ public final class KeeperPeer
   private final CatalogueServer server;
   private final ConfiguredTopics settings;
   private final SiteExchange exchange;
+  private final TableUpkeep tables;
   private long roundDueMs = Long.MAX_VALUE;
   private long upkeepDueMs = Long.MIN_VALUE;
   private String trouble = "";
@@ -120,7 +121,15 @@ public final class KeeperPeer
     server = new CatalogueServer(context, proposer, barriers, rules, reconfiguration);
     settings = new ConfiguredTopics(context, barriers, rules);
     exchange = new SiteExchange(context.site, context.site.logOf(proposer, barriers, server));
-    applier = new Applier(context, admission::onResult, exchange::onRecord);
+    tables = new TableUpkeep(context, proposer);
+    applier =
+        new Applier(
+            context,
+            admission::onResult,
+            record -> {
+              exchange.onRecord(record);
+              tables.onRecord(record);
+            });
     settings.check();
     StoredMembership membership = context.membership;
     if (!membership.divergence.isEmpty()) {
@@ -255,6 +264,10 @@ public final class KeeperPeer
               && context.role() instanceof KeeperRole.Member ->
           barriers.awaitFor(
               from, List.of(topic, from, request), () -> deliver(topic, from, request));
+      case DurableMessage.GetRow request
+          when isOrdered && context.role() instanceof KeeperRole.Member ->
+          barriers.awaitFor(
+              from, List.of(topic, from, request), () -> deliver(topic, from, request));
       default -> {
         deliver(topic, from, message);
         return;
@@ -311,6 +324,7 @@ public final class KeeperPeer
     reconfiguration.tick();
     conversion.tick();
     exchange.tick();
+    tables.tick();
     scheduleRound(0);
     if (context.nowMs >= upkeepDueMs) {
       upkeepDueMs = context.nowMs + UPKEEP_MS;
@@ -378,6 +392,7 @@ public final class KeeperPeer
       barriers.proposeOnce(LogCommand.Checkpoint.class, new LogCommand.Checkpoint());
     }
     exchange.propose();
+    tables.propose();
     PeerId leader = context.remoteLeader();
     if (barriers.request() && leader != null) {
       pulses.send(leader);
@@ -399,6 +414,7 @@ public final class KeeperPeer
     if (!context.isStopped() && applier.hasPassedRecords()) {
       admission.acknowledge();
       long delayMs = exchange.send();
+      delayMs = tables.isDue() ? 0 : delayMs;
       if (delayMs >= 0) {
         scheduleRound(delayMs);
       }

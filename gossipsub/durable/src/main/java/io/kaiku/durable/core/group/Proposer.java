@@ -199,6 +199,9 @@ final class Proposer {
   private boolean allKnowLatestRules() {
     Roster roster = context.roster();
     Sequencer sequencer = context.sequencer();
+    if (sequencer != null && !sequencer.rows().isEmpty()) {
+      return true; // A member that does not know tables must stop.
+    }
     return roster != null
         && Stream.concat(
                 Stream.concat(

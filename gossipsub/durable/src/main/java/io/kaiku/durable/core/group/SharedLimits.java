@@ -1,9 +1,11 @@
 package io.kaiku.durable.core.group;
 
+import io.kaiku.durable.core.order.RowTable;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -49,12 +51,36 @@ final class SharedLimits {
         && RESERVED_SHARES * tables.producers() >= limit;
   }
 
+  /** Returns the keys of all tables. Tombstones count once they exceed half of the limit. */
+  Limit.Usage keys(Sequencer sequencer) {
+    long limit = context.config.limits().keys();
+    long keys = 0;
+    long rows = 0;
+    for (RowTable table : sequencer.rows().values()) {
+      keys += table.index().keys();
+      rows += table.index().size();
+    }
+    return new Limit.Usage(Limit.KEYS, Math.max(keys, rows - limit / 2), limit);
+  }
+
   List<Limit.Usage> usageOf(String topic) {
     Sequencer sequencer = context.sequencer();
     TopicTables tables = context.tablesOf(topic);
-    return sequencer == null || tables == null
-        ? List.of()
-        : List.of(idsOf(tables, sequencer), producers(sequencer), context.checkpoints.usage());
+    if (sequencer == null || tables == null) {
+      return List.of();
+    }
+    RowTable rows = tables.rows();
+    List<Limit.Usage> usage =
+        new ArrayList<>(
+            List.of(
+                rows == null ? idsOf(tables, sequencer) : keys(sequencer),
+                producers(sequencer),
+                context.checkpoints.usage()));
+    long maxBytes = tables.entry().spec().retention().maxBytes();
+    if (rows != null && maxBytes < Long.MAX_VALUE) {
+      usage.add(new Limit.Usage(Limit.SIZE, rows.index().liveBytes(), maxBytes));
+    }
+    return usage;
   }
 
   /**

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.sites.Rivals;
 import java.util.List;
 import java.util.Objects;
@@ -44,6 +45,14 @@ final class SiteRules {
     String invalid = TopicSite.objectionTo(sites);
     if (invalid != null) {
       return CatalogueRules.Decision.refused(invalid);
+    }
+    TopicSpec given = request.spec();
+    if (entry != null && entry.spec().table() != null && given != null && given.table() == null) {
+      return CatalogueRules.Decision.refused(
+          "the topic "
+              + name
+              + " is a table here, and the request is for an ordinary topic; a peer of release 1.2"
+              + " cannot set its sites");
     }
     // A member of release 1.2 would drop the ID from its tables.
     long sharedId = sequencer.hasLatestRules() ? request.sharedId() : 0;

@@ -191,6 +191,9 @@ public final class StoppedKeeper {
             (peer, request) -> false,
             (topic, manifest) ->
                 new Keeper.Config(topic, self, manifest, 0, message -> false, nowMs -> clockMs),
+            () -> {
+              throw new IllegalStateException("a stopped keeper signs nothing");
+            },
             nowMs -> clockMs,
             null,
             "it is stopped",

@@ -4,6 +4,8 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.rpc.Mark;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.proto.LogWire;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -51,8 +53,11 @@ final class StoredMembership {
    */
   List<Long> deleted = List.of();
 
-  /** Whether it has a replicated topic, which raises the version of this format. */
-  boolean hasSites;
+  /** The tables that replace some of those at a lone keeper, which has no log to repeat that. */
+  List<TopicEntry> recreated = List.of();
+
+  /** The version of this format, which rises with a replicated topic and with a table. */
+  int formatVersion = 1;
 
   boolean isMember() {
     return !group.isEmpty();
@@ -61,7 +66,7 @@ final class StoredMembership {
   Bytes encode() {
     var wire =
         LogWire.Membership.newBuilder()
-            .setVersion(LogEntry.versionFor(hasSites))
+            .setVersion(formatVersion)
             .setSerial(serial)
             .setGroup(ProtoBytes.toByteString(group))
             .setFounding(isFounding)
@@ -71,7 +76,8 @@ final class StoredMembership {
             .setStoppedCleanly(hasStoppedCleanly)
             .setReplaced(isReplaced)
             .setDivergence(divergence)
-            .addAllDeleted(deleted);
+            .addAllDeleted(deleted)
+            .addAllRecreated(recreated.stream().map(TopicEntry::toWire).toList());
     if (roster != null) {
       wire.setRoster(roster.toWire());
     }
@@ -83,7 +89,7 @@ final class StoredMembership {
     var wire = LogWire.Membership.parseFrom(encoded.toArray());
     LogEntry.checkVersion(wire.getVersion());
     var membership = new StoredMembership();
-    membership.hasSites = wire.getVersion() == LogEntry.versionFor(true);
+    membership.formatVersion = wire.getVersion();
     membership.serial = wire.getSerial();
     membership.group = ProtoBytes.fromByteString(wire.getGroup());
     membership.isFounding = wire.getFounding();
@@ -95,6 +101,7 @@ final class StoredMembership {
     membership.isReplaced = wire.getReplaced();
     membership.divergence = wire.getDivergence();
     membership.deleted = List.copyOf(wire.getDeletedList());
+    membership.recreated = ValueDecoder.each(wire.getRecreatedList(), TopicEntry::fromWire);
     return membership;
   }
 }

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Checks new batches against the rights and limits of a topic, and writes them to the store. */
 final class Appender {
+  private static final long TABLE_LOG_RATIO = 8;
+  private static final long TABLE_LOG_SLACK_BYTES = 256 << 20;
 
   /**
    * How long the disk counts as full after a failed write. It exceeds the interval of a publisher's
@@ -59,10 +62,9 @@ final class Appender {
 
   /** Returns the usage of the limits at which batches are refused. */
   List<Limit.Usage> usage() {
-    Manifest.Retention retention = context.manifest.retention();
     List<Limit.Usage> usage = new ArrayList<>(context.order.usage());
-    if (!retention.discardsOldest() && retention.maxBytes() < Long.MAX_VALUE) {
-      usage.add(new Limit.Usage(Limit.SIZE, streams.retainedBytes(), retention.maxBytes()));
+    if (context.manifest.table() == null ? maxLogBytes() < Long.MAX_VALUE : isOverSizeLimit()) {
+      usage.add(new Limit.Usage(Limit.SIZE, streams.retainedBytes(), maxLogBytes()));
     }
     if (quota() > 0) {
       usage.add(streams.highestUsage(quotaLimit, context.order::eventsOf, quota()));
@@ -141,7 +143,14 @@ final class Appender {
     Refusal refusal = refusalForAll();
     return refusal != null || DeadLetterRecord.isDeadLetters(context.topic)
         ? refusal
-        : context.manifest.site().refusal();
+        : refusalOfSite();
+  }
+
+  private @Nullable Refusal refusalOfSite() {
+    TableRules table = context.manifest.table();
+    return table == null || table.isWrittenIn(context.manifest.site())
+        ? context.manifest.site().refusal()
+        : Refusal.NOT_HOME;
   }
 
   /** Returns why all new batches would be refused now, including imports, or null. */
@@ -165,10 +174,21 @@ final class Appender {
   }
 
   boolean isOverSizeLimit() {
+    return maxLogBytes() < Long.MAX_VALUE && streams.retainedBytes() >= maxLogBytes();
+  }
+
+  /**
+   * Returns the size of the log at which it refuses batches. The limit of a table applies to its
+   * rows, so its log reaches this size only while a subscription or a site holds it.
+   */
+  private long maxLogBytes() {
     Manifest.Retention retention = context.manifest.retention();
-    return !retention.discardsOldest()
-        && retention.maxBytes() < Long.MAX_VALUE
-        && streams.retainedBytes() >= retention.maxBytes();
+    if (retention.table() == null) {
+      return retention.discardsOldest() ? Long.MAX_VALUE : retention.maxBytes();
+    }
+    return retention.maxBytes() > Long.MAX_VALUE / (2 * TABLE_LOG_RATIO)
+        ? Long.MAX_VALUE
+        : TABLE_LOG_RATIO * retention.maxBytes() + TABLE_LOG_SLACK_BYTES;
   }
 
   /** Returns the size limit, which leaves room for the dead letter of each event. */

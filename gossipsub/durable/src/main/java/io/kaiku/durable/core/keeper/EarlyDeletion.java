@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Deletes the events that are gone before their time, because they were purged or trimmed. The
- * horizon stays, because older events may remain, and a later one can have the same timestamp.
+ * Deletes the events that are gone before their time, because they were purged, trimmed or cleaned.
+ * The horizon stays, because older events may remain, and a later one can have the same timestamp.
  */
 final class EarlyDeletion {
   /**
@@ -65,7 +65,8 @@ final class EarlyDeletion {
 
   private void begin() {
     TopicSpec.Options options = group.optionsOf(context.topic);
-    boolean isTrimmed = !options.trimming().equals(Trimming.NONE);
+    boolean isTrimmed =
+        !options.trimming().equals(Trimming.NONE) || context.manifest.table() != null;
     Map<StreamId, Ranges> gone = new TreeMap<>();
     long stored = 0;
     for (StreamIndex.KeptStream stream : streams.all()) {

@@ -75,10 +75,16 @@ final class Expiry {
 
   void run() {
     advanceClock();
-    holds.update(Math.min(context.clockMs, clock.timeMs()));
+    // A table deletes nothing by its age, so it need not distrust the clock.
+    holds.update(
+        context.manifest.table() != null
+            ? context.clockMs
+            : Math.min(context.clockMs, clock.timeMs()));
     Manifest.Retention retention = context.manifest.retention();
-    context.store.limitDeletionUnit(
-        retention.discardsOldest() ? retention.maxBytes() / DISCARD_UNITS : Long.MAX_VALUE);
+    if (retention.table() == null) {
+      context.store.limitDeletionUnit(
+          retention.discardsOldest() ? retention.maxBytes() / DISCARD_UNITS : Long.MAX_VALUE);
+    }
     long beforeMs = context.order.agreeOnHorizon(this);
     Map<StreamId, Long> expiring = context.store.expiring(beforeMs);
     if (!expiring.isEmpty()) {

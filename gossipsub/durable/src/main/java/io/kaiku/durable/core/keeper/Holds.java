@@ -54,7 +54,11 @@ final class Holds {
 
   /** Returns a time before which no event is needed. */
   long neededFromMs() {
-    return context.manifest.retention().keepsNeeded() ? surveyedMs() : Long.MAX_VALUE;
+    return keepsNeeded() ? surveyedMs() : Long.MAX_VALUE;
+  }
+
+  private boolean keepsNeeded() {
+    return context.manifest.retention().keepsNeeded() || context.manifest.table() != null;
   }
 
   private long surveyedMs() {
@@ -72,7 +76,7 @@ final class Holds {
   }
 
   private boolean isSurveyed() {
-    return context.manifest.retention().keepsNeeded() || context.order.trimming().removesFinished();
+    return keepsNeeded() || context.order.trimming().removesFinished();
   }
 
   /** Returns the oldest holds that have lasted for half of the topic's age, the oldest first. */
@@ -119,7 +123,7 @@ final class Holds {
     isKnown = holds.stream().allMatch(Hold::isKnown) && replicator.isInformed();
     if (isKnown) {
       // In a trimmed topic, the result concerns only events that no subscription needs.
-      boolean countsAll = context.manifest.retention().keepsNeeded();
+      boolean countsAll = keepsNeeded();
       long foundMs =
           holds.stream()
               .filter(hold -> countsAll || hold.kind() == Hold.Kind.DEAD_LETTERS)

@@ -308,6 +308,7 @@ public final class Keeper {
     } else if (!(message instanceof Describe
         || message instanceof Read
         || message instanceof Quiesce
+        || message instanceof DurableMessage.GetRow
         || message instanceof Page
         || message instanceof PagePart)) {
       state.requireNow();
@@ -321,6 +322,8 @@ public final class Keeper {
     switch (message) {
       case Describe request -> describe(from, request, appender.refusalFor(from));
       case Read request -> reads.onRead(from, request);
+      case DurableMessage.GetRow request ->
+          context.out.send(from, context.order.respondTo(request));
       case Page page -> onPage(from, page);
       case PagePart part -> replicator.onPart(from, part);
       case Inspect request -> inspect(from, request);

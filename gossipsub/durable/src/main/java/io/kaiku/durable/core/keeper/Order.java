@@ -39,6 +39,11 @@ sealed interface Order permits SealedOrder, TopicOrder {
     return 0;
   }
 
+  /** Returns a row of a table, or a refusal. */
+  default DurableMessage respondTo(DurableMessage.GetRow request) {
+    return new DurableMessage.Refused(request.client(), request.request(), Refusal.NO_TABLE);
+  }
+
   /** Marks the purged events as gone. */
   default void applyPurge() {}
 

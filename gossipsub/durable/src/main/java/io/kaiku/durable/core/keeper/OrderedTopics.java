@@ -254,6 +254,12 @@ public final class OrderedTopics {
         .orElse(Duplicates.NONE);
   }
 
+  /** Returns the cleaner of a table, for use in this step. */
+  public RowCleaner cleanerOf(String topic) {
+    var unused = host.begin(topic);
+    return Objects.requireNonNull(host.byTopic.get(topic)).cleaner;
+  }
+
   /** Returns the log of a replicated topic, for use in this step. */
   public OriginIndex indexOf(String topic, TopicTables tables) {
     Keeper keeper = host.begin(topic);

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.OriginEnd;
 import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.OriginVector;
+import io.kaiku.durable.core.rpc.Shipment;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Collection;
@@ -76,6 +77,24 @@ public final class OriginIndex {
   /** Returns a time before which the expired events were stored. It is not 0. */
   public long horizonMs() {
     return Math.max(1, context.horizonMs);
+  }
+
+  /**
+   * Returns the {@link io.kaiku.durable.core.rpc.Shipment.Need#goneMs} of the events that are gone
+   * before a place. A table cleans only the beginning of its log, so later events were given up.
+   */
+  public long goneMsBefore(Place place) {
+    if (tables.rows() == null) {
+      return horizonMs();
+    }
+    for (StreamIndex.KeptStream stream : streams.all()) {
+      int term = LogStream.termOf(stream.id);
+      if (term <= place.term
+          && stream.gone.runEnd(1) < (term < place.term ? stream.stable : place.number - 1)) {
+        return context.clockMs;
+      }
+    }
+    return Shipment.CLEANED_MS;
   }
 
   /** Returns the place of the next record. */

@@ -75,6 +75,7 @@ final class RequestGuard {
       case Page response -> rights.check(from, rights.keep);
       case PagePart response -> rights.check(from, rights.keep);
       case Read request -> rights.check(from, rights.read);
+      case DurableMessage.GetRow request -> rights.check(from, rights.read);
       case Heartbeat request ->
           context.isOwner(from, request.name())
               ? rights.check(from, rights.consume(request.name()))

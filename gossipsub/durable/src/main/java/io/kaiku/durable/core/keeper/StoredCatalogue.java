@@ -43,9 +43,13 @@ public final class StoredCatalogue {
    * @param checkpointed the entries of the last checkpoint; one is used only if the store holds a
    *     stream with its topic ID
    * @param deleted the IDs of topics whose deletion it completes
+   * @param recreated the entries that replace some of them
    */
   public static Map<String, TopicEntry> read(
-      EventStore store, Map<String, TopicEntry> checkpointed, List<Long> deleted) {
+      EventStore store,
+      Map<String, TopicEntry> checkpointed,
+      List<Long> deleted,
+      List<TopicEntry> recreated) {
     Map<String, TopicEntry> latest = new TreeMap<>();
     Map<String, TopicEntry> copies = new HashMap<>();
     BinaryOperator<TopicEntry> later =
@@ -68,6 +72,7 @@ public final class StoredCatalogue {
         latest.merge(topic, old, later);
       }
     }
+    recreated.forEach(entry -> latest.putIfAbsent(entry.name(), entry));
     latest.values().stream()
         .filter(entry -> !entry.names().stream().map(copies::get).allMatch(entry::equals))
         .forEach(entry -> save(store, entry));

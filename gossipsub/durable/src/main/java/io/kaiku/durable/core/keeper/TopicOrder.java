@@ -28,17 +28,21 @@ import org.jspecify.annotations.Nullable;
 final class TopicOrder implements Order {
   final Keeper keeper;
   final TopicWriter records;
+  final RowCleaner cleaner;
 
   private final KeeperContext context;
   private final StreamIndex streams;
   private final GroupView group;
   private final EarlyDeletion earlyDeletion;
+  private final RowServer rows;
 
   TopicOrder(Keeper.Config config, KeeperHost host, GroupView group) {
     this.group = group;
     context = new KeeperContext(config, host, this);
     streams = new StreamIndex(context);
     earlyDeletion = new EarlyDeletion(context, streams, group);
+    rows = new RowServer(context, streams, group);
+    cleaner = new RowCleaner(context, rows);
     keeper = new Keeper(config, context, context.load(), streams, host);
     records = new TopicWriter(context, streams, keeper.appender, group);
   }
@@ -82,6 +86,13 @@ final class TopicOrder implements Order {
       return locate.start().offset() > endOffset() + 1 ? Refusal.BEYOND_END : null;
     }
     return null;
+  }
+
+  @Override
+  public DurableMessage respondTo(DurableMessage.GetRow request) {
+    return context.manifest.table() == null
+        ? Order.super.respondTo(request)
+        : rows.respondTo(request);
   }
 
   @Override
@@ -203,6 +214,7 @@ final class TopicOrder implements Order {
         streams.markGone(stream, Ranges.of(1, stream.stable));
       }
     }
+    rows.release(keeper.holds);
     earlyDeletion.run();
     return group.deletableBeforeMs(context.horizonMs);
   }

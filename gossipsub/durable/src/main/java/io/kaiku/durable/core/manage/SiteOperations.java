@@ -278,6 +278,14 @@ public final class SiteOperations {
               + site
               + "; set its sites first";
         }
+        if (entry.spec().table() != null && wanted.contains(site) && hasLeft(site)) {
+          return "the site "
+              + site
+              + " still has the table "
+              + session.topic
+              + " from before its removal, and deleted keys would return with it; first delete it"
+              + " in that site with kaiku topics delete --site";
+        }
         if (joining.contains(site) && entry.site().isReplicated() && !isForced) {
           return "the site "
               + site
@@ -300,6 +308,18 @@ public final class SiteOperations {
               + ", which is in "
               + present
               + "; to move it, first add the new site, and then remove the old one";
+    }
+
+    /** Returns whether a site has been removed, even if it has not learnt of that. */
+    private boolean hasLeft(String site) {
+      return present.contains(site)
+          && present.stream()
+              .map(other -> copies.entryOf(other).site())
+              .anyMatch(
+                  other ->
+                      other.isReplicated()
+                          && !other.all().contains(site)
+                          && (other.name().equals(site) || !other.isRemoved()));
     }
 
     private SiteSteps steps() {

@@ -39,10 +39,16 @@ public sealed interface LogCommand {
    * Appends a batch that the leader has read from another site and verified.
    *
    * @param after see {@link OriginTable#digest}
-   * @param acknowledged as in the origin's record, like {@code duplicates}
+   * @param acknowledged as in the origin's record, like {@code duplicates} and {@code copies}
    */
   record Import(
-      long topicId, long after, OriginPlace place, Batch batch, long acknowledged, Bytes duplicates)
+      long topicId,
+      long after,
+      OriginPlace place,
+      Batch batch,
+      long acknowledged,
+      Bytes duplicates,
+      Bytes copies)
       implements LogCommand {}
 
   /**
@@ -57,6 +63,18 @@ public sealed interface LogCommand {
   /** Records what another site has of this site's events, so that a later leader knows it too. */
   record Confirm(String topic, long topicId, String site, OriginVector held)
       implements LogCommand {}
+
+  /** Appends the leader's batch of {@link io.kaiku.durable.core.rpc.RowCopies} to a table. */
+  record Copy(long topicId, Batch batch) implements LogCommand {}
+
+  /**
+   * Lets a site that has nothing of a table pass over all that another site has cleaned. That must
+   * be one step, because the remaining part could have a value whose tombstone was passed over.
+   */
+  record SkipAll(String topic, long topicId, OriginVector ends) implements LogCommand {}
+
+  /** Replaces a site's copy of a table with an empty one, which loads from the other sites. */
+  record Recreate(long expectedVersion, String name) implements LogCommand {}
 
   /** Deletes a topic. */
   record Delete(long expectedVersion, String name) implements LogCommand {}

@@ -67,6 +67,7 @@ public record LogEntry(
     return switch (command) {
       case LogCommand.Publish publish -> publish.batch();
       case LogCommand.Import imported -> imported.batch();
+      case LogCommand.Copy copy -> copy.batch();
       default -> null;
     };
   }
@@ -103,7 +104,9 @@ public record LogEntry(
               IMPORT_BYTES
                   + 3 * imported.place().site().length()
                   + imported.duplicates().size()
+                  + imported.copies().size()
                   + imported.batch().message().encodedSize();
+          case LogCommand.Copy copy -> copy.batch().message().encodedSize();
           default -> toWire(command).build().getSerializedSize();
         };
   }
@@ -119,7 +122,18 @@ public record LogEntry(
                   .setAfter(imported.after())
                   .setBatch(toWire(imported.batch(), imported.acknowledged()))
                   .setOrigin(imported.place().toWire())
-                  .setDuplicates(ProtoBytes.toByteString(imported.duplicates())));
+                  .setDuplicates(ProtoBytes.toByteString(imported.duplicates()))
+                  .setCopies(ProtoBytes.toByteString(imported.copies())));
+      case LogCommand.Copy(long topicId, Batch batch) ->
+          wire.setCopy(LogWire.Copy.newBuilder().setTopicId(topicId).setBatch(toWire(batch, 0)));
+      case LogCommand.SkipAll(String topic, long topicId, OriginVector ends) ->
+          wire.setSkipAll(
+              LogWire.SkipAll.newBuilder()
+                  .setTopic(topic)
+                  .setTopicId(topicId)
+                  .setEnds(ends.toWire()));
+      case LogCommand.Recreate(long version, String name) ->
+          wire.setExpectedVersion(version).setRecreate(name);
       case LogCommand.Skip skip ->
           wire.setSkip(
               LogWire.Skip.newBuilder()
@@ -181,7 +195,11 @@ public record LogEntry(
     int at = Varint.size(size) + (int) size;
     for (LogWire.Command command : wire.getCommandsList()) {
       LogWire.Publish extent =
-          command.hasImportRecord() ? command.getImportRecord().getBatch() : command.getPublish();
+          switch (command.getKindCase()) {
+            case IMPORT_RECORD -> command.getImportRecord().getBatch();
+            case COPY -> command.getCopy().getBatch();
+            default -> command.getPublish();
+          };
       Bytes batch = slice(encoded, at, extent.getBytes());
       at += batch.size();
       commands.add(fromWire(command, batch));
@@ -228,8 +246,18 @@ public record LogEntry(
             OriginPlace.fromWire(imported.getOrigin()),
             GossipMessage.decodeBatch(batch).batch(),
             imported.getBatch().getStable(),
-            ProtoBytes.fromByteString(imported.getDuplicates()).compact());
+            ProtoBytes.fromByteString(imported.getDuplicates()).compact(),
+            ProtoBytes.fromByteString(imported.getCopies()).compact());
       }
+      case COPY ->
+          new LogCommand.Copy(
+              wire.getCopy().getTopicId(), GossipMessage.decodeBatch(batch).batch());
+      case SKIP_ALL -> {
+        LogWire.SkipAll skip = wire.getSkipAll();
+        yield new LogCommand.SkipAll(
+            skip.getTopic(), skip.getTopicId(), OriginVector.fromWire(skip.getEnds()));
+      }
+      case RECREATE -> new LogCommand.Recreate(version, wire.getRecreate());
       case SKIP -> {
         LogWire.Skip skip = wire.getSkip();
         yield new LogCommand.Skip(

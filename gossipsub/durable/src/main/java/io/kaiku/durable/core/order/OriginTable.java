@@ -136,6 +136,16 @@ public final class OriginTable {
     return missed;
   }
 
+  /** Passes over the events up to some ends, unless the site has any event or gap yet. */
+  void skipAll(OriginVector ends, long ageMs) {
+    if (held.ends().isEmpty()) {
+      for (OriginEnd end : ends.ends()) {
+        digest = digestAfter(digest, end);
+        skip(end, false, ageMs);
+      }
+    }
+  }
+
   /** Returns the lineage of the next record, which has this many events after a local number. */
   Lineage lineageOf(OriginPlace place, String home, long after, int count) {
     List<OriginEnd> index = List.of();

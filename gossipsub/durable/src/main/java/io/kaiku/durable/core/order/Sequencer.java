@@ -5,8 +5,10 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Mark;
 import io.kaiku.durable.core.rpc.OriginEnd;
 import io.kaiku.durable.core.rpc.OriginPlace;
+import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.ValueDecoder;
@@ -23,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +50,7 @@ public final class Sequencer {
 
   private final NavigableMap<String, TopicEntry> entries = new TreeMap<>();
   private final Map<String, TopicTables> topics = new TreeMap<>();
+  private final Map<String, RowTable> rows = new TreeMap<>();
 
   /**
    * The recent reigns (see {@link LogEntry}), each keyed by the index after the last entry of the
@@ -134,6 +138,11 @@ public final class Sequencer {
         .orElse("");
   }
 
+  /** Returns the rows of each topic that is a table. */
+  public Map<String, RowTable> rows() {
+    return Collections.unmodifiableMap(rows);
+  }
+
   /** Returns the number of batches in all tables of producers. */
   public long producers() {
     return producers;
@@ -169,6 +178,17 @@ public final class Sequencer {
         case LogCommand.Import imported -> importBatch(imported, step, output);
         case LogCommand.Skip skip -> skip(skip, output);
         case LogCommand.Confirm confirm -> confirm(confirm);
+        case LogCommand.Copy copy -> copy(copy, step, output);
+        case LogCommand.SkipAll(String topic, long id, OriginVector ends) ->
+            Optional.ofNullable(replicated(topic, id))
+                .ifPresent(tables -> tables.origins().skipAll(ends, ageMs));
+        case LogCommand.Recreate(long version, String name)
+            when version != 0 && versionOf(name) == version -> {
+          TopicEntry old = Objects.requireNonNull(entries.get(name));
+          remove(name);
+          put(old.with(old.site().with(TopicSite.State.NEW)), entry.reign());
+          count();
+        }
         case LogCommand.Put put when versionOf(put.entry().name()) == put.expectedVersion() ->
             put(put.entry(), entry.reign());
         case LogCommand.Delete(long version, String name)
@@ -241,6 +261,11 @@ public final class Sequencer {
     if (tables.isReplicated() && tables.entry().site().isRemoved()) {
       return new Ruling.Rejected(Refusal.SITE_REMOVED);
     }
+    // The batch was admitted just before the table got another home.
+    TableRules rules = tables.rows() == null ? null : tables.entry().spec().table();
+    if (rules != null && !rules.isWrittenIn(tables.entry().site())) {
+      return new Ruling.Rejected(Refusal.NOT_HOME);
+    }
     // The batch was admitted just before the topic joined other sites.
     if (hasLatestRules
         && tables.isReplicated()
@@ -252,6 +277,15 @@ public final class Sequencer {
     account(tables, 1);
     output.onRecord(record, lost);
     return new Ruling.Stored(tables.producers.lastReceiptOf(command.batch().stream()));
+  }
+
+  private void copy(LogCommand.Copy command, Step step, Output output) {
+    TopicTables tables = topics.get(command.batch().stream().topic());
+    if (tables != null
+        && tables.entry().id() == command.topicId()
+        && tables.entry().site().refusal() == null) {
+      output.onRecord(tables.append(command, step), 0);
+    }
   }
 
   private @Nullable TopicTables replicated(String topic, long id) {
@@ -367,11 +401,16 @@ public final class Sequencer {
                       .computeIfAbsent(
                           name, same -> new TopicTables(name, entry, this::hasLatestRules))
                       .change(entry));
+      RowTable table = Objects.requireNonNull(topics.get(entry.name())).rows();
+      if (table != null) {
+        rows.put(entry.name(), table);
+      }
     }
   }
 
   private void remove(String name) {
     Objects.requireNonNull(entries.remove(name)).names().forEach(topics::remove);
+    rows.remove(name);
   }
 
   /**
@@ -403,9 +442,12 @@ public final class Sequencer {
     }
   }
 
-  /** Returns whether it has a replicated topic. */
-  public boolean hasSites() {
-    return entries.values().stream().anyMatch(entry -> entry.site().isReplicated());
+  /** Returns the lowest version of the formats that can hold its topics. */
+  public int formatVersion() {
+    return rows.isEmpty()
+        ? LogEntry.versionFor(
+            entries.values().stream().anyMatch(entry -> entry.site().isReplicated()))
+        : LogEntry.VERSION;
   }
 
   /** Repeats the effect of a record that was stored after these tables. */
@@ -422,7 +464,7 @@ public final class Sequencer {
   public Bytes encode() {
     var wire =
         LogWire.Tables.newBuilder()
-            .setVersion(LogEntry.versionFor(hasSites()))
+            .setVersion(formatVersion())
             .setIndex(index)
             .setTimeMs(timeMs)
             .setAgeMs(ageMs)

@@ -1,6 +1,8 @@
 package io.kaiku.durable.core.order;
 
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.EventVersion;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Lineage;
 import io.kaiku.durable.core.rpc.LogStream;
@@ -49,6 +51,7 @@ public final class TopicTables {
   /** The stream with the highest term in each lane. */
   private final Map<Long, StreamId> heads = new HashMap<>();
 
+  private final @Nullable RowTable rows;
   private final String name;
   private final BooleanSupplier hasLatestRules;
   private TopicEntry entry;
@@ -63,6 +66,12 @@ public final class TopicTables {
     this.hasLatestRules = hasLatestRules;
     this.name = name;
     this.entry = entry;
+    this.rows = entry.spec().table() != null && name.equals(entry.name()) ? new RowTable() : null;
+  }
+
+  /** Returns the rows of a table, or null for any other topic. */
+  public @Nullable RowTable rows() {
+    return rows;
   }
 
   public TopicEntry entry() {
@@ -96,6 +105,17 @@ public final class TopicTables {
   public long lastOffset(long lane) {
     StreamEnd head = headOf(lane);
     return head == null ? 0 : LogStream.offsetOf(head.stream(), head.last());
+  }
+
+  /** Returns the place of the event with an offset, or null if no known stream has it. */
+  public @Nullable EventRef eventAt(long offset) {
+    for (StreamEnd end : ends.values()) {
+      long number = offset - LogStream.offsetOf(end.stream(), 0);
+      if (number >= 1 && number <= end.last()) {
+        return new EventRef(end.stream(), number);
+      }
+    }
+    return null;
   }
 
   /** Returns whether a publisher's stream has had a batch recently. */
@@ -134,9 +154,11 @@ public final class TopicTables {
     return quotas.authors();
   }
 
-  /** Returns how far back the records reach that matter for retries and duplicates. */
+  /** Returns how far back the records reach that matter for retries, duplicates and rows. */
   public long memoryMs() {
-    return Math.max(ProducerTable.MEMORY_MS, entry.spec().deduplicationMs());
+    return rows != null
+        ? Batch.MAX_NUMBER
+        : Math.max(ProducerTable.MEMORY_MS, entry.spec().deduplicationMs());
   }
 
   /**
@@ -177,15 +199,28 @@ public final class TopicTables {
             LogStream.offsetOf(head.stream(), head.last() + 1),
             step.ageMs(),
             index -> false);
+    KeptBatch record =
+        appendOwn(
+            head, batch, command.stable(), new RowTable.Effects(repeats.bitmap, Bytes.EMPTY), step);
+    rememberAuthor(record, repeats);
+    return record;
+  }
+
+  /** Makes the record of the leader's copies. */
+  KeptBatch append(LogCommand.Copy command, Sequencer.Step step) {
+    return appendOwn(
+        headFor(command.batch(), step), command.batch(), 0, RowTable.Effects.COPIES, step);
+  }
+
+  private KeptBatch appendOwn(
+      StreamEnd head, Batch batch, long acknowledged, RowTable.Effects given, Sequencer.Step step) {
     long stampMs = Math.max(step.timeMs(), lowestStampIn(head.stream(), batch));
     OriginPlace place =
         isReplicated()
             ? origins.nextPlace(OriginPlace.originOf(head.stream()), home(), step.timeMs(), stampMs)
             : null;
-    KeptBatch record =
-        recordAfter(head, batch, command.stable(), repeats.bitmap, place, stampMs, step);
+    KeptBatch record = recordAfter(head, batch, acknowledged, given, place, stampMs, step);
     remember(record);
-    rememberAuthor(record, repeats);
     return record;
   }
 
@@ -208,11 +243,11 @@ public final class TopicTables {
             headFor(command.batch(), step),
             command.batch(),
             command.acknowledged(),
-            command.duplicates(),
+            new RowTable.Effects(command.duplicates(), command.copies()),
             command.place(),
             command.place().stampMs(),
             step);
-    replay(record);
+    rememberStored(record);
     return record;
   }
 
@@ -230,11 +265,28 @@ public final class TopicTables {
       StreamEnd head,
       Batch batch,
       long acknowledged,
-      Bytes duplicates,
+      RowTable.Effects given,
       @Nullable OriginPlace place,
       long stampMs,
       Sequencer.Step step) {
     long last = head.last();
+    RowTable.Effects effects = given;
+    if (rows != null) {
+      long origin = OriginPlace.originOf(head.stream());
+      EventVersion version =
+          place == null
+              ? new EventVersion(stampMs, origin, last + 1)
+              : new EventVersion(place.stampMs(), place.origin(), place.first());
+      boolean isOwn = version.origin() == origin;
+      effects =
+          rows.apply(
+              batch,
+              new RowTable.Place(
+                  LogStream.offsetOf(head.stream(), last + 1), version, step.ageMs()),
+              isOwn ? RowTable.Source.LOCAL : RowTable.Source.IMPORT,
+              given,
+              isOwn);
+    }
     return KeptBatch.of(
         new KeptBatch.Header(
             head.stream(),
@@ -243,10 +295,11 @@ public final class TopicTables {
             step.ageMs(),
             acknowledged,
             last - step.endsBefore().computeIfAbsent(head.stream(), same -> last),
-            duplicates,
+            effects.duplicates(),
             head.hash(),
             place == null ? null : origins.lineageOf(place, home(), last, batch.count()),
-            place == null ? stampMs - step.timeMs() : 0),
+            place == null ? stampMs - step.timeMs() : 0,
+            rows == null ? Bytes.EMPTY : effects.copies()),
         batch);
   }
 
@@ -277,9 +330,27 @@ public final class TopicTables {
 
   /** Repeats the effect of a stored record. */
   void replay(KeptBatch record) {
+    if (rows != null) {
+      KeptBatch.Header header = record.header();
+      var place =
+          new RowTable.Place(
+              LogStream.offsetOf(record.stream(), record.first()),
+              record.version(),
+              header.ageMs());
+      var effects = new RowTable.Effects(header.duplicates(), header.copies());
+      var unused =
+          rows.apply(record.signed(), place, RowTable.Source.REPLAY, effects, !record.isImported());
+    }
+    rememberStored(record);
+  }
+
+  private void rememberStored(KeptBatch record) {
     remember(record);
+    if (record.hasCopies()) {
+      return;
+    }
     Lineage lineage = record.lineage();
-    if (lineage == null || lineage.place().origin() == OriginPlace.originOf(record.stream())) {
+    if (lineage == null || !record.isImported()) {
       rememberAuthor(record, addIds(record));
     } else if (lineage.place().site().equals(lineage.home())) {
       rememberRecovered(record, record.timeMs() - lineage.place().timeMs());
@@ -474,6 +545,9 @@ public final class TopicTables {
     if (isReplicated()) {
       wire.setOrigins(origins.toWire());
     }
+    if (rows != null) {
+      rows.addTo(wire);
+    }
     return wire.setName(name)
         .setTerm(term)
         .addAllStreams(ends.values().stream().map(StreamEnd::toWire).toList())
@@ -492,5 +566,8 @@ public final class TopicTables {
     quotas.restore(wire.getAuthorsList());
     devices.restore(wire.getDevicesList());
     origins.restore(wire.getOrigins());
+    if (rows != null) {
+      rows.restore(wire);
+    }
   }
 }

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.PathLatency;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -133,10 +134,15 @@ public final class DurablePublisher
    * @param firstToken identifies the first event in its result; the others follow
    * @param followers the indexes of the events that must share a batch with the one before them.
    *     Such a run must fit into a batch
+   * @param writes the indexes of the events that are {@link Unfit} unless the topic is a table
    * @param maxBatchBytes the most bytes that the topic's live subscribers accept in a message
    */
   public record Publish(
-      long firstToken, List<Batch.Entry> entries, BitSet followers, int maxBatchBytes)
+      long firstToken,
+      List<Batch.Entry> entries,
+      BitSet followers,
+      BitSet writes,
+      int maxBatchBytes)
       implements Command {}
 
   /** A timer. */
@@ -150,7 +156,7 @@ public final class DurablePublisher
 
   /**
    * An output. Each event has exactly one result, and results arrive in the order of publication,
-   * except that {@link NotStored} can overtake.
+   * except that {@link NotStored} and {@link Unfit} can overtake.
    */
   public sealed interface Event {}
 
@@ -169,6 +175,9 @@ public final class DurablePublisher
   /** The events were not sent or were refused for good, and will never be delivered. */
   public record NotStored(List<Long> tokens, String cause, boolean isDenied) implements Event {}
 
+  /** The event was not sent, because it does not fit the table, or needs one. */
+  public record Unfit(long token, Refusal refusal) implements Event {}
+
   /** The events were sent but not acknowledged. They may still be delivered. */
   public record OutcomeUnknown(List<Long> tokens, String cause) implements Event {}
 
@@ -181,7 +190,12 @@ public final class DurablePublisher
 
   /** An event with the size of the run that it begins, which is 0 if it continues one. */
   private record Queued(
-      long token, Batch.Entry entry, int runEvents, int runBytes, long deadlineMs) {}
+      long token,
+      Batch.Entry entry,
+      int runEvents,
+      int runBytes,
+      boolean isWrite,
+      long deadlineMs) {}
 
   /**
    * Creates a publisher that signs as the local peer.
@@ -200,7 +214,7 @@ public final class DurablePublisher
     this.config = config;
     this.author = author;
     this.random = random;
-    this.view = new KeeperView(config);
+    this.view = new KeeperView(config, true);
   }
 
   @Override
@@ -236,6 +250,9 @@ public final class DurablePublisher
         }
       }
       default -> {}
+    }
+    if (sender != null) {
+      sender.checkHome(out);
     }
     if (sender != null && sender.isAbandoned()) {
       config.memory().resize(0);
@@ -279,7 +296,14 @@ public final class DurablePublisher
       for (int member = i; member < end; member++) {
         bytes += events.entries.get(member).encodedSize();
       }
-      queue.add(new Queued(events.firstToken + i, entry, end - i, bytes, nowMs + TIMEOUT_MS));
+      queue.add(
+          new Queued(
+              events.firstToken + i,
+              entry,
+              end - i,
+              bytes,
+              events.writes.get(i),
+              nowMs + TIMEOUT_MS));
       queuedBytes += entry.encodedSize();
     }
   }
@@ -410,7 +434,7 @@ public final class DurablePublisher
     stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());
     while (mayAddBatch(nowMs)) {
       LongStream.Builder deadlinesMs = LongStream.builder();
-      List<Long> tokens = fill(writer, deadlinesMs, out);
+      List<Long> tokens = fill(writer, deadlinesMs, nowMs < singleUntilMs, out);
       if (tokens.isEmpty()) {
         continue;
       }
@@ -433,15 +457,26 @@ public final class DurablePublisher
   private List<Long> fill(
       StreamWriter writer,
       LongStream.Builder deadlinesMs,
+      boolean isFull,
       Outbox<DurableMessage, Timer, Event> out) {
     List<Long> tokens = new ArrayList<>();
+    TableRules table = Objects.requireNonNull(view.manifest()).table();
     String objection = null;
-    while (!queue.isEmpty() && fits(queue.getFirst(), writer)) {
+    // A full table refuses a whole batch, but must take its deletions.
+    boolean separates = isFull && table != null;
+    boolean deletes = queue.getFirst().entry.payload().isEmpty();
+    while (!queue.isEmpty()
+        && fits(queue.getFirst(), writer)
+        && (!separates || queue.getFirst().entry.payload().isEmpty() == deletes)) {
       Queued event = dequeue();
       if (objection == null || event.runEvents > 0) {
         objection = PublishChecks.objectionToDevice(view, event.entry);
       }
-      if (objection == null) {
+      Refusal unfit =
+          table != null ? table.refusalOf(event.entry) : event.isWrite ? Refusal.NO_TABLE : null;
+      if (unfit != null) {
+        out.emit(new Unfit(event.token, unfit));
+      } else if (objection == null) {
         writer.add(event.entry);
         tokens.add(event.token);
         deadlinesMs.add(event.deadlineMs);

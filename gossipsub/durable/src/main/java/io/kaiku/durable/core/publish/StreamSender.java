@@ -10,6 +10,7 @@ import io.kaiku.durable.core.publish.DurablePublisher.Timer;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.PathLatency;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -31,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 final class StreamSender {
 
   private final KeeperView view;
+  private final String site;
   private final Bytes epoch;
   private final Deque<Pending> pending = new ArrayDeque<>();
   private SendWindow window = new SendWindow();
@@ -79,6 +81,7 @@ final class StreamSender {
   /** Creates the sender of a stream that is stored up to {@code stable}. */
   StreamSender(KeeperView view, Bytes epoch, long stable) {
     this.view = view;
+    this.site = Objects.requireNonNull(view.manifest()).site().name();
     this.epoch = epoch;
     this.stable = stable;
   }
@@ -242,7 +245,7 @@ final class StreamSender {
       return;
     }
     String cause = "keeper " + route.keeper() + " refuses, because " + refusal.text();
-    isTopicFull = refusal == Refusal.EVENT_LIMIT;
+    isTopicFull = refusal.isFull();
     // No other copy of the first batch is on its way, and no later batch is stored without it.
     boolean isLost = isTopicFull && pending.getFirst().sends == 1;
     unusedBatch = isLost && pending.size() == 1 ? pending.getFirst().batch : null;
@@ -255,6 +258,15 @@ final class StreamSender {
     }
     reportUnknown(Long.MAX_VALUE, () -> cause, out);
     abandoned = refusal.isFinal() || refusal == Refusal.SITE_REMOVED;
+  }
+
+  /** Gives up if a table has another home, which would apply a batch that it has imported again. */
+  void checkHome(Outbox<DurableMessage, Timer, Event> out) {
+    Manifest manifest = Objects.requireNonNull(view.manifest());
+    if (manifest.table() != null && !site.isEmpty() && !manifest.site().name().equals(site)) {
+      reportUnknown(Long.MAX_VALUE, () -> "the table has got another home site", out);
+      abandoned = true;
+    }
   }
 
   void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {

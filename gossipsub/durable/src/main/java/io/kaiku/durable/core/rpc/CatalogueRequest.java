@@ -20,6 +20,10 @@ public record CatalogueRequest(
     boolean isForced,
     List<String> sites,
     long sharedId) {
+
+  /** Makes release 1.2 refuse a request for a table, instead of creating an ordinary topic. */
+  private static final String TABLE_PREFIX = "TABLE_";
+
   /** What to do. The names of the constants are part of the wire format. */
   public enum Kind {
     /** A kind that a later release has added. */
@@ -148,7 +152,8 @@ public record CatalogueRequest(
   Wire.CatalogueRequest toWire() {
     var wire =
         Wire.CatalogueRequest.newBuilder()
-            .setKind(kind.name())
+            .setKind(
+                spec == null || spec.table() == null ? kind.name() : TABLE_PREFIX + kind.name())
             .setName(name)
             .setVersion(version)
             .setForced(isForced)
@@ -164,7 +169,12 @@ public record CatalogueRequest(
   }
 
   static CatalogueRequest fromWire(Wire.CatalogueRequest wire) throws MalformedException {
-    Kind kind = ValueDecoder.constant(Kind.class, wire.getKind()).orElse(Kind.UNKNOWN);
+    String name = wire.getKind();
+    Kind kind =
+        ValueDecoder.constant(
+                Kind.class,
+                name.substring(name.startsWith(TABLE_PREFIX) ? TABLE_PREFIX.length() : 0))
+            .orElse(Kind.UNKNOWN);
     return new CatalogueRequest(
         kind,
         wire.getName(),

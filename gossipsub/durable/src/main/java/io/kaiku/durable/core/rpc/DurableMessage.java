@@ -332,6 +332,33 @@ public sealed interface DurableMessage {
     }
   }
 
+  /**
+   * Requests the state of a table after all writes that its site has acknowledged.
+   *
+   * @param key the key whose row is wanted, or an empty string for none
+   * @param after a write in the table's home site that this site must have imported, or null
+   */
+  record GetRow(long client, long request, String key, @Nullable EventVersion after)
+      implements Request {}
+
+  /**
+   * The response to {@link GetRow}.
+   *
+   * @param row null if the key has no value
+   */
+  record FoundRow(long client, long request, TableExtent table, @Nullable TableRow row)
+      implements Response {}
+
+  /**
+   * The size of a table, and the part of its log that has its rows.
+   *
+   * @param firstOffset no row has a lower offset
+   * @param end the last event, or null if there has been none
+   * @param bytes the size of all keys, values and headers
+   */
+  record TableExtent(
+      long topicId, long firstOffset, @Nullable EventRef end, long keys, long bytes) {}
+
   /** Requests the position of a start, and the generation of a subscription. */
   record Locate(long client, long request, String name, StartPoint start) implements Request {}
 

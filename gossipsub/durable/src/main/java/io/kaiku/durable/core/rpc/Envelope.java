@@ -249,6 +249,26 @@ public record Envelope(String topic, DurableMessage message) {
             body.hasDefinition() ? values.definition(body.getDefinition()) : null,
             values.position(body.getPositionList()));
       }
+      case GET_ROW -> {
+        Wire.GetRow body = wire.getGetRow();
+        yield new DurableMessage.GetRow(
+            client,
+            request,
+            body.getKey(),
+            body.hasAfter() ? EventVersion.fromWire(body.getAfter()) : null);
+      }
+      case FOUND_ROW -> {
+        Wire.FoundRow body = wire.getFoundRow();
+        var table =
+            new DurableMessage.TableExtent(
+                body.getTopicId(),
+                number(body.getFirstOffset()),
+                body.hasEnd() ? values.event(body.getEnd()) : null,
+                number(body.getKeys()),
+                number(body.getBytes()));
+        yield new DurableMessage.FoundRow(
+            client, request, table, body.hasRow() ? TableRow.fromWire(body.getRow()) : null);
+      }
       case DEFINE -> new Define(client, request, values.definition(wire.getDefine()));
       case DEFINED -> new Defined(client, request, version);
       case HEARTBEAT -> {

@@ -111,6 +111,12 @@ final class EnvelopeEncoder {
                       .setTimeMs(request.start().timeMs())
                       .setOffset(request.start().offset()));
           case Located response -> encode(response, wire);
+          case DurableMessage.GetRow request -> {
+            var body = Wire.GetRow.newBuilder().setKey(request.key());
+            setOptional(request.after(), EventVersion::toWire, body::setAfter);
+            yield wire.setGetRow(body);
+          }
+          case DurableMessage.FoundRow response -> encode(response, wire);
           case Define request -> wire.setDefine(ValueEncoder.definition(request.definition()));
           case Defined response -> wire.setVersion(response.version()).setDefined(true);
           case Heartbeat request -> encode(request, wire);
@@ -206,6 +212,20 @@ final class EnvelopeEncoder {
       wire.setStore(toByteString(replica.store()));
     }
     return wire.setPage(body);
+  }
+
+  private static Wire.Envelope.Builder encode(
+      DurableMessage.FoundRow response, Wire.Envelope.Builder wire) {
+    DurableMessage.TableExtent table = response.table();
+    var body =
+        Wire.FoundRow.newBuilder()
+            .setTopicId(table.topicId())
+            .setFirstOffset(table.firstOffset())
+            .setKeys(table.keys())
+            .setBytes(table.bytes());
+    setOptional(table.end(), ValueEncoder::event, body::setEnd);
+    setOptional(response.row(), TableRow::toWire, body::setRow);
+    return wire.setFoundRow(body);
   }
 
   private static Wire.Envelope.Builder encode(Located response, Wire.Envelope.Builder wire) {

@@ -12,6 +12,7 @@ final class FieldSizes {
   static final int PEER_BYTES = 64;
   static final int STREAM_BYTES = StreamId.EPOCH_BYTES + PEER_BYTES;
   static final int VARINT_BYTES = 10;
+  static final int COLUMN_BYTES = RowCopies.MAX_ROWS * VARINT_BYTES;
   static final int RANGES_BYTES = 2 * StreamState.MAX_INTERVALS * VARINT_BYTES;
   static final int DUPLICATES_BYTES = 3 * Duplicates.MAX_RUNS * VARINT_BYTES;
   static final int INTERVALS_BYTES = 2 * FailureState.MAX_INTERVALS * VARINT_BYTES;

@@ -32,6 +32,7 @@ public final class KeptBatch {
   private static final Bytes PREFIX = Bytes.fromHex("0001");
 
   private final Batch batch;
+  private volatile @Nullable RowCopies copies;
   private final @Nullable Header header;
 
   /** The encoding of all that precedes the batch. */
@@ -56,6 +57,8 @@ public final class KeptBatch {
    * @param lineage null unless the topic was replicated when the record was written
    * @param stampLeadMs how far the {@linkplain KeptBatch#stampMs stamp} is ahead of the time, if
    *     there is no lineage
+   * @param copies empty unless the batch consists of {@link RowCopies}. It then has a bit for the
+   *     directory, and for each copy that has replaced the row of its key.
    */
   public record Header(
       StreamId stream,
@@ -67,7 +70,8 @@ public final class KeptBatch {
       Bytes duplicates,
       Bytes previous,
       @Nullable Lineage lineage,
-      long stampLeadMs) {}
+      long stampLeadMs,
+      Bytes copies) {}
 
   private KeptBatch(Batch batch, @Nullable Header header, Bytes head, Bytes removed) {
     this.removed = removed;
@@ -101,7 +105,8 @@ public final class KeptBatch {
             .setUnsynced(header.unsynced)
             .setDuplicates(ProtoBytes.toByteString(header.duplicates))
             .setPrevious(ProtoBytes.toByteString(header.previous))
-            .setStampLeadMs(header.stampLeadMs);
+            .setStampLeadMs(header.stampLeadMs)
+            .setCopies(ProtoBytes.toByteString(header.copies));
     ValueEncoder.setOptional(header.lineage, Lineage::toWire, wire::setLineage);
     return wire;
   }
@@ -155,7 +160,11 @@ public final class KeptBatch {
             ProtoBytes.fromByteString(wire.getDuplicates()).compact(),
             ProtoBytes.fromByteString(wire.getPrevious()),
             wire.hasLineage() ? Lineage.fromWire(wire.getLineage()) : null,
-            ValueDecoder.number(wire.getStampLeadMs()));
+            ValueDecoder.number(wire.getStampLeadMs()),
+            ProtoBytes.fromByteString(wire.getCopies()).compact());
+    if (!header.copies.isEmpty()) {
+      var unused = RowCopies.decode(batch);
+    }
     return new KeptBatch(
         batch,
         header,
@@ -271,7 +280,26 @@ public final class KeptBatch {
     return isDuplicate(index) || Receipt.hasBit(removed, index);
   }
 
-  /** Returns whether an earlier event has the ID of this one. */
+  /** Returns whether its batch consists of {@link RowCopies}. */
+  public boolean hasCopies() {
+    return header != null && !header.copies.isEmpty();
+  }
+
+  /** Returns whether an event has replaced the row of its key, if the topic is a table. */
+  public boolean setsRow(int index) {
+    return hasCopies() ? index > 0 && Receipt.hasBit(header().copies, index) : !isDuplicate(index);
+  }
+
+  /** Returns whether another log has stored it first. */
+  public boolean isImported() {
+    Lineage lineage = lineage();
+    return lineage != null && lineage.place().origin() != OriginPlace.originOf(stream());
+  }
+
+  /**
+   * Returns whether an earlier event has the ID of this one. In a table, it returns whether the
+   * event has left the value of its key unchanged.
+   */
   public boolean isDuplicate(int index) {
     return header != null && Receipt.hasBit(header.duplicates, index);
   }
@@ -309,5 +337,15 @@ public final class KeptBatch {
         count(),
         timeMs(),
         head.isEmpty() ? List.of(signed) : List.of(head, signed));
+  }
+
+  /** Returns the content of a record that {@linkplain #hasCopies has copies}. */
+  public RowCopies copies() {
+    RowCopies known = copies;
+    if (known == null) {
+      known = RowCopies.of(signed());
+      copies = known;
+    }
+    return known;
   }
 }

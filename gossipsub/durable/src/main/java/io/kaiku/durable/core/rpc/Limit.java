@@ -40,6 +40,7 @@ public enum Limit {
       Refusal.LOG_LIMIT,
       "bytes of log since the last checkpoint",
       "check the stores of the keepers"),
+  KEYS(Refusal.KEY_LIMIT, "keys of all tables", "delete keys, or give the keepers more memory"),
   TOPICS(Refusal.TOPIC_LIMIT, "topics", "delete unused ones, or use another keeper group");
 
   private final Refusal refusal;

@@ -59,9 +59,14 @@ public record Manifest(
    *     refused
    * @param maxEventsPerPublisher the number of kept events of one peer at which its new ones are
    *     refused, or 0 for no limit
+   * @param table null unless the topic is a table, whose events do not expire by their age
    */
   public record Retention(
-      long maxAgeMs, long maxBytes, boolean discardsOldest, long maxEventsPerPublisher) {
+      long maxAgeMs,
+      long maxBytes,
+      boolean discardsOldest,
+      long maxEventsPerPublisher,
+      @Nullable TableRules table) {
     /**
      * The age {@code auto}: events stay for seven days, and then for as long as a subscription,
      * another site or an open dead letter needs them. It is a value and not a further field,
@@ -97,7 +102,18 @@ public record Manifest(
     }
 
     public Retention withAge(long ageMs) {
-      return new Retention(ageMs, maxBytes, discardsOldest, maxEventsPerPublisher);
+      return new Retention(ageMs, maxBytes, discardsOldest, maxEventsPerPublisher, table);
+    }
+
+    /** Returns the limits of a table, or with null, the same limits for an ordinary topic. */
+    public Retention withTable(@Nullable TableRules rules) {
+      return new Retention(maxAgeMs, maxBytes, discardsOldest, maxEventsPerPublisher, rules);
+    }
+
+    /** Creates the limits of a topic that is no table. */
+    public Retention(
+        long maxAgeMs, long maxBytes, boolean discardsOldest, long maxEventsPerPublisher) {
+      this(maxAgeMs, maxBytes, discardsOldest, maxEventsPerPublisher, null);
     }
 
     /** Creates the limits without a quota. */
@@ -191,6 +207,11 @@ public record Manifest(
     return topicId != 0;
   }
 
+  /** Returns the rules of a table, or null for any other topic. */
+  public @Nullable TableRules table() {
+    return retention.table;
+  }
+
   /** Returns whether no other keeper can have any of its events. */
   public boolean hasOneKeeper() {
     return keepers.size() == 1 && retired.isEmpty();
@@ -209,7 +230,9 @@ public record Manifest(
         retired,
         copies,
         dataCentres,
-        retention,
+        retention.table == null
+            ? retention
+            : retention.withTable(null).withAge(Retention.AUTO_AGE_MS),
         new Access(access.readers, access.readers, access.managers),
         topicId,
         site.with(TopicSite.State.ACTIVE));

@@ -76,7 +76,8 @@ public record Receipt(
     return hasBit(duplicates, index);
   }
 
-  static boolean hasBit(Bytes bitmap, int index) {
+  /** Returns a bit of a bitmap that begins with the lowest. */
+  public static boolean hasBit(Bytes bitmap, int index) {
     return index / Byte.SIZE < bitmap.size()
         && (bitmap.unsignedAt(index / Byte.SIZE) >> (index % Byte.SIZE) & 1) != 0;
   }

@@ -70,6 +70,22 @@ public enum Refusal {
   OTHER_TOPIC(50, "it has another topic of the same name"),
   UNCONVERTED(51, "the topic still has publisher order; run kaiku topics convert"),
   EVENT_LIMIT(52, "the topic has its maximum number of events"),
+  KEY_LIMIT(
+      55,
+      "its tables have as many keys as its heap allows; delete keys, or give the keepers more"
+          + " memory"),
+  TABLE_SIZE_LIMIT(
+      62, "the rows of the table have reached its size limit; delete keys, or raise max-bytes"),
+  NO_KEY(56, "the topic is a table, and the event has no key"),
+  NO_CONDITIONS(
+      57,
+      "every site writes the table, so none can decide a condition; use a table with a home site"),
+  NOT_HOME(58, "another site is the home of the table, and takes its writes"),
+  NO_TABLE(59, "the topic is not a table"),
+  ROW_MISSING(
+      60, "it has yet to copy or repair the row; if no copy is left, kaiku store give-up skips it"),
+  NOT_IMPORTED(
+      61, "its site has yet to import this peer's latest write from the table's home site"),
   WORK_QUEUE_UNKNOWN(54, "the topic is a work queue, which this consumer's release cannot serve"),
   SUBJECTS_FIXED(
       53,
@@ -120,7 +136,8 @@ public enum Refusal {
           NO_RIGHT_TO_KEEP ->
           DENIED;
       case DEAD_LETTER_QUOTA -> QUOTA;
-      case EVENT_LIMIT -> SIZE_LIMIT;
+      case EVENT_LIMIT, KEY_LIMIT, TABLE_SIZE_LIMIT -> SIZE_LIMIT;
+      case NO_KEY, NO_CONDITIONS -> INVALID;
       case OTHER_TOPIC -> NOT_KEPT;
       case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
       case NO_LEADER,
@@ -135,6 +152,10 @@ public enum Refusal {
           SITE_RECOVERING,
           UNCONVERTED,
           SUBJECTS_FIXED,
+          NOT_HOME,
+          NO_TABLE,
+          ROW_MISSING,
+          NOT_IMPORTED,
           OTHER_SITE ->
           UNKNOWN;
       default -> this;
@@ -160,12 +181,17 @@ public enum Refusal {
 
   /** Returns whether sending the same batch again cannot help. */
   public boolean isFinal() {
-    return this == INVALID
+    return general() == INVALID
         || this == EXPIRED
         || this == FUTURE
         || this == FORK
         || this == TOO_LATE
-        || this == EVENT_LIMIT;
+        || isFull();
+  }
+
+  /** Returns whether the topic has no room for a batch's events or keys. */
+  public boolean isFull() {
+    return this == EVENT_LIMIT || this == KEY_LIMIT || this == TABLE_SIZE_LIMIT;
   }
 
   /**

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public record Shipment(List<Bytes> batches, List<Need> needs, List<Integer> order) {
   public static final Shipment EMPTY = new Shipment(List.of(), List.of());
 
+  /** The {@link Need#goneMs} of a table's events whose rows follow as copies, and are no loss. */
+  public static final long CLEANED_MS = 1;
+
   /** The most needs. One record can have a few for each origin. */
   public static final int MAX_NEEDS = 8 * OriginVector.MAX_ORIGINS;
 

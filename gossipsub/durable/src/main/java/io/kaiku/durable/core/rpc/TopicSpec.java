@@ -1,11 +1,14 @@
 package io.kaiku.durable.core.rpc;
 
 import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a manager decides about an ordered topic.
@@ -126,6 +129,25 @@ public record TopicSpec(
         other, access, copies, dataCentres, deduplicationMs, settingsVersion, options);
   }
 
+  /** Returns the rules of a table, or null for any other topic. */
+  public @Nullable TableRules table() {
+    return retention.table();
+  }
+
+  /**
+   * Returns a table with the access lists, the copies and any refusing size limit of this topic.
+   */
+  public TopicSpec asTable(TableRules rules) {
+    long maxBytes = retention.discardsOldest() ? Long.MAX_VALUE : retention.maxBytes();
+    var limits = new Manifest.Retention(Batch.MAX_NUMBER, maxBytes, false, 0, rules);
+    return new TopicSpec(limits, access, copies, dataCentres, 0, settingsVersion, options);
+  }
+
+  /** Returns whether an event stands for the lack of a value. */
+  public static boolean isTombstone(EventAttributes attributes, Bytes payload) {
+    return payload.isEmpty() && attributes.headers().containsKey(TOMBSTONE_HEADER);
+  }
+
   /** Returns a copy whose age is a hard limit. */
   public TopicSpec withStatedAge() {
     return with(retention.withAge(Manifest.Retention.stated(retention.maxAgeMs())));
@@ -139,12 +161,13 @@ public record TopicSpec(
   /** Returns what a change to this specification makes of another. */
   public TopicSpec replacing(TopicSpec present) {
     Options next = options.text.isEmpty() ? present.options : options;
-    return with(
-        new Options(
-            next.text,
-            next.sources,
-            Math.max(options.purged, present.options.purged),
-            next.text.equals(present.options.text) ? present.options.trimming : next.trimming));
+    return with(table() == null ? retention.withTable(present.table()) : retention)
+        .with(
+            new Options(
+                next.text,
+                next.sources,
+                Math.max(options.purged, present.options.purged),
+                next.text.equals(present.options.text) ? present.options.trimming : next.trimming));
   }
 
   /** Returns the number of entries in its access lists, plus as many as its options would fill. */

@@ -56,7 +56,8 @@ public final class ValueDecoder {
         wire.getMaxAgeMs(),
         wire.getMaxBytes(),
         wire.getDiscardsOldest(),
-        wire.getMaxEventsPerPublisher());
+        wire.getMaxEventsPerPublisher(),
+        wire.hasTable() ? TableRules.fromWire(wire.getTable()) : null);
   }
 
   static Manifest.Access access(Wire.Manifest wire) throws MalformedException {

@@ -41,6 +41,7 @@ public final class ValueEncoder {
             .setMaxBytes(retention.maxBytes())
             .setDiscardsOldest(retention.discardsOldest())
             .setMaxEventsPerPublisher(retention.maxEventsPerPublisher());
+    setOptional(retention.table(), TableRules::toWire, wire::setTable);
     setList(access.publishers(), wire::setPublishers);
     setList(access.readers(), wire::setReaders);
     setList(access.managers(), wire::setManagers);

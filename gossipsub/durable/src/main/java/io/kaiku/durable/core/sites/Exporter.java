@@ -284,7 +284,10 @@ final class Exporter {
         session.followsGap = false;
         for (OriginEnd end : origins.held().ends()) {
           session.addGap(
-              end, origins.hasUnrecordedLoss(end.origin()) ? context.clockMs() : index.horizonMs());
+              end,
+              origins.hasUnrecordedLoss(end.origin())
+                  ? context.clockMs()
+                  : index.goneMsBefore(session.place));
         }
       }
       return 0;
@@ -294,7 +297,7 @@ final class Exporter {
       if (gone == null) {
         return 0;
       }
-      gone.forEach(end -> session.addGap(end, index.horizonMs()));
+      gone.forEach(end -> session.addGap(end, index.goneMsBefore(session.place)));
       session.followsGap = false;
     }
     KeptBatch record = held.record();

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.OriginEnd;
 import io.kaiku.durable.core.rpc.OriginPlace;
 import io.kaiku.durable.core.rpc.OriginVector;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Shipment;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import java.util.ArrayDeque;
@@ -44,6 +45,7 @@ final class Importer implements FeedRouting.Progress {
   private final OriginVector pending = new OriginVector();
   private long pendingCost;
   private long generation;
+  private boolean needsReload;
 
   /** A command on its way through the log, with the digest of the tables after it. */
   private record Proposed(long digest, long cost, @Nullable SiteFeed feed, long sinceMs) {}
@@ -153,7 +155,7 @@ final class Importer implements FeedRouting.Progress {
       SiteFeed feed = feeds.firstEntry().getValue();
       feeds.putLast(feed.site, feed);
       idle = takeHead(feed) ? 0 : idle + 1;
-      if (idle == feeds.size() && skipGap()) {
+      if (idle == feeds.size() && (skipCleaned() || skipGap())) {
         idle = 0;
       }
     }
@@ -192,7 +194,8 @@ final class Importer implements FeedRouting.Progress {
               place,
               record.signed(),
               header.acknowledged(),
-              header.duplicates()),
+              header.duplicates(),
+              header.copies()),
           item.end(),
           cost,
           feed);
@@ -201,12 +204,49 @@ final class Importer implements FeedRouting.Progress {
     return true;
   }
 
+  /**
+   * Returns whether this site has a part of a table, and the others have cleaned what would follow.
+   * That may have included the tombstones of its rows.
+   */
+  boolean needsReload() {
+    return needsReload;
+  }
+
+  /**
+   * Lets an empty site pass over all that one other site has cleaned. The rest of that site's log
+   * has all rows. It takes no gap of a second site, which can have other copies of them.
+   */
+  private boolean skipCleaned() {
+    if (tables.rows() == null || !tables.origins().held().ends().isEmpty() || !proposed.isEmpty()) {
+      return false;
+    }
+    for (SiteFeed feed : feeds.values()) {
+      var ends = new OriginVector();
+      feed.queue
+          .leadingGaps()
+          .filter(this::isCleaned)
+          .map(FeedQueue.Item::end)
+          .forEach(ends::raise);
+      if (!ends.ends().isEmpty()) {
+        ends.ends().forEach(end -> track(end, RECORD_BYTES, null));
+        log.propose(new LogCommand.SkipAll(topic, tables.entry().id(), ends));
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private boolean isCleaned(FeedQueue.Item gap) {
+    return tables.rows() != null && gap.goneMs() == Shipment.CLEANED_MS;
+  }
+
   private boolean skipGap() {
     FeedQueue.Item gap =
         feeds.values().stream().anyMatch(feed -> feed.queue.isAtGap())
             ? routing.nextGap(context.nowMs())
             : null;
-    if (gap != null) {
+    needsReload = gap != null && isCleaned(gap);
+    if (gap != null && !needsReload) {
       TopicEntry entry = tables.entry();
       boolean isLoss = gap.goneMs() > entry.site().joinedMs();
       add(
@@ -215,7 +255,7 @@ final class Importer implements FeedRouting.Progress {
           RECORD_BYTES,
           null);
     }
-    return gap != null;
+    return gap != null && !needsReload;
   }
 
   private long digest() {
@@ -223,10 +263,15 @@ final class Importer implements FeedRouting.Progress {
   }
 
   private void add(LogCommand command, OriginEnd end, long cost, @Nullable SiteFeed feed) {
+    track(end, cost, feed);
+    log.propose(command);
+  }
+
+  private void track(OriginEnd end, long cost, @Nullable SiteFeed feed) {
+    needsReload = false;
     proposed.add(new Proposed(OriginTable.digestAfter(digest(), end), cost, feed, context.nowMs()));
     pending.raise(end);
     pendingCost += cost;
-    log.propose(command);
   }
 
   /**

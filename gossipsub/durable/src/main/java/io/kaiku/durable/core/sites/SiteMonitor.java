@@ -102,12 +102,15 @@ public final class SiteMonitor {
     remote.latest = held;
   }
 
-  /** Returns what another site has of the events that are not its own. */
+  /**
+   * Returns what another site has of the events that are not its own. For a table, it includes its
+   * own, which must all be here before a tombstone is forgotten.
+   */
   private OriginVector confirmedBy(String site, TopicTables tables) {
     OriginVector latest = remoteOf(tables.entry().name(), site).confirmed;
     return latest == null
         ? tables.origins().confirmedBy(site)
-        : latest.copyOf(origin -> !origin.equals(site));
+        : latest.copyOf(origin -> tables.rows() != null || !origin.equals(site));
   }
 
   void tick(SiteHost.Log log) {
@@ -123,7 +126,9 @@ public final class SiteMonitor {
       String topic = importer.getKey();
       TopicTables tables = Objects.requireNonNull(tablesOf(topic));
       TopicEntry entry = tables.entry();
-      if (entry.site().state() != TopicSite.State.ACTIVE && unrecovered(tables).isEmpty()) {
+      if (importer.getValue().needsReload()) {
+        reload(tables, log);
+      } else if (entry.site().state() != TopicSite.State.ACTIVE && unrecovered(tables).isEmpty()) {
         // The first event needs a higher stamp than those that the other sites have of this one.
         entry.site().others().forEach(site -> confirm(site, tables, log));
         log.proposeOnce(
@@ -136,6 +141,24 @@ public final class SiteMonitor {
         entry.site().others().forEach(site -> record(site, tables, log));
         leaveIfDisowned(entry, log);
       }
+    }
+  }
+
+  /** Stops the writes of a table, and empties it once the other sites have all that it has. */
+  private void reload(TopicTables tables, SiteHost.Log log) {
+    TopicEntry entry = tables.entry();
+    List<?> key = List.of(entry.name(), entry.version());
+    if (entry.site().state() == TopicSite.State.ACTIVE) {
+      log.proposeOnce(
+          key,
+          new LogCommand.Put(
+              entry.version(), entry.with(entry.site().with(TopicSite.State.RESTORED))));
+    } else if (undrained(tables).isEmpty()) {
+      context.warn(
+          entry.name(),
+          "this site loads the table again, because the other sites have cleaned changes that it"
+              + " lacks; its subscriptions of the table are deleted");
+      log.proposeOnce(key, new LogCommand.Recreate(entry.version(), entry.name()));
     }
   }
 
@@ -181,7 +204,8 @@ public final class SiteMonitor {
 
   /**
    * A site that had an earlier life needs its own events, so that new ones follow them and none is
-   * stored twice. It also needs those that its consumers may have seen and reacted to.
+   * stored twice. It also needs those that its consumers may have seen and reacted to. A table
+   * needs all rows before it is read.
    */
   private static boolean hasRecoveredFrom(Remote remote, TopicSite home, TopicTables tables) {
     OriginVector first = remote.first;
@@ -189,7 +213,9 @@ public final class SiteMonitor {
     if (first == null || latest == null) {
       return false;
     }
-    if (home.state() == TopicSite.State.NEW && latest.stampOf(home.name()) == 0) {
+    if (home.state() == TopicSite.State.NEW
+        && latest.stampOf(home.name()) == 0
+        && tables.rows() == null) {
       return true;
     }
     return latest.ends().stream()

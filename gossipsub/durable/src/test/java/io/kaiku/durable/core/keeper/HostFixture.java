@@ -78,6 +78,9 @@ final class HostFixture {
             List.of(),
             (peer, request) -> false,
             (name, own) -> new Keeper.Config(name, SELF, own, 0, next.isSigned(), next.clock()),
+            () -> {
+              throw new AssertionError("it has no table");
+            },
             next.clock(),
             null,
             "it is a fixture",

@@ -174,6 +174,9 @@ class CatalogueSessionTest {
             (peer, request) -> true,
             (topic, manifest) ->
                 new Keeper.Config(topic, self, manifest, 0, message -> true, ms -> ms),
+            () -> {
+              throw new AssertionError("it has no table");
+            },
             ms -> ms,
             null,
             "it has no log",

@@ -67,7 +67,13 @@ class SiteFormatVectors {
         new OriginPlace(-1, "€".repeat(20), Batch.MAX_NUMBER, 1L << 47, Batch.MAX_NUMBER, -1);
     var command =
         new LogCommand.Import(
-            -1, -1, place, batch(1, 4_096), Batch.MAX_NUMBER, Bytes.wrap(new byte[512]));
+            -1,
+            -1,
+            place,
+            batch(1, 4_096),
+            Batch.MAX_NUMBER,
+            Bytes.wrap(new byte[512]),
+            Bytes.wrap(new byte[512]));
 
     assertThat(entry(1, command).encode().size() - entry(1).encode().size())
         .isBetween(LogEntry.sizeOf(command) - 64, LogEntry.sizeOf(command));
@@ -97,7 +103,8 @@ class SiteFormatVectors {
     long afterGap = OriginTable.digestAfter(0, gone);
     long afterImport = OriginTable.digestAfter(afterGap, place(6).endAfter(62));
     var imported =
-        new LogCommand.Import(TOPIC_ID, afterGap, place(6), batch(2, 62), 0, Bytes.fromHex("02"));
+        new LogCommand.Import(
+            TOPIC_ID, afterGap, place(6), batch(2, 62), 0, Bytes.fromHex("02"), Bytes.EMPTY);
     var confirmed = new OriginVector();
     confirmed.raise(new OriginEnd(9, "eu", 2, START_MS));
     confirmed.forget(new OriginEnd(8, "eu", 1, START_MS - 1));
@@ -107,7 +114,8 @@ class SiteFormatVectors {
         entry(3, new LogCommand.Skip("orders", TOPIC_ID, 0, gone, true), imported, imported),
         entry(
             4,
-            new LogCommand.Import(TOPIC_ID, afterGap, place(68), batch(4, 1), 0, Bytes.EMPTY),
+            new LogCommand.Import(
+                TOPIC_ID, afterGap, place(68), batch(4, 1), 0, Bytes.EMPTY, Bytes.EMPTY),
             new LogCommand.Publish(batch(3, 1), 0)),
         entry(
             5,
