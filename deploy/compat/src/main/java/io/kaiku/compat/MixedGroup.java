@@ -67,13 +67,16 @@ final class MixedGroup {
       var group = new MixedGroup(current, release, variant, replicas, work.path());
       try {
         group.found();
+        group.requireNoTable();
         group.failOverToCurrent();
+        group.requireNoTable();
         if (variant != Variant.SHORT) {
           group.failOverToRelease();
         }
         if (variant == Variant.SNAPSHOTS) {
           group.installSnapshots();
         }
+        group.completeUpgrade();
       } catch (IllegalStateException e) {
         throw new IllegalStateException(e.getMessage() + replicas.warnings(), e);
       }
@@ -116,6 +119,32 @@ final class MixedGroup {
     replicas.stop("ap");
     publishUnder("eu");
     check("the release leads, and needs the current build for its majority");
+  }
+
+  private String tryTable() throws Exception {
+    return String.join(" ", clients.getFirst().execute("table", "table"));
+  }
+
+  private void requireNoTable() throws Exception {
+    String result = tryTable();
+    require(
+        result.contains("upgrade"), "the creation of a table beside the release gives: " + result);
+  }
+
+  /** The group takes tables once all its members have told the leader of their release. */
+  private void completeUpgrade() throws Exception {
+    for (String member : List.of("ap", "eu")) {
+      if (replicas.running().containsKey(member)) {
+        replicas.stop(member);
+      }
+      start(member, current);
+      manage("replicated");
+    }
+    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
+    for (String result = tryTable(); !result.equals("written"); result = tryTable()) {
+      require(System.nanoTime() - deadline < 0, "the upgraded group takes no table: " + result);
+      LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
+    }
   }
 
   private void installSnapshots() throws Exception {

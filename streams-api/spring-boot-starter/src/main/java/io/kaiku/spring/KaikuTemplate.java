@@ -1,6 +1,8 @@
 package io.kaiku.spring;
 
 import io.kaiku.json.SealedTypes;
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
@@ -8,10 +10,19 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.bus.Stored;
+import io.kaiku.streams.bus.Table;
+import io.kaiku.streams.bus.TableView;
+import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
 import java.lang.reflect.Type;
+import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.core.ParameterizedTypeReference;
 import org.springframework.util.ConcurrentLruCache;
 
@@ -22,12 +33,15 @@ import org.springframework.util.ConcurrentLruCache;
  */
 public class KaikuTemplate {
   static final int MAX_CACHED = 1_024;
+  private static final Logger LOG = LoggerFactory.getLogger(KaikuTemplate.class);
+  private static final Duration VIEW_TIMEOUT = Duration.ofMinutes(2);
 
   private final EventBus bus;
   private final PayloadCodecs codecs;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> liveTopics;
   private final ConcurrentLruCache<Destination, DurableTopic<Object>> durableTopics;
+  private final ConcurrentLruCache<Destination, Table<Object>> tables;
   private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
 
   private record Destination(String name, Class<?> sent, Type received) {}
@@ -38,6 +52,8 @@ public class KaikuTemplate {
     this.topics = new ConcurrentLruCache<>(MAX_CACHED, this::topicOf);
     this.liveTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).live());
     this.durableTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).durable());
+    this.tables =
+        new ConcurrentLruCache<>(MAX_CACHED, key -> bus.table(key.name, codecs.of(key.sent)));
     this.subjects =
         new ConcurrentLruCache<>(
             MAX_CACHED,
@@ -100,6 +116,41 @@ public class KaikuTemplate {
    */
   @SuppressWarnings("unchecked") // The topic has the codec of that type.
   public <T> DurableTopic<T> durableTopic(String topic, Class<T> type) {
+    requireRoot(topic, type);
+    return (DurableTopic<T>) durableTopics.get(new Destination(topic, type, Void.class));
+  }
+
+  /**
+   * Returns a table with the application's codec. A {@link TopicDefinition#table} bean declares it
+   * when the application starts.
+   */
+  @SuppressWarnings("unchecked") // The table has the codec of that type.
+  public <T> Table<T> table(String name, Class<T> type) {
+    requireRoot(name, type);
+    return (Table<T>) tables.get(new Destination(name, type, Void.class));
+  }
+
+  /**
+   * Declares a table, and blocks until a view of it is loaded. Make the view a bean, so that the
+   * application serves nothing before that. It waits for unreachable keepers for two minutes.
+   */
+  public <T> TableView<T> view(TopicDefinition table, Class<T> type) {
+    long deadlineNanos = System.nanoTime() + VIEW_TIMEOUT.toNanos();
+    while (true) {
+      try {
+        var unused = ApiStages.join(bus.catalogue().declare(table));
+        return ApiStages.join(table(table.name(), type).view());
+      } catch (DurableException e) {
+        if (e instanceof DurableException.Refused || System.nanoTime() - deadlineNanos > 0) {
+          throw e;
+        }
+        LOG.warn("the view of {} waits for its keepers: {}", table.name(), Causes.describe(e));
+        LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
+      }
+    }
+  }
+
+  private static void requireRoot(String topic, Class<?> type) {
     Class<?> root = SealedTypes.rootOf(type);
     if (root != type) {
       throw new KaikuException.Misconfigured(
@@ -107,7 +158,6 @@ public class KaikuTemplate {
           "the topic " + topic + " can have other subtypes than " + type.getSimpleName(),
           "pass " + root.getSimpleName() + ".class");
     }
-    return (DurableTopic<T>) durableTopics.get(new Destination(topic, type, Void.class));
   }
 
   /** Sends a request to one responder; see {@link RequestTopic#request(Object)}. */

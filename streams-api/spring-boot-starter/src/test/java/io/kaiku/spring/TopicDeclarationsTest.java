@@ -11,6 +11,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Origins;
+import io.kaiku.streams.bus.TableView;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
@@ -90,6 +91,36 @@ class TopicDeclarationsTest {
 
               assertThat(Wait.value(catalogue.find("orders"))).contains(changed);
             });
+  }
+
+  @Configuration
+  static class Views {
+    @Bean
+    TableView<Price> prices(KaikuTemplate kaiku) {
+      return kaiku.view(TopicDefinition.table("prices"), Price.class);
+    }
+  }
+
+  @Test
+  void theViewOfABeanIsLoadedWhenTheApplicationHasStarted(@TempDir Path store) {
+    var application =
+        Sources.application()
+            .withPropertyValues(
+                "kaiku.bus.settings.durable.catalogue.enabled=on",
+                "kaiku.bus.durable.directory=" + store)
+            .withUserConfiguration(Views.class);
+
+    application.run(
+        context ->
+            Wait.value(
+                context
+                    .getBean(KaikuTemplate.class)
+                    .table("prices", Price.class)
+                    .put("tea", new Price(450))));
+
+    application.run(
+        context ->
+            assertThat(context.getBean(TableView.class).get("tea")).isEqualTo(new Price(450)));
   }
 
   static class Index {

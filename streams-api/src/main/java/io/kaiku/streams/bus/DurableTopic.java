@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.actor.TopicBackend;
@@ -165,8 +166,8 @@ public final class DurableTopic<T> extends EventLog<T> {
 
   /**
    * Publishes a {@linkplain Message#isTombstone tombstone}, which says that a key has no value any
-   * longer. A compacted topic on Kafka then forgets the key. It blocks and fails like {@link
-   * #publish(Object)}.
+   * longer. A {@link Table} or a compacted topic on Kafka then forgets the key. It blocks and fails
+   * like {@link #publish(Object)}.
    *
    * @throws KaikuException.Misconfigured if the metadata has no key
    */
@@ -273,6 +274,29 @@ public final class DurableTopic<T> extends EventLog<T> {
     return operation.endWith(
         () ->
             publish(() -> entryOf(event, meta, operation.context()), this::publisher, maxBlockMs));
+  }
+
+  /** Publishes a write of a {@link Table}. Without a value, it is a tombstone. */
+  <R> CompletionStage<R> write(@Nullable T value, Meta meta, Function<Stored, R> convert) {
+    RunningOperation operation = live.publishing().start(meta.headers());
+    Supplier<Batch.Entry> event =
+        value != null
+            ? () -> entryOf(value, meta, operation.context())
+            : () ->
+                checked(
+                    () ->
+                        new Batch.Entry(
+                            meta.header(TopicSpec.TOMBSTONE_HEADER, "true").encoded(), Bytes.EMPTY),
+                    Bytes.EMPTY);
+    Result<R> result =
+        new Result<>(convert) {
+          @Override
+          public boolean needsTable() {
+            return true;
+          }
+        };
+    return operation.endWith(
+        () -> publish(event, this::publisher, runtime.config().maxBlockMs(), result));
   }
 
   /** Returns whether {@link #relay} can take several events. It cannot before its first use. */
@@ -402,7 +426,7 @@ public final class DurableTopic<T> extends EventLog<T> {
     return typed.size() <= Manifest.MAX_EVENT_BYTES ? typed : given;
   }
 
-  private final class Result<R> extends IsolatedFuture<R> implements TopicBackend.Outcome {
+  private class Result<R> extends IsolatedFuture<R> implements TopicBackend.Outcome {
     private final Function<Stored, R> convert;
 
     Result(Function<Stored, R> convert) {

@@ -110,6 +110,17 @@ public final class EventBus implements AutoCloseable {
     return new Postbox<>(this, name, codec);
   }
 
+  /**
+   * Returns a table, which has the current value of each key. It must be {@linkplain
+   * TopicDefinition#table declared} before it is used.
+   *
+   * @throws io.kaiku.streams.KaikuException.TopicRefused if the name is invalid, or is that of a
+   *     topic on Kafka
+   */
+  public <T> Table<T> table(String name, Codec<T> codec) {
+    return new Table<>(topic(name, codec).durable(), codec);
+  }
+
   /** Returns the entry point for creating, changing and deleting durable topics at run time. */
   public TopicCatalogue catalogue() {
     return catalogue;

@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
@@ -9,7 +10,6 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.text.ContentTypes;
@@ -23,7 +23,6 @@ import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.NumberedEvent;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.spi.ContentTypeDecoder;
 import io.kaiku.streams.internal.spi.KryoLayout;
 import java.time.Instant;
 import java.util.List;
@@ -40,20 +39,11 @@ final class EventDecoder<T> {
       List.of(ContentTypes.HEADER, KryoLayout.FIELDS_HEADER, KryoLayout.LAYOUT_HEADER);
 
   private final String topic;
-  private final Codec<T> codec;
+  private final PayloadDecoder<T> payloads;
   private final Peer peer;
   private final Swarm swarm;
   private final PubSub pubSub;
   private final Counters counters;
-  private final String contentType;
-  private final KryoLayout kryo;
-  private final boolean needsContentType;
-
-  /**
-   * Whether the content type is compared before decoding, as for Kryo and protobuf. Other codecs
-   * are tried in any case, because services may give one format different names.
-   */
-  private final boolean checksFirst;
 
   private long missedSinceLastEvent;
   private @Nullable PeerId lastAuthor;
@@ -85,18 +75,11 @@ final class EventDecoder<T> {
 
   EventDecoder(String topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
-    this.codec = codec;
+    this.payloads = new PayloadDecoder<>(topic, codec);
     this.peer = peer;
     this.swarm = peer.runtime().handle().swarm();
     this.pubSub = peer.runtime().durable().pubSub();
     this.counters = counters;
-    this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
-    this.kryo = KryoLayout.of(codec);
-    this.needsContentType = codec instanceof ContentTypeDecoder;
-    this.checksFirst =
-        kryo.isKryo()
-            || (contentType.startsWith(ContentTypes.PROTOBUF)
-                && codec.getClass().getPackageName().equals(Codec.class.getPackageName()));
   }
 
   /** Adds to {@link Event#missed} of the next event. */
@@ -172,27 +155,20 @@ final class EventDecoder<T> {
   }
 
   /** Decodes an event. A plain one has null as its attributes. */
-  @SuppressWarnings("unchecked") // A codec decodes the same type through both interfaces.
   private Delivery<T> decodePayload(Publisher from, Bytes payload, @Nullable Bytes attributes) {
     T value;
     try {
-      if (checksFirst && mismatchOf(attributes) != null) {
-        throw new CodecException("the event was not decoded");
-      }
       value =
-          needsContentType && attributes != null
-              ? ((ContentTypeDecoder<T>) codec).decode(payload, attributesOf(attributes).headers())
-              : codec.decode(payload);
+          payloads.decode(
+              payload,
+              payloads.needsHeaders && attributes != null
+                  ? attributesOf(attributes).headers()
+                  : null,
+              payloads.checksFirst ? mismatchOf(attributes) : null);
     } catch (RuntimeException e) {
       // Not only CodecException: a remote payload must never end a subscription.
-      String mismatch = mismatchOf(attributes);
       return new Delivery.Unreadable<>(
-          from.id,
-          payload,
-          new KaikuException.CodecFailed(
-              topic,
-              from.name(),
-              mismatch == null ? e : new CodecException(mismatch + ": " + Causes.describe(e), e)));
+          from.id, payload, payloads.failureOf(from.name(), mismatchOf(attributes), e));
     }
     return eventOf(from, value);
   }
@@ -272,8 +248,7 @@ final class EventDecoder<T> {
     }
     Map<String, String> headers = attributesOf(attributes).headers();
     if (!hasComparedType(headers)) {
-      String format = ContentTypes.mismatch(headers.get(ContentTypes.HEADER), contentType);
-      lastMismatch = format != null ? format : KryoLayout.ofHeaders(headers).readAs(kryo);
+      lastMismatch = payloads.mismatchOf(headers);
       comparedHeaders = headers;
     }
     return lastMismatch;

@@ -91,11 +91,7 @@ record ReceivedMessage<T>(
 
   @Override
   public boolean isTombstone() {
-    return position != null && isTombstone(attributes, position.payload());
-  }
-
-  static boolean isTombstone(EventAttributes attributes, Bytes payload) {
-    return payload.isEmpty() && attributes.headers().containsKey(TopicSpec.TOMBSTONE_HEADER);
+    return position != null && TopicSpec.isTombstone(attributes, position.payload());
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.TopicLists;
 import io.kaiku.durable.core.consume.StoredEvent;
 import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
@@ -86,7 +87,7 @@ final class StoredEventDecoder<T> {
       delivery =
           decodeIfValid(
               position,
-              ReceivedMessage.isTombstone(attributes, position.payload())
+              TopicSpec.isTombstone(attributes, position.payload())
                   && (firstOffset > 0 || from.stream().author().equals(KafkaPartition.AUTHOR)));
     }
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {

@@ -78,6 +78,13 @@ public final class TopicCatalogue {
   public CompletionStage<Done> declare(TopicDefinition definition) {
     String name = definition.name();
     peer.runtime().assumedNames().checkTopic(name);
+    String home = definition.homeSite().orElse("");
+    if (!home.isEmpty() && !definition.sites().isEmpty() && !definition.sites().contains(home)) {
+      throw new KaikuException.Misconfigured(
+          "home site",
+          "the table " + name + " cannot have the home site " + home,
+          "use one of its sites " + definition.sites());
+    }
     return call("declaring the topic " + name, name, () -> sendDeclaration(definition))
         .thenCompose(
             actual ->
@@ -99,6 +106,12 @@ public final class TopicCatalogue {
   }
 
   private static TopicDefinition withoutSites(TopicDefinition onKafka) {
+    if (onKafka.isTable()) {
+      throw new DurableException.Refused(
+          "the topic " + onKafka.name() + " cannot be a table, because it is on Kafka",
+          "remove its Kafka settings, because a table needs keepers",
+          false);
+    }
     if (!onKafka.sites().isEmpty()) {
       throw new DurableException.Refused(
           "the topic "

@@ -1,6 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -64,7 +65,10 @@ public final class TopicDefinition {
     DATA_CENTRES,
     PUBLISHERS,
     READERS,
-    MANAGERS;
+    MANAGERS,
+    TABLE,
+    KEY_EXPIRY,
+    WRITING_SITE;
 
     Object in(TopicSpec spec) {
       Manifest.Retention retention = spec.retention();
@@ -79,6 +83,11 @@ public final class TopicDefinition {
         case PUBLISHERS -> PeerList.of(spec.access().publishers());
         case READERS -> PeerList.of(spec.access().readers());
         case MANAGERS -> PeerList.of(spec.access().managers());
+        case TABLE -> spec.table() != null;
+        case KEY_EXPIRY ->
+            Duration.ofMillis(
+                Objects.requireNonNullElse(spec.table(), TableRules.PLAIN).expiryMs());
+        case WRITING_SITE -> Objects.requireNonNullElse(spec.table(), TableRules.PLAIN).writers();
       };
     }
 
@@ -150,6 +159,16 @@ public final class TopicDefinition {
     return new TopicDefinition(name, new EnumMap<>(Property.class), List.of());
   }
 
+  /**
+   * Returns the definition of a {@link Table}, which keeps the latest value of each key instead of
+   * deleting events by their age. It can have sites, copies, access lists and a size limit.
+   *
+   * @throws KaikuException.TopicRefused if no durable topic can have this name
+   */
+  public static TopicDefinition table(String name) {
+    return of(name).with(Property.TABLE, true);
+  }
+
   static TopicDefinition from(TopicEntry entry) {
     return new TopicDefinition(
         entry.name(), from(entry.name(), entry.spec()).stated, entry.site().all());
@@ -158,7 +177,9 @@ public final class TopicDefinition {
   static TopicDefinition from(String name, TopicSpec spec) {
     Map<Property, Object> all = new EnumMap<>(Property.class);
     for (Property property : Property.values()) {
-      all.put(property, property.in(spec));
+      if (spec.table() != null || property.compareTo(Property.TABLE) < 0) {
+        all.put(property, property.in(spec));
+      }
     }
     return new TopicDefinition(name, all, List.of());
   }
@@ -271,6 +292,49 @@ public final class TopicDefinition {
   }
 
   /**
+   * Returns a table that deletes each key which has not been written for this time. Time without a
+   * leader of the keepers does not count, so a key expires late after an outage, and never early.
+   *
+   * @param keyExpiry at least 100 ms; the default is zero, for no expiry
+   */
+  public TopicDefinition withKeyExpiry(Duration keyExpiry) {
+    require(
+        keyExpiry.isZero() || keyExpiry.compareTo(Duration.ofMillis(TableRules.MIN_EXPIRY_MS)) >= 0,
+        Property.KEY_EXPIRY,
+        keyExpiry,
+        "at least 100 ms, or zero for no expiry");
+    return withOfTable(Property.KEY_EXPIRY, limited(keyExpiry));
+  }
+
+  /**
+   * Returns a table of whose {@linkplain #withSites sites} only this one takes writes. The peers of
+   * the others send theirs there, and read in their own site. While they are cut off, they can only
+   * read. A table with sites must state this or {@link #withEverySiteWriting}.
+   */
+  public TopicDefinition withHomeSite(String site) {
+    require(
+        TopicSite.objectionTo(List.of(site)) == null && !site.equals(TableRules.EVERY_SITE),
+        Property.WRITING_SITE,
+        "'" + site + "'",
+        "the name of one of its sites");
+    return withOfTable(Property.WRITING_SITE, site);
+  }
+
+  /**
+   * Returns a table that takes writes in each of its {@linkplain #withSites sites}, also while they
+   * are cut off. Of concurrent writes of a key, that with the highest {@link Version} wins in all
+   * sites, and the others are dropped. It refuses conditional writes and updates.
+   */
+  public TopicDefinition withEverySiteWriting() {
+    return withOfTable(Property.WRITING_SITE, TableRules.EVERY_SITE);
+  }
+
+  private TopicDefinition withOfTable(Property property, Object value) {
+    require(isTable(), property, "set, because it is no table", "TopicDefinition.table");
+    return with(property, value);
+  }
+
+  /**
    * Returns a copy to which only these peers may publish.
    *
    * @param peers up to 1,024, or null for no list
@@ -352,6 +416,30 @@ public final class TopicDefinition {
     return sites;
   }
 
+  /** Returns whether it is the definition of a {@link Table}. */
+  public boolean isTable() {
+    return (boolean) valueOf(Property.TABLE);
+  }
+
+  /** Returns the time after which a table deletes an unchanged key, or zero. */
+  public Duration keyExpiry() {
+    return (Duration) valueOf(Property.KEY_EXPIRY);
+  }
+
+  /** Returns the only site that takes the writes of a table, if it states one. */
+  public Optional<String> homeSite() {
+    return Optional.of(rules().home()).filter(site -> !site.isEmpty());
+  }
+
+  /** Returns whether each site of a table takes writes. */
+  public boolean everySiteWrites() {
+    return rules().writers().equals(TableRules.EVERY_SITE);
+  }
+
+  private TableRules rules() {
+    return new TableRules((String) valueOf(Property.WRITING_SITE), keyExpiry().toMillis());
+  }
+
   /** Returns the list of publishers, if it has one. */
   public Optional<Set<PeerId>> publishers() {
     return listOf(Property.PUBLISHERS).toSet();
@@ -375,12 +463,14 @@ public final class TopicDefinition {
 
   /** Returns a specification with the stated properties, and with the others from a base. */
   TopicSpec applyTo(TopicSpec base) {
-    TopicDefinition merged = from(name, base);
+    TopicDefinition merged =
+        from(name, isTable() && base.table() == null ? base.asTable(TableRules.PLAIN) : base);
     merged.stated.putAll(stated);
     return merged.toSpec();
   }
 
   private TopicSpec toSpec() {
+
     require(
         deduplicationWindow().compareTo(maxAge()) <= 0,
         Property.DEDUPLICATION_WINDOW,
@@ -391,7 +481,8 @@ public final class TopicDefinition {
             age().storedMs,
             maxBytes() == 0 ? Long.MAX_VALUE : maxBytes(),
             discardOldest(),
-            maxEventsPerPublisher()),
+            maxEventsPerPublisher(),
+            isTable() ? rules() : null),
         new Manifest.Access(
             listOf(Property.PUBLISHERS).peers,
             listOf(Property.READERS).peers,
@@ -412,6 +503,12 @@ public final class TopicDefinition {
 
   /** Describes each stated property of which the existing topic gives less. */
   List<String> shortfallsOf(TopicDefinition actual) {
+    if (isTable() != actual.isTable()) {
+      return List.of(
+          isTable()
+              ? "it is not a table"
+              : "it is a table, which keeps only the latest event of each key");
+    }
     List<String> shortfalls = new ArrayList<>();
     stated.forEach(
         (property, value) -> {
@@ -438,7 +535,11 @@ public final class TopicDefinition {
           actual.deduplicationWindow().compareTo(deduplicationWindow()) < 0;
       case COPIES -> actual.copies() < copies();
       case DATA_CENTRES -> actual.dataCentres() < dataCentres();
-      case PUBLISHERS, READERS, MANAGERS -> false;
+      case KEY_EXPIRY ->
+          isLower(actual.keyExpiry().toMillis(), keyExpiry().toMillis())
+              || (actual.keyExpiry().isZero() && !keyExpiry().isZero());
+      case WRITING_SITE -> !actual.rules().writers().equals(rules().writers());
+      case PUBLISHERS, READERS, MANAGERS, TABLE -> false;
     };
   }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * prefer a value to its correction. The versions of different topics are unrelated.
  */
 public final class Version implements Comparable<Version> {
-  private final EventVersion value;
+  final EventVersion value;
 
   Version(EventVersion value) {
     this.value = value;

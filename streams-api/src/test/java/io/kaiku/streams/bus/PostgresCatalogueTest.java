@@ -49,6 +49,19 @@ class PostgresCatalogueTest extends JdbcFixture {
   }
 
   @Test
+  void aCleanedTableOutlastsItsKeeper() {
+    Wait.value(keeper.catalogue().declare(TopicDefinition.table("prices")));
+    Version cold = Wait.value(Prices.of(keeper).put("cold", 1));
+    Prices.overwriteUntilCleaned(keeper);
+    Wait.value(keeper.stop());
+
+    Table<Integer> prices = Prices.of(buses.start("eu", "", keeperIn("successor")));
+
+    assertThat(Wait.value(prices.view()).asMap()).containsOnlyKeys("cold", "hot");
+    assertThat(Wait.value(prices.replace("cold", cold, 2))).isPresent();
+  }
+
+  @Test
   void anOutdatedDatabaseIsReported() {
     Wait.value(declare(keeper, "orders"));
     Orders.publish(keeper, 1, 10);

@@ -149,6 +149,42 @@ class TopicSitesTest {
   }
 
   @Test
+  void aTableWithAHomeSiteIsWrittenThereAndReadEverywhere() {
+    TopicDefinition table = TopicDefinition.table("prices").withSites("eu", "us");
+    assertThat(Orders.failureOf(eu.catalogue().declare(table)))
+        .hasMessageContaining("must state a home site");
+    Wait.value(us.catalogue().declare(table.withHomeSite("eu")));
+
+    Stream.of(eu, us)
+        .flatMap(
+            bus -> Stream.generate(() -> Prices.of(bus).update("sold", 0, sum -> sum + 1)).limit(5))
+        .toList()
+        .forEach(Wait::value);
+    Wait.value(Prices.of(us).put("tea", 1));
+    assertThat(Wait.value(Prices.of(us).get("tea"))).map(Row::value).contains(1);
+    Wait.value(euKeeper.stop());
+
+    assertThat(Wait.value(Prices.of(us).view()).get("sold")).isEqualTo(10);
+  }
+
+  @Test
+  void aTableThatEverySiteWritesTakesWritesButNoConditionsWhileASiteIsAway() {
+    Wait.value(
+        eu.catalogue()
+            .declare(TopicDefinition.table("prices").withSites("eu", "us").withEverySiteWriting()));
+    TableView<Integer> view = Wait.value(Prices.of(us).view());
+    Wait.value(Prices.of(eu).put("tea", 1));
+    Wait.until("us has the key", () -> view.get("tea") != null);
+    Wait.value(euKeeper.stop());
+
+    Wait.value(Prices.of(us).put("tea", 2));
+
+    assertThat(Wait.value(Prices.of(us).get("tea"))).map(Row::value).contains(2);
+    assertThat(Orders.failureOf(Prices.of(us).update("tea", 0, cents -> cents + 1)))
+        .hasMessageContaining("home site");
+  }
+
+  @Test
   void deadLettersStayInTheSiteOfTheirSubscription() {
     Wait.value(eu.catalogue().declare(ORDERS));
     var attempts = new AtomicInteger();

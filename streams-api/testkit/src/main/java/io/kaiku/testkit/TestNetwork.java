@@ -15,7 +15,10 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.bus.Table;
+import io.kaiku.streams.bus.TableView;
 import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.codec.Codec;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
@@ -28,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -83,6 +87,7 @@ public final class TestNetwork implements AutoCloseable {
 
   private int lastKeeper;
   private int sides;
+  private boolean takesNewTopics;
   private boolean closed;
 
   private static final class Member {
@@ -225,6 +230,7 @@ public final class TestNetwork implements AutoCloseable {
     List<Member> keepers = addKeepers(count, topics);
     String fellows = "kaiku.durable.topic.keepers = " + idsOf(keepers);
     if (hasCatalogue) {
+      takesNewTopics = true;
       keepers.forEach(keeper -> keeper.options = builder -> builder.keepOrdered().config(fellows));
     }
     List<String> names = startAll(keepers);
@@ -404,6 +410,44 @@ public final class TestNetwork implements AutoCloseable {
                     && status.subscriptions().stream()
                         .anyMatch(hasName.and(LogStatus.Subscription::reported).and(condition)));
     return met.subscriptions().stream().filter(hasName).findFirst().orElseThrow();
+  }
+
+  /**
+   * Declares a table, and returns it as a bus has it. It first starts a keeper, unless {@link
+   * #keepOrdered} has started some.
+   */
+  public <T> Table<T> table(String bus, String name, Codec<T> codec) {
+    synchronized (this) {
+      if (!takesNewTopics) {
+        keepOrdered();
+      }
+    }
+    await(bus(bus).catalogue().declare(TopicDefinition.table(name)), "creating the table " + name);
+    return bus(bus).table(name, codec);
+  }
+
+  /**
+   * Waits until a view has a value for a key, or with null, until it has none. A view follows a
+   * write a little after its acknowledgement.
+   *
+   * @throws AssertionError after 30 seconds; it has the value of the key
+   */
+  public <T> void awaitValue(TableView<T> view, String key, @Nullable T expected) {
+    long startNanos = System.nanoTime();
+    while (!Objects.deepEquals(view.get(key), expected)) {
+      if (System.nanoTime() - startNanos > TIMEOUT.toNanos()
+          || Thread.currentThread().isInterrupted()) {
+        throw new AssertionError(
+            "expected "
+                + expected
+                + " for the key "
+                + key
+                + ", but the view has "
+                + view.get(key)
+                + view.problem().map(problem -> ", and " + problem).orElse(""));
+      }
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+    }
   }
 
   /**

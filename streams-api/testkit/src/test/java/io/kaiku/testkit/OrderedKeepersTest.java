@@ -7,6 +7,8 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Table;
+import io.kaiku.streams.bus.TableView;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import java.util.List;
@@ -57,6 +59,21 @@ class OrderedKeepersTest {
                 Collectors.groupingBy(
                     Message::key, Collectors.mapping(Message::value, Collectors.toList())));
     assertThat(states.values()).hasSize(ORDERS).containsOnly(STATES);
+  }
+
+  @Test
+  void aViewIsReadDuringAPartitionAndCatchesUpAfterIt(TestNetwork network) {
+    Table<String> prices = network.table("pricing", "prices", Codec.utf8());
+    prices.put("tea", "old").toCompletableFuture().join();
+    TableView<String> view =
+        network.table("shop", "prices", Codec.utf8()).view().toCompletableFuture().join();
+
+    network.partition("shop");
+    prices.put("tea", "new").toCompletableFuture().join();
+    assertThat(view.get("tea")).isEqualTo("old");
+    network.heal();
+
+    network.awaitValue(view, "tea", "new");
   }
 
   @Test

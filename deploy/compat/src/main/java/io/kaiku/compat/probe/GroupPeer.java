@@ -34,6 +34,8 @@ import java.util.concurrent.CompletionStage;
  *       BOOLEAN}.
  *   <li>{@code consume SUBSCRIPTION} prints {@code handled EVENT} until there is no lag.
  *   <li>{@code replay} prints {@code replayed EVENT} for each event.
+ *   <li>{@code table} creates, writes and reads a table, and prints {@code table RESULT}. It is
+ *       only for the current build.
  *   <li>{@code found}, {@code prefer} and {@code checkpoint} take the data centre of the leader.
  *       They use {@link KeeperOperations}, so they are only for the current build.
  * </ul>
@@ -92,6 +94,7 @@ public final class GroupPeer {
       case "replay" -> Probes.valuesAndOffsets(orders()).forEach(event -> print("replayed", event));
       case "found" -> new KeeperOperations(bus).found(argument);
       case "prefer" -> new KeeperOperations(bus).prefer(argument);
+      case "table" -> print("table", new KeeperOperations(bus).tryTable());
       case "checkpoint" -> {
         new KeeperOperations(bus).approachCheckpoint(argument);
         new KeeperOperations(bus).completeCheckpoint(argument);

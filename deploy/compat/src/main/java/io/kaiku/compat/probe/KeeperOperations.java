@@ -9,12 +9,15 @@ import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.ApiStages;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -104,5 +107,17 @@ record KeeperOperations(EventBus bus) {
 
   private static void report(String progress) {
     print("progress", progress);
+  }
+
+  /** Returns the value that it has written to a new table, or why that has failed. */
+  String tryTable() {
+    try {
+      var unused = ApiStages.join(bus.catalogue().declare(TopicDefinition.table("prices")));
+      var prices = bus.table("prices", Codec.utf8());
+      var unusedVersion = ApiStages.join(prices.put("tea", "written"));
+      return ApiStages.join(prices.get("tea")).orElseThrow().value();
+    } catch (DurableException e) {
+      return Causes.describe(e);
+    }
   }
 }

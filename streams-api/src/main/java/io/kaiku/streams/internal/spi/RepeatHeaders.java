@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.spi;
 
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import java.util.Locale;
 import java.util.Map;
@@ -18,7 +19,12 @@ public final class RepeatHeaders {
   public static final String GATEWAY = "kaiku-gateway";
 
   private static final Set<String> ALL =
-      Set.of(DeviceEvents.ID_HEADER, DeviceEvents.REPUBLISHED_HEADER, VIA, GATEWAY);
+      Set.of(
+          DeviceEvents.ID_HEADER,
+          DeviceEvents.REPUBLISHED_HEADER,
+          VIA,
+          GATEWAY,
+          TableRules.CONDITION_HEADER);
 
   private RepeatHeaders() {}
 
