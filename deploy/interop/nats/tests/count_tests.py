@@ -20,6 +20,8 @@ HERE = Path(__file__).resolve().parent
 REFUSAL = re.compile(r"the Kaiku gateway does not support|of a consumer cannot change")
 OTHER_VERSION = "the test needs another version of the server"
 GO_STORES = {"kv_test.go", "object_test.go"}
+# The least share of the tests that must pass, where it is not a half.
+SHARES = {"nats.go.kv": 0.8}
 # These subtests run alone, because they panic or hang if they fail, which would hide the results of the others.
 GO_PARENT = "TestPullConsumerConsume"
 GO_ALONE = ["with_server_restart", "no_messages_received_after_stop"]
@@ -52,6 +54,14 @@ def of_nats_go(root: Path) -> Iterator[Command]:
                 yield go_test(file.parent, name)
 
 
+def of_nats_go_buckets(root: Path) -> Iterator[Command]:
+    """Yields the key-value tests that use one ordinary server. Those that need a history fail with nats-server too, and do not count."""
+    for file in [root / "test/kv_test.go", root / "jetstream/test/kv_test.go"]:
+        for body in re.split(r"^func ", file.read_text(), flags=re.MULTILINE):
+            if body.startswith("Test") and "RunBasicJetStreamServer" in body:
+                yield go_test(file.parent, body.split("(")[0])
+
+
 def of_jnats(root: Path) -> Iterator[Command]:
     """Yields the test classes that have been compiled, the largest first."""
     for file in sorted((root / "classes").glob("**/*Tests.class"), key=lambda file: -file.stat().st_size):
@@ -63,7 +73,12 @@ def of_nats_js(_root: Path) -> Iterator[Command]:
     yield Command(HERE, ["node", "use_natsjs.js"])
 
 
-CLIENTS: dict[str, Callable[[Path], Iterator[Command]]] = {"nats.go": of_nats_go, "jnats": of_jnats, "nats.js": of_nats_js}
+CLIENTS: dict[str, Callable[[Path], Iterator[Command]]] = {
+    "nats.go": of_nats_go,
+    "nats.go.kv": of_nats_go_buckets,
+    "jnats": of_jnats,
+    "nats.js": of_nats_js,
+}
 
 
 def run(command: Command, url: str) -> Result:
@@ -132,7 +147,7 @@ def count(client: str, expected: list[Result], actual: list[Result]) -> bool:
         f"{client}: {counts.total()} pass with nats-server, and {counts['passed']} of them with Kaiku; "
         f"{counts['refused']} are refused by name, {later}{counts['listed']} are listed, and {counts['unexplained']} are unexplained"
     )
-    return not counts["unexplained"] and 2 * counts["passed"] > counts.total()
+    return not counts["unexplained"] and counts["passed"] >= SHARES.get(client, 0.5) * counts.total()
 
 
 def main() -> int:

@@ -258,8 +258,9 @@ class JetStreamTest extends StreamFixture {
             () ->
                 client
                     .keyValueManagement()
-                    .create(KeyValueConfiguration.builder().name("cache").build()))
-        .hasMessageContaining("key-value stores");
+                    .create(
+                        KeyValueConfiguration.builder().name("cache").maxHistoryPerKey(2).build()))
+        .hasMessageContaining("a history of more than one value");
     assertThatThrownBy(() -> client.objectStoreManagement().getStatus("files"))
         .hasMessageContaining("object stores");
     assertThatThrownBy(() -> manager.addStream(stream().maxMessagesPerSubject(5).build()))

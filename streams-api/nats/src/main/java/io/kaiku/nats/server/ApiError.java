@@ -54,6 +54,14 @@ final class ApiError extends RuntimeException {
     return new ApiError(404, STREAM_NOT_FOUND, "stream not found");
   }
 
+  static ApiError wrongStream() {
+    return new ApiError(400, 10_060, "expected stream does not match");
+  }
+
+  static ApiError tooLarge() {
+    return new ApiError(400, 10_054, "message size exceeds maximum allowed");
+  }
+
   static ApiError noConsumer() {
     return new ApiError(404, CONSUMER_NOT_FOUND, "consumer not found");
   }

@@ -28,6 +28,15 @@ record ApiFields(String kind, List<String> honoured, List<String> advisory, List
               + " allow_msg_counter allow_msg_schedules consumer_limits template_owner"
               + " subject_delete_marker_ttl");
 
+  static final ApiFields BUCKET =
+      of(
+          "bucket",
+          "name subjects retention max_age max_bytes max_msg_size discard"
+              + " max_msgs_per_subject num_replicas allow_direct description metadata",
+          "storage compression persist_mode mirror_direct pedantic duplicate_window"
+              + " allow_rollup_hdrs deny_delete deny_purge allow_msg_ttl subject_delete_marker_ttl",
+          "max_msgs mirror sources republish placement");
+
   static final ApiFields CONSUMER =
       of(
           "consumer",
@@ -52,6 +61,7 @@ record ApiFields(String kind, List<String> honoured, List<String> advisory, List
   static final ApiFields LIST = of("request", "offset subject", "", "");
   static final ApiFields CONSUMER_LIST = of("request", "offset", "", "subject");
   static final ApiFields INFO = of("request", "offset deleted_details", "", "subjects_filter");
+
   static final ApiFields GET =
       of(
           "request",

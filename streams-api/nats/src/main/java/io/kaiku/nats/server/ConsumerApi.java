@@ -104,6 +104,12 @@ final class ConsumerApi {
     streams.require(client, new Permission(Right.SUBSCRIBE, topic));
     var unusedCheck = config.firstTimeMs();
     DurableTopic<Bytes> log = streams.durable(topic);
+    if (found.isBucket()) {
+      BucketRows rows = gateway.jetStream.buckets.rowsFor(found, config);
+      return gateway.call(
+          () ->
+              gateway.jetStream.consumers.addWatcher(client, stream, log, config, rows).describe());
+    }
     Sequences sequences = streams.sequencesOf(found);
     // It is counted first, because a push consumer delivers as soon as it exists.
     long after = config.firstOffset(sequences.last(), found.purged()) - 1;
@@ -114,7 +120,7 @@ final class ConsumerApi {
                 gateway
                     .jetStream
                     .consumers
-                    .addOrdered(client, stream, log, config, sequences)
+                    .addOrdered(client, stream, log, config, sequences, null)
                     .describe());
     return info.put("num_pending", Math.min(pending, info.path("num_pending").asLong()));
   }
@@ -470,7 +476,7 @@ final class ConsumerApi {
   private ObjectNode describe(StreamConfig stream, OrderedConsumer consumer, int shares) {
     ObjectNode info = gateway.call(consumer::describe);
     long bound = info.path("num_pending").asLong();
-    return consumer.config.isSelectiveIn(stream) && bound > 0
+    return !stream.isBucket() && consumer.config.isSelectiveIn(stream) && bound > 0
         ? info.put(
             "num_pending",
             matching(

@@ -112,6 +112,7 @@ final class ConsumerConfig {
                     "all",
                     "new",
                     "last",
+                    "last_per_subject",
                     "by_start_sequence",
                     "by_start_time"))
             .put("ack_policy", oneOf(given, "ack_policy", "none", "explicit", "all"))
@@ -216,7 +217,13 @@ final class ConsumerConfig {
   void checkFor(StreamConfig stream) {
     if (!filters.stream().allMatch(Subjects::isPattern)) {
       throw ApiError.invalid("each filter must be a valid subject");
-    } else if (!stream.isConfigured() && !filters.stream().allMatch(stream::overlaps)) {
+    } else if (stream.isBucket() && isStored) {
+      throw ApiError.unsupported("a durable or acknowledged consumer of a bucket");
+    } else if (!stream.isBucket() && wantsLastPerSubject()) {
+      throw ApiError.unsupported("the deliver_policy last_per_subject outside a bucket");
+    } else if (!stream.isBucket()
+        && !stream.isConfigured()
+        && !filters.stream().allMatch(stream::overlaps)) {
       throw ApiError.invalid("each filter must be a subject that begins with " + topic);
     } else if (deliverPolicy().equals("last") && isSelectiveIn(stream)) {
       throw ApiError.unsupported("the deliver_policy last together with a filter");
@@ -262,6 +269,17 @@ final class ConsumerConfig {
             .distinct()
             .sorted()
             .toList();
+  }
+
+  boolean wantsLastPerSubject() {
+    return deliverPolicy().equals("last_per_subject");
+  }
+
+  /** Returns the only subject that it accepts, or null. */
+  @Nullable String onlySubject() {
+    return filters.size() == 1 && Subjects.isLiteral(filters.getFirst())
+        ? filters.getFirst()
+        : null;
   }
 
   boolean accepts(String subject) {

@@ -104,12 +104,28 @@ final class Consumers {
     this.api = api;
   }
 
+  OrderedConsumer addWatcher(
+      Client client,
+      String stream,
+      DurableTopic<Bytes> table,
+      ConsumerConfig config,
+      BucketRows rows) {
+    var unused = onDeleted(new Key(table.name(), config.name(), client.service())::equals);
+    try {
+      return addOrdered(client, stream, table, config, Sequences.UNKNOWN, rows);
+    } catch (RuntimeException e) {
+      rows.close();
+      throw e;
+    }
+  }
+
   OrderedConsumer addOrdered(
       Client client,
       String stream,
       DurableTopic<Bytes> topic,
       ConsumerConfig config,
-      Sequences sequences) {
+      Sequences sequences,
+      @Nullable BucketRows rows) {
     var key = new Key(topic.name(), config.name(), client.service());
     if (running.get(key) instanceof OrderedConsumer existing && existing.config.equals(config)) {
       return existing;
@@ -130,7 +146,8 @@ final class Consumers {
           MAX_READING_AHEAD
               + " ordered consumers are catching up, which is the most for this heap");
     }
-    var consumer = new OrderedConsumer(gateway, key, stream, config, client, topic, sequences);
+    var consumer =
+        new OrderedConsumer(gateway, key, stream, config, client, topic, sequences, rows);
     running.put(key, consumer);
     pushes.put(key, stream, config);
     return consumer;

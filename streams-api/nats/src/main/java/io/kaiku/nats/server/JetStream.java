@@ -20,6 +20,7 @@ final class JetStream {
 
   final Consumers consumers;
   final StreamChanges changes;
+  final BucketApi buckets;
 
   private final StreamApi streamApi;
   private final StoredMessages messages;
@@ -28,7 +29,8 @@ final class JetStream {
   JetStream(Gateway gateway) {
     this.streamApi = new StreamApi(gateway);
     this.changes = new StreamChanges(gateway, streamApi);
-    this.messages = new StoredMessages(streamApi);
+    this.buckets = new BucketApi(gateway, streamApi);
+    this.messages = new StoredMessages(streamApi, buckets);
     this.consumerApi = new ConsumerApi(gateway, streamApi);
     this.consumers = new Consumers(gateway, consumerApi);
   }
@@ -70,9 +72,7 @@ final class JetStream {
   private ObjectNode respond(Client client, String subject, Bytes body) {
     if (!subject.startsWith(API)) {
       throw ApiError.unsupported(
-          subject.startsWith("$JS.")
-              ? "JetStream domains"
-              : "key-value stores, object stores or the system account");
+          subject.startsWith("$JS.") ? "JetStream domains" : "object stores or the system account");
     }
     List<String> path = List.of(Subjects.split(subject.substring(API.length())));
     int verbs =
@@ -85,7 +85,7 @@ final class JetStream {
     List<String> names = path.subList(verbs, path.size());
     String stream = names.isEmpty() ? "" : names.getFirst();
     String name = names.size() < 2 ? "" : names.get(1);
-    StreamApi.refuseStores(stream);
+    StreamApi.refuseObjectStore(stream);
     ObjectNode response =
         switch (operation) {
           case "INFO" -> streamApi.account(client);

@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.PullQueue;
+import io.kaiku.nats.core.Subjects;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
@@ -44,6 +45,10 @@ final class OrderedConsumer extends JetStreamConsumer {
   private final Sequences sequences;
   private final Deque<Message<Bytes>> buffer = new ArrayDeque<>();
   private final Semaphore room = new Semaphore(MAX_BUFFER_BYTES);
+
+  /** The values that precede the changes, if it watches a bucket. */
+  private final @Nullable BucketRows rows;
+
   private CompletableFuture<?> replay;
   private boolean isFollowing;
   private long takenMs = Gateway.nowMs();
@@ -58,13 +63,22 @@ final class OrderedConsumer extends JetStreamConsumer {
       ConsumerConfig config,
       Client owner,
       DurableTopic<Bytes> topic,
-      Sequences sequences) {
+      Sequences sequences,
+      @Nullable BucketRows rows) {
     super(gateway, key, stream, config);
     this.owner = owner;
     this.topic = topic;
     this.sequences = sequences;
-    this.firstOffset = config.firstOffset(sequences.last(), purged());
-    this.replay = read(topic.replay(start()));
+    this.rows = rows;
+    if (rows == null) {
+      this.firstOffset = config.firstOffset(sequences.last(), purged());
+      this.replay = read(topic.replay(start()));
+    } else {
+      this.firstOffset = config.firstOffset(rows.lastOffset, 0);
+      this.readOffset = rows.lastOffset;
+      this.isFollowing = true;
+      this.replay = read(topic.replay(start()).following());
+    }
     wake();
   }
 
@@ -80,17 +94,35 @@ final class OrderedConsumer extends JetStreamConsumer {
   private CompletableFuture<?> read(EventReplay<Bytes> events) {
     CompletableFuture<?> reading =
         events
-            .onMissed(count -> gateway.execute(() -> onMissed(count)))
+            .onMissed(count -> gateway.execute(() -> onGap(count)))
             .forEach(this::onEvent)
             .toCompletableFuture();
     gateway.after(reading, (done, failure) -> onReplayEnded(failure));
     return reading;
   }
 
+  /** The client of a watcher creates another, which reads the rows that have changed. */
+  private void onGap(long count) {
+    if (rows == null) {
+      onMissed(count);
+    } else {
+      end(DELETED);
+    }
+  }
+
+  private int initialRows() {
+    return rows == null ? 0 : rows.size();
+  }
+
   /** Runs on the thread of the replay. */
-  private void onEvent(Message<Bytes> event) throws InterruptedException {
+  private void onEvent(Message<Bytes> stored) throws InterruptedException {
+    Message<Bytes> event = rows == null ? stored : BucketMessage.of(stored);
     readOffset = event.offset();
-    if (event.offset() >= firstOffset && config.accepts(ConvertedEvent.subjectOf(event))) {
+    if (event.offset() >= firstOffset
+        && (rows == null
+            || (Subjects.isLiteral(event.subject())
+                && !BucketMessage.removesMarker(stored.headers())))
+        && config.accepts(ConvertedEvent.subjectOf(event))) {
       room.acquire(weightOf(event));
       gateway.execute(
           () -> {
@@ -122,6 +154,9 @@ final class OrderedConsumer extends JetStreamConsumer {
 
   @Override
   @Nullable Message<Bytes> peek() {
+    if (rows != null && rows.size() > 0) {
+      return rows.first();
+    }
     while (!buffer.isEmpty() && isPurged(buffer.getFirst())) {
       room.release(weightOf(buffer.remove()));
     }
@@ -130,19 +165,27 @@ final class OrderedConsumer extends JetStreamConsumer {
 
   @Override
   long pendingAfter(Message<Bytes> event) {
-    return Math.max(buffer.size() - 1, isFollowing ? 0 : sequences.countAfter(event.offset()));
+    return initialRows() > 0
+        ? initialRows() - 1
+        : Math.max(buffer.size() - 1, isFollowing ? 0 : sequences.countAfter(event.offset()));
   }
 
   @Override
   boolean take(Receiver receiver, AckSubject subject, long nowMs) {
-    room.release(weightOf(buffer.remove()));
+    if (rows != null && rows.size() > 0) {
+      rows.removeFirst();
+    } else {
+      room.release(weightOf(buffer.remove()));
+    }
     takenMs = nowMs;
     return true;
   }
 
   @Override
   PullQueue.Supply supply(long nowMs) {
-    return isFollowing && buffer.isEmpty() ? PullQueue.Supply.DRAINED : PullQueue.Supply.EXPECTED;
+    return isFollowing && buffer.isEmpty() && initialRows() == 0
+        ? PullQueue.Supply.DRAINED
+        : PullQueue.Supply.EXPECTED;
   }
 
   /** Returns whether its replay may hold events that it has read ahead. */
@@ -188,7 +231,10 @@ final class OrderedConsumer extends JetStreamConsumer {
   @Override
   Progress progress() {
     return progress(
-        Long.MAX_VALUE, 0, 0, isFollowing ? buffer.size() : sequences.countAfter(position()));
+        Long.MAX_VALUE,
+        0,
+        0,
+        isFollowing ? initialRows() + buffer.size() : sequences.countAfter(position()));
   }
 
   ObjectNode describe() {
@@ -198,6 +244,9 @@ final class OrderedConsumer extends JetStreamConsumer {
   @Override
   CompletionStage<?> onEnd() {
     replay.cancel(false);
+    if (rows != null) {
+      rows.close();
+    }
     room.release(Integer.MAX_VALUE - MAX_BUFFER_BYTES);
     return replay;
   }

@@ -95,10 +95,15 @@ final class Publications {
   void publish(Client client, Command.Publish message) {
     String subject = message.subject();
     Route known = routes.get(subject);
-    if (known != null && message.reply().isEmpty() && gateway.topics.isListedFor(client)) {
+    if (known != null
+        && message.reply().isEmpty()
+        && gateway.topics.isListedFor(client)
+        && !subject.startsWith(BucketConfig.SUBJECT_PREFIX)) {
       guard(client, message, headers -> route(client, message, headers, known));
     } else if (!message.reply().isEmpty() && !Subjects.isLiteral(message.reply())) {
       client.refuse(subject, "the reply subject is invalid");
+    } else if (subject.startsWith(BucketConfig.SUBJECT_PREFIX) && Subjects.isLiteral(subject)) {
+      guard(client, message, headers -> storeInBucket(client, message, headers, true));
     } else if (JetStream.owns(subject)) {
       gateway.jetStream.onMessage(client, message);
     } else if (known == null && !Subjects.isLiteral(subject)) {
@@ -122,6 +127,44 @@ final class Publications {
       action.accept(HeaderBlock.parse(message.headers()));
     } catch (MalformedException | KaikuException e) {
       client.refuse(message.subject(), Causes.describe(e));
+    }
+  }
+
+  /** Writes a key. Without a bucket, the subject is an ordinary one. */
+  private void storeInBucket(
+      Client client, Command.Publish message, HeaderBlock headers, boolean mayLookUp) {
+    String subject = message.subject();
+    int start = BucketConfig.SUBJECT_PREFIX.length();
+    int end = subject.indexOf('.', start);
+    String table = subject.substring(start, Math.max(start, end));
+    StreamConfig bucket = gateway.topics.known(table);
+    if (bucket != null && bucket.isBucket()) {
+      try {
+        HeaderMapping mapping = HeaderMapping.of(headers);
+        Meta meta =
+            metaOf(client, new HeaderMapping(subject.substring(end + 1), mapping.headers()), "");
+        client.track(
+            gateway.jetStream.buckets.write(client, bucket, meta, headers, message.payload()),
+            Client.weightOf(message),
+            (revision, failure) -> {
+              if (failure != null) {
+                fail(client, message, message.reply(), ApiError.of(failure));
+              } else if (!message.reply().isEmpty()) {
+                reply(
+                    client, message, Json.object().put("stream", bucket.name).put("seq", revision));
+              }
+            });
+      } catch (ApiError | KaikuException e) {
+        fail(client, message, message.reply(), ApiError.of(e));
+      }
+    } else if (mayLookUp) {
+      client.holdUntil(
+          gateway.topics.refreshAnew(),
+          () -> guard(client, message, same -> storeInBucket(client, message, headers, false)));
+    } else if (message.reply().isEmpty() && gateway.topics.storing(subject).isEmpty()) {
+      client.refuse(subject, "there is no such bucket");
+    } else {
+      route(client, message, headers, routeOf(subject));
     }
   }
 
@@ -228,11 +271,7 @@ final class Publications {
         fail(client, message, inbox, ApiError.unsupported("the header " + condition));
       } else if ((long) message.headers().size() + message.payload().size()
           > stream.limit("max_msg_size")) {
-        fail(
-            client,
-            message,
-            inbox,
-            new ApiError(400, 10_054, "message size exceeds maximum allowed"));
+        fail(client, message, inbox, ApiError.tooLarge());
       } else {
         boolean isOwnTopic = stream.topic.equals(route.address.topic());
         store(
@@ -430,7 +469,7 @@ final class Publications {
       } else if (!expected.isEmpty()
           && !(gateway.names.topicsOf(expected).contains(stream.topic)
               && stream.isCalled(expected))) {
-        throw new ApiError(400, 10_060, "expected stream does not match");
+        throw ApiError.wrongStream();
       }
       String condition = conditionIn(headers);
       if (condition != null) {

@@ -11,18 +11,21 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
-/** Gets single messages of a stream by their sequence. Its methods block. */
+/** Gets single messages of a stream or a bucket. Its methods block. */
 final class StoredMessages {
   private final StreamApi streams;
+  private final BucketApi buckets;
 
-  StoredMessages(StreamApi streams) {
+  StoredMessages(StreamApi streams, BucketApi buckets) {
     this.streams = streams;
+    this.buckets = buckets;
   }
 
   ObjectNode get(Client client, String stream, ObjectNode request) {
@@ -47,14 +50,16 @@ final class StoredMessages {
   /** Its errors are statuses, because a client would mistake a JSON body for a stored message. */
   ClientMessage getDirectly(Client client, String[] subject, Command.Publish request) {
     try {
-      if (subject.length != 5) {
-        throw ApiError.unsupported("the request option last_by_subj");
-      }
-      StreamApi.refuseStores(subject[4]);
-      if (!streams.known(subject[4]).isSet("allow_direct")) {
+      StreamApi.refuseObjectStore(subject[4]);
+      if (!streams.known(subject[4]).allowsDirectGet()) {
         return ClientMessage.of(request.reply(), HeaderBlock.ofStatus("503"));
       }
-      Message<Bytes> event = read(client, subject[4], Json.parse(request.payload()));
+      ObjectNode options = Json.parse(request.payload());
+      if (subject.length > 5) {
+        options.put(
+            "last_by_subj", String.join(".", Arrays.copyOfRange(subject, 5, subject.length)));
+      }
+      Message<Bytes> event = read(client, subject[4], options);
       ConvertedEvent converted = ConvertedEvent.of(event);
       HeaderBlock headers =
           new HeaderBlock("", converted.headers().fields())
@@ -75,10 +80,13 @@ final class StoredMessages {
   }
 
   private Message<Bytes> read(Client client, String stream, ObjectNode request) {
-    long sequence = Json.positive(ApiFields.GET.check(request), "seq");
     StreamConfig found = streams.known(stream);
     String topic = found.topic;
     streams.require(client, new Permission(Right.SUBSCRIBE, topic));
+    if (found.isBucket()) {
+      return buckets.get(found, request).orElseThrow(StoredMessages::absent);
+    }
+    long sequence = Json.positive(ApiFields.GET.check(request), "seq");
     if (sequence == 0) {
       throw ApiError.invalid("bad request");
     }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.core.manage.Inspection;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -29,10 +30,10 @@ final class StreamApi {
     this.gateway = gateway;
   }
 
-  /** Throws {@link ApiError} for the stream of a key-value store or an object store. */
-  static void refuseStores(String stream) {
-    if (stream.startsWith("KV_") || stream.startsWith("OBJ_")) {
-      throw ApiError.unsupported(stream.startsWith("KV_") ? "key-value stores" : "object stores");
+  /** Throws {@link ApiError} for the stream of an object store. */
+  static void refuseObjectStore(String stream) {
+    if (stream.startsWith("OBJ_")) {
+      throw ApiError.unsupported("object stores");
     }
   }
 
@@ -77,10 +78,15 @@ final class StreamApi {
     if (!Subjects.isLiteral(stream)) {
       throw ApiError.invalid("the name of the stream is invalid");
     }
-    return gateway.names.topicsOf(stream).stream()
-        .flatMap(topic -> gateway.topics.find(topic).stream())
-        .filter(found -> found.isCalled(stream))
-        .findFirst();
+    String table = BucketConfig.tableOf(stream);
+    return (table.isEmpty() ? Optional.<StreamConfig>empty() : gateway.topics.find(table))
+        .filter(StreamConfig::isBucket)
+        .or(
+            () ->
+                gateway.names.topicsOf(stream).stream()
+                    .flatMap(topic -> gateway.topics.find(topic).stream())
+                    .filter(found -> found.isCalled(stream))
+                    .findFirst());
   }
 
   DurableTopic<Bytes> durable(String topic) {
@@ -91,7 +97,7 @@ final class StreamApi {
     ObjectNode response = Json.object().put("streams", visible(client, Json.object()).size());
     // Clients require these counters, although the gateway keeps no accounts.
     List.of("memory", "storage", "consumers").forEach(counter -> response.put(counter, 0));
-    response.putObject("api").put("total", 0).put("errors", 0);
+    response.putObject("api").put("total", 0).put("errors", 0).put("level", 1);
     ObjectNode limits = response.putObject("limits");
     List.of("max_memory", "max_storage", "max_streams", "max_consumers", "max_ack_pending")
         .forEach(limit -> limits.put(limit, -1));
@@ -158,14 +164,22 @@ final class StreamApi {
     ObjectNode response =
         Json.object().put("created", stream.created()).put("ts", Instant.now().toString());
     response.set("config", stream.describe(name, replicas));
-    return response.set(
-        "state",
+    ObjectNode state =
         status == null
             ? stateOf(Sequences.UNKNOWN, 0, 0)
             : stateOf(
                 Sequences.of(status, stream.purged()),
                 stream.purged(),
-                SubscriptionState.of(status).size()));
+                SubscriptionState.of(status).size());
+    if (stream.isBucket()
+        && gateway.access.allows(client.service(), new Permission(Right.SUBSCRIBE, topic))) {
+      DurableMessage.TableExtent extent = gateway.jetStream.buckets.extentOf(topic);
+      state
+          .put("messages", extent.keys())
+          .put("num_subjects", extent.keys())
+          .put("bytes", extent.bytes());
+    }
+    return response.set("state", state);
   }
 
   /** Returns the reports of a topic's keepers, which reflect this gateway's acknowledgements. */

@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** Creates, updates and deletes streams. Its methods block. */
 final class StreamChanges {
@@ -29,7 +30,7 @@ final class StreamChanges {
   }
 
   ObjectNode create(Client client, String name, ObjectNode config) {
-    check(config);
+    check(name, config);
     StreamConfig stream =
         streams
             .lookUp(name)
@@ -43,6 +44,7 @@ final class StreamChanges {
             && spec.retention().keepsNeeded()
             && wanted.equals(StreamLimits.withoutAge(spec));
     if (!(wanted.equals(spec) || endsDefaultAge)
+        || stream.isBucket() != BucketConfig.isBucket(name, config)
         || !stream.meets(optionsOf(name, stream, config))) {
       throw new ApiError(400, 10_058, "stream name already in use with a different configuration");
     }
@@ -70,24 +72,29 @@ final class StreamChanges {
 
   private StreamConfig declare(Client client, String name, ObjectNode config) {
     List<String> subjectTopics = StreamConfig.topicsIn(config, gateway.names);
+    boolean isBucket = BucketConfig.isBucket(name, config);
     String topic =
-        gateway.names.topicsOf(name).stream()
-            .filter(one -> subjectTopics.isEmpty() || subjectTopics.contains(one))
-            .filter(one -> gateway.topics.find(one).isEmpty())
-            .findFirst()
-            .orElse(name);
+        isBucket
+            ? BucketConfig.tableOf(name)
+            : gateway.names.topicsOf(name).stream()
+                .filter(one -> subjectTopics.isEmpty() || subjectTopics.contains(one))
+                .filter(one -> gateway.topics.find(one).isEmpty())
+                .findFirst()
+                .orElse(name);
     TopicSpec.Options options =
         StreamConfig.optionsOf(name, topic, config, Instant.now().toString(), gateway.names);
     requireRights(client, Right.CREATE, topic, options);
+    requireKind(topic, gateway.topics.known(topic), isBucket);
     requireFreeSubjects(topic, config);
     TopicEntry entry =
         Gateway.await(
                 catalogue.declare(
                     topic,
-                    defaults -> StreamLimits.created(config, defaults).with(options),
+                    defaults -> StreamLimits.created(config, defaults, isBucket).with(options),
                     List.of()))
             .orElseThrow(() -> ApiError.needsTopicOrder(topic));
     StreamConfig stream = announce(entry);
+    requireKind(topic, stream, isBucket);
     if (!stream.isConfigured() && !stream.meets(options)) {
       throw ApiError.invalid(
           "another client has just created the topic of the stream "
@@ -97,9 +104,22 @@ final class StreamChanges {
     return stream;
   }
 
+  private static void requireKind(String topic, @Nullable StreamConfig existing, boolean isBucket) {
+    if (existing != null && existing.isBucket() != isBucket) {
+      throw ApiError.unsupported(
+          "a bucket and a stream with one name, and "
+              + topic
+              + " is a "
+              + (isBucket ? "stream" : "bucket"));
+    }
+  }
+
   ObjectNode update(Client client, String name, ObjectNode config) {
-    check(config);
+    check(name, config);
     StreamConfig stream = streams.find(name);
+    if (stream.isBucket() != BucketConfig.isBucket(name, config)) {
+      throw ApiError.unsupported("a change between a stream and a bucket");
+    }
     TopicSpec.Options options = optionsOf(name, stream, config);
     for (String field : List.of("deny_delete", "deny_purge")) {
       if (stream.isSet(field) && !Json.isSet(config, field)) {
@@ -158,13 +178,17 @@ final class StreamChanges {
   }
 
   ObjectNode purge(Client client, String name, ObjectNode request) {
-    ApiFields.PURGE.check(request);
     StreamConfig stream = streams.find(name);
+    if (stream.isBucket()) {
+      return gateway.jetStream.buckets.purge(client, stream, request);
+    }
+    ApiFields.PURGE.check(request);
     streams.require(client, new Permission(Right.MANAGE, stream.topic));
     long before = Json.positive(request, "seq");
     long kept = Json.positive(request, "keep");
     if (stream.isSet("deny_purge")) {
       throw new ApiError(500, 10_110, "stream purge not permitted");
+
     } else if (stream.entry.site().isReplicated()) {
       throw ApiError.unsupported("purging a replicated topic");
     } else if (before > 0 && kept > 0) {
@@ -228,8 +252,12 @@ final class StreamChanges {
     return Json.object().put("success", true);
   }
 
-  private void check(ObjectNode config) {
-    var unused = StreamLimits.trimmingOf(ApiFields.STREAM.check(config));
+  private static void check(String name, ObjectNode config) {
+    if (BucketConfig.isBucket(name, config)) {
+      BucketConfig.check(name, config);
+    } else {
+      var unused = StreamLimits.trimmingOf(ApiFields.STREAM.check(config));
+    }
   }
 
   private TopicSpec.Options optionsOf(String name, StreamConfig stream, ObjectNode config) {

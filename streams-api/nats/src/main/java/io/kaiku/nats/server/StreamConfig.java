@@ -2,6 +2,7 @@ package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.rpc.Trimming;
@@ -48,6 +49,11 @@ final class StreamConfig {
     this.entry = entry;
     this.topic = entry.name();
     this.stored = parse(options.text());
+    if (isBucket()) {
+      this.name = BucketConfig.streamOf(topic);
+      this.subjects = List.of(BucketConfig.subjectOf(topic, ">"));
+      return;
+    }
     this.name = stored.path("name").asText(TopicNames.streamOf(topic));
     // Keepers have checked the right to each source, but cannot read the text.
     this.subjects =
@@ -97,7 +103,7 @@ final class StreamConfig {
     for (String subject : subjects) {
       if (!Subjects.isPattern(subject)
           || RequestRouter.isInbox(subject)
-          || JetStream.owns(subject)) {
+          || (JetStream.owns(subject) && !subject.startsWith(BucketConfig.SUBJECT_PREFIX))) {
         throw new ApiError(400, 10_052, "a stream cannot have the subject " + subject);
       } else if (Subjects.hasWildcard(names.addressOf(subject).topic())) {
         throw ApiError.unsupported("a wildcard as the first token of a stream's subject");
@@ -120,6 +126,13 @@ final class StreamConfig {
     LIMITS.stream()
         .filter(field -> Json.positive(request, field) > 0)
         .forEach(field -> json.put(field, Json.positive(request, field)));
+    if (BucketConfig.isBucket(name, request)) {
+      // These have no effect on a table, but clients compare them with their own.
+      json.put("discard", request.path("discard").asText("old"))
+          .put("duplicate_window", Json.positive(request, "duplicate_window"))
+          .remove("deny_delete");
+      return new TopicSpec.Options(json.toString(), List.of(), 0);
+    }
     Trimming trimming = StreamLimits.trimmingOf(request);
     if (trimming.removesFinished()) {
       json.put("retention", StreamLimits.nameOf(trimming.policy()));
@@ -129,6 +142,15 @@ final class StreamConfig {
     return new TopicSpec.Options(json.toString(), sources, 0, trimming);
   }
 
+  /** Returns whether its topic is a table, which clients see as a key-value bucket. */
+  boolean isBucket() {
+    return entry.spec().table() != null;
+  }
+
+  boolean allowsDirectGet() {
+    return isSet("allow_direct") || (isBucket() && !isConfigured());
+  }
+
   /** Returns whether a client has configured it. */
   boolean isConfigured() {
     return stored.has("name");
@@ -136,7 +158,7 @@ final class StreamConfig {
 
   /** Returns whether a name that {@linkplain TopicNames#topicsOf can mean its topic} means it. */
   boolean isCalled(String stream) {
-    return !isConfigured() || stream.equals(name) || stream.equals(topic);
+    return stream.equals(name) || (!isBucket() && (!isConfigured() || stream.equals(topic)));
   }
 
   /** Returns whether other options are its own, apart from the limits that its topic has anyway. */
@@ -208,7 +230,7 @@ final class StreamConfig {
     config.setAll(stored.deepCopy());
     config.remove(CREATED);
     subjects.forEach(config.putArray("subjects")::add);
-    return config
+    config
         .put("retention", StreamLimits.nameOf(trimming().policy()))
         .put("max_msgs", trimming().maxEvents() == 0 ? -1 : trimming().maxEvents())
         .put("max_age", StreamLimits.describedAgeOf(spec.retention()))
@@ -216,5 +238,11 @@ final class StreamConfig {
         .put("discard", spec.retention().discardsOldest() ? "old" : "new")
         .put("duplicate_window", TimeUnit.MILLISECONDS.toNanos(spec.deduplicationMs()))
         .put("num_replicas", replicas);
+    TableRules rules = spec.table();
+    if (rules == null) {
+      return config;
+    }
+    config.setAll(stored.deepCopy().retain("discard", "duplicate_window"));
+    return BucketConfig.describe(config, rules).put("allow_direct", allowsDirectGet());
   }
 }

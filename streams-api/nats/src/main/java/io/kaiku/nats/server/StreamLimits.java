@@ -15,14 +15,13 @@ final class StreamLimits {
   private StreamLimits() {}
 
   /** Returns the specification of a new topic. */
-  static TopicSpec created(ObjectNode config, TopicSpec defaults) {
+  static TopicSpec created(ObjectNode config, TopicSpec defaults, boolean isBucket) {
     int copies = (int) Math.min(Json.positive(config, "num_replicas"), Integer.MAX_VALUE) / 2 + 1;
-    return with(
-        config,
-        defaults,
-        ageOf(config),
-        discardsOld(config),
-        copies > 1 ? copies : defaults.copies());
+    copies = copies > 1 ? copies : defaults.copies();
+    return isBucket
+        ? BucketConfig.applyTo(
+            with(defaults, defaults.retention(), defaults.deduplicationMs(), copies), config)
+        : with(config, defaults, ageOf(config), discardsOld(config), copies);
   }
 
   /**
@@ -32,6 +31,9 @@ final class StreamLimits {
    * send unasked.
    */
   static TopicSpec updated(ObjectNode config, TopicSpec current) {
+    if (current.table() != null) {
+      return BucketConfig.applyTo(current, config);
+    }
     Manifest.Retention old = current.retention();
     return with(
         config,

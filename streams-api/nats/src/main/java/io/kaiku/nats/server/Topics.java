@@ -2,6 +2,7 @@ package io.kaiku.nats.server;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.Causes;
@@ -295,6 +296,10 @@ final class Topics {
 
   /** Returns the stream with a name, or null if none is known. Thread-safe. */
   @Nullable StreamConfig called(String stream) {
+    StreamConfig bucket = ordered.get(BucketConfig.tableOf(stream));
+    if (bucket != null && bucket.isBucket()) {
+      return bucket;
+    }
     return gateway.names.topicsOf(stream).stream()
         .map(ordered::get)
         .filter(known -> known != null && known.isCalled(stream))
@@ -319,8 +324,9 @@ final class Topics {
         .distinct()
         .filter(
             stream ->
-                stream.topic.equals(topic)
-                    || stream.entry.spec().options().sources().contains(topic))
+                !stream.isBucket()
+                    && (stream.topic.equals(topic)
+                        || stream.entry.spec().options().sources().contains(topic)))
         .sorted(
             Comparator.comparing(StreamConfig::created)
                 .thenComparing(stream -> stream.topic)

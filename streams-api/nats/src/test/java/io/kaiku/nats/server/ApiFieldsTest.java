@@ -13,15 +13,26 @@ class ApiFieldsTest {
     assertThat(FieldTable.read())
         .containsExactlyInAnyOrderEntriesOf(
             Map.of(
-                "A stream", rowOf(ApiFields.STREAM),
-                "A consumer", rowOf(ApiFields.CONSUMER),
-                "Creating a consumer", rowOf(ApiFields.CREATE_CONSUMER),
-                "A pull", rowOf(ApiFields.PULL),
-                "Purging", rowOf(ApiFields.PURGE),
-                "Getting a message", rowOf(ApiFields.GET),
-                "Information about a stream", rowOf(ApiFields.INFO),
-                "Listing streams", rowOf(ApiFields.LIST),
-                "Listing consumers", rowOf(ApiFields.CONSUMER_LIST)));
+                "A bucket",
+                rowOf(ApiFields.BUCKET),
+                "A stream",
+                rowOf(ApiFields.STREAM),
+                "A consumer",
+                rowOf(ApiFields.CONSUMER),
+                "Creating a consumer",
+                rowOf(ApiFields.CREATE_CONSUMER),
+                "A pull",
+                rowOf(ApiFields.PULL),
+                "Purging",
+                rowOf(ApiFields.PURGE),
+                "Getting a message",
+                rowOf(ApiFields.GET),
+                "Information about a stream",
+                rowOf(ApiFields.INFO),
+                "Listing streams",
+                rowOf(ApiFields.LIST),
+                "Listing consumers",
+                rowOf(ApiFields.CONSUMER_LIST)));
   }
 
   private static FieldTable rowOf(ApiFields fields) {
