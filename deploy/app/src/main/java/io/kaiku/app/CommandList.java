@@ -26,7 +26,14 @@ final class CommandList {
           new Task(
               "Manage durable topics",
               List.of(
-                  "topic", "subscription", "dead-letters", "replay", "group", "store", "bridge")),
+                  "topic",
+                  "table",
+                  "subscription",
+                  "dead-letters",
+                  "replay",
+                  "group",
+                  "store",
+                  "bridge")),
           new Task("Secure a network", List.of("ticket", "close", "ca", "policy", "key")),
           new Task(
               "Use libp2p directly",

@@ -40,6 +40,7 @@ import io.kaiku.app.durable.GroupCommand;
 import io.kaiku.app.durable.ReplayCommand;
 import io.kaiku.app.durable.StoreCommand;
 import io.kaiku.app.durable.SubscriptionCommand;
+import io.kaiku.app.durable.TableCommand;
 import io.kaiku.app.durable.TopicCommand;
 import io.kaiku.app.peer.OwnNetwork;
 import io.kaiku.app.peer.ProxyMode;
@@ -102,6 +103,7 @@ public final class Kaiku {
     BUILT_IN.put("sub", SubscribeCommand.class);
     BUILT_IN.put("replay", ReplayCommand.class);
     BUILT_IN.put("topic", TopicCommand.class);
+    BUILT_IN.put("table", TableCommand.class);
     BUILT_IN.put("subscription", SubscriptionCommand.class);
     BUILT_IN.put("dead-letters", DeadLettersCommand.class);
     BUILT_IN.put("group", GroupCommand.class);

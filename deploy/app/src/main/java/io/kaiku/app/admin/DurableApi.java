@@ -25,12 +25,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The routes of durable topics, as specified in {@code openapi.json}. */
 final class DurableApi {
   private static final String TOPIC = "/api/durable/{topic}";
+  private static final String KEYS = "/api/tables/{table}/keys";
   private static final String SUBSCRIPTION = TOPIC + "/subscriptions/{subscription}";
 
   /** The most bytes of events that may wait for their keepers. */
@@ -45,19 +47,37 @@ final class DurableApi {
   private final ConsumeEndpoint consumers = new ConsumeEndpoint();
   private final PageEndpoint pages = new PageEndpoint();
   private final RecoveryEndpoint recovery = new RecoveryEndpoint();
+  private final TableEndpoint tables;
 
   DurableApi(EventBus bus) {
     this.bus = bus;
     this.catalogue = new CatalogueCache(bus);
     this.status = new DurableStatusEndpoint(bus, catalogue);
     this.management = new ManagementEndpoint(bus, catalogue);
+    this.tables = new TableEndpoint(bus, this);
   }
 
   List<HttpRoute> routes() {
-    return Stream.concat(
+    return Stream.of(
             eventRoutes().stream(),
+            tableRoutes(),
             Stream.of(ManagementRequest.values()).map(this::managementRoute))
+        .flatMap(routes -> routes)
         .toList();
+  }
+
+  private Stream<HttpRoute> tableRoutes() {
+    return Stream.of(
+        route("GET", KEYS, Scope.ADMIN, tables::list)
+            .withParameters("prefix", "after", "limit")
+            .forServicesThatMay(Right.SUBSCRIBE),
+        route("GET", KEYS + "/{key}", Scope.ADMIN, tables::get).forServicesThatMay(Right.SUBSCRIBE),
+        route("PUT", KEYS + "/{key}", Scope.ADMIN, tables::put)
+            .withParameters("header")
+            .forServicesThatMay(Right.PUBLISH)
+            .withBody(Body.PAYLOAD),
+        route("DELETE", KEYS + "/{key}", Scope.ADMIN, tables::delete)
+            .forServicesThatMay(Right.PUBLISH));
   }
 
   private HttpRoute managementRoute(ManagementRequest request) {
@@ -191,24 +211,27 @@ final class DurableApi {
             .thenApply(DurableFormat::stored));
   }
 
-  /** Refuses an unknown topic, because its publisher would last as long as the node. */
   CompletionStage<Stored> store(DurableTopic<Bytes> topic, Bytes payload, Meta meta) {
-    if (!pendingBytes.tryAcquire(payload.size())) {
+    return admit(topic.name(), payload.size(), () -> topic.publishInTurn(payload, meta));
+  }
+
+  /** Refuses an unknown topic, because its publisher would last as long as the node. */
+  <T> CompletionStage<T> admit(String topic, int bytes, Supplier<CompletionStage<T>> write) {
+    if (!pendingBytes.tryAcquire(bytes)) {
       return CompletableFuture.failedStage(
-          new DurableException.NotStored(
-              topic.name(), "too many events are waiting for their keepers"));
+          new DurableException.NotStored(topic, "too many events are waiting for their keepers"));
     }
     return catalogue
-        .isDurable(topic.name())
+        .isDurable(topic)
         .handle(
             (exists, failure) -> {
               if (failure != null || !exists) {
-                throw new DurableException.NotStored(topic.name(), whyUnknown(failure));
+                throw new DurableException.NotStored(topic, whyUnknown(failure));
               }
               return topic;
             })
-        .thenCompose(known -> known.publishInTurn(payload, meta))
-        .whenComplete((stored, failure) -> pendingBytes.release(payload.size()));
+        .thenCompose(known -> write.get())
+        .whenComplete((stored, failure) -> pendingBytes.release(bytes));
   }
 
   private static String whyUnknown(@Nullable Throwable failure) {

@@ -80,11 +80,19 @@ final class Management {
    * otherwise assume that the requested settings apply.
    */
   private JsonFields create(String name, HttpParameters given) {
-    TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));
+    TopicDefinition wanted = TopicFormat.stated(name, given);
     Optional<TopicDefinition> before = ApiStages.join(catalogue.find(name));
+    if (before.isPresent() && before.get().isTable() != wanted.isTable()) {
+      throw new HttpCall.Rejected(
+          409, name + " already exists as a " + (wanted.isTable() ? "topic" : "table"));
+    }
     // On Kafka, declaring an existing topic completes an interrupted creation.
     var unused =
-        ApiStages.join(catalogue.declare(before.isEmpty() ? wanted : TopicDefinition.of(name)));
+        ApiStages.join(
+            catalogue.declare(
+                before.isEmpty()
+                    ? wanted
+                    : wanted.isTable() ? TopicDefinition.table(name) : TopicDefinition.of(name)));
     TopicDefinition topic = before.orElseGet(() -> find(name));
     boolean isOnKafka = groups.isOnKafka(name);
     // Another creation may have come first. Kafka adjusts the values, so they do not show that.
@@ -123,7 +131,7 @@ final class Management {
 
   private JsonFields change(String name, HttpParameters given) {
     // Malformed settings fail before the keepers are asked.
-    List<String> sites = TopicFormat.apply(given, TopicDefinition.of(name)).sites();
+    List<String> sites = TopicFormat.stated(name, given).sites();
     boolean isForced = given.flag("force");
     if (Collections.disjoint(given.names(), TopicFormat.PARAMETERS)) {
       throw new IllegalArgumentException("give at least one setting to change");

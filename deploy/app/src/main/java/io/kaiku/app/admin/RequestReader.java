@@ -194,6 +194,9 @@ final class RequestReader {
     if (value.isEmpty()) {
       return;
     }
+    if (!route.isGet() && route.variables().contains("key") && name.matches("if-(none-)?match")) {
+      return; // These are the conditions of a table's writes.
+    }
     switch (name) {
       case "if-match", "if-none-match", "if-unmodified-since", "content-range" -> {
         // Creating a subscription never changes one that exists.

@@ -31,7 +31,11 @@ final class TopicFormat {
           "sites",
           "publishers",
           "readers",
-          "managers");
+          "managers",
+          "table",
+          "keyExpiryMs",
+          "homeSite",
+          "everySiteWrites");
 
   private static final String AUTO = "auto";
   private static final String DISCARD = "discard-oldest";
@@ -42,17 +46,34 @@ final class TopicFormat {
 
   /** Returns the settings without the access lists. */
   static JsonFields summary(TopicDefinition topic) {
-    return JsonFields.document()
-        .put("name", topic.name())
-        .put("maxAgeMs", topic.maxAge().toMillis())
-        .put("autoMaxAge", topic.autoMaxAge())
-        .put("maxBytes", EventFormat.zeroToNull(topic.maxBytes()))
-        .put("whenFull", topic.discardOldest() ? DISCARD : REFUSE)
-        .put("deduplicationWindowMs", topic.deduplicationWindow().toMillis())
-        .put("maxEventsPerPublisher", EventFormat.zeroToNull(topic.maxEventsPerPublisher()))
-        .put("copies", EventFormat.zeroToNull(topic.copies()))
-        .put("dataCentres", EventFormat.zeroToNull(topic.dataCentres()))
-        .put("sites", topic.sites());
+    JsonFields settings =
+        JsonFields.document()
+            .put("name", topic.name())
+            .put("maxAgeMs", topic.maxAge().toMillis())
+            .put("autoMaxAge", topic.autoMaxAge())
+            .put("maxBytes", EventFormat.zeroToNull(topic.maxBytes()))
+            .put("whenFull", topic.discardOldest() ? DISCARD : REFUSE)
+            .put("deduplicationWindowMs", topic.deduplicationWindow().toMillis())
+            .put("maxEventsPerPublisher", EventFormat.zeroToNull(topic.maxEventsPerPublisher()))
+            .put("copies", EventFormat.zeroToNull(topic.copies()))
+            .put("dataCentres", EventFormat.zeroToNull(topic.dataCentres()))
+            .put("sites", topic.sites())
+            .put("table", topic.isTable());
+    return !topic.isTable()
+        ? settings
+        : settings
+            .put("keyExpiryMs", EventFormat.zeroToNull(topic.keyExpiry().toMillis()))
+            .put("homeSite", topic.homeSite().orElse(null))
+            .put("everySiteWrites", topic.everySiteWrites());
+  }
+
+  /** Returns a definition that states only what a request gives. */
+  static TopicDefinition stated(String name, HttpParameters given) {
+    boolean isTable =
+        given.flag("table")
+            || Stream.of("keyExpiryMs", "homeSite", "everySiteWrites")
+                .anyMatch(given.names()::contains);
+    return apply(given, isTable ? TopicDefinition.table(name) : TopicDefinition.of(name));
   }
 
   static JsonFields complete(TopicDefinition topic) {
@@ -135,6 +156,22 @@ final class TopicFormat {
       case "publishers" -> topic.withPublishers(peers(given, name));
       case "readers" -> topic.withReaders(peers(given, name));
       case "managers" -> topic.withManagers(peers(given, name));
+      case "table" -> {
+        if (given.flag(name) != topic.isTable()) {
+          throw new HttpCall.Rejected(
+              409,
+              topic.name() + (topic.isTable() ? " is a table" : " is a topic, and not a table"));
+        }
+        yield topic;
+      }
+      case "keyExpiryMs" -> topic.withKeyExpiry(duration(given, name));
+      case "homeSite" -> topic.withHomeSite(given.single(name).strip());
+      case "everySiteWrites" -> {
+        if (!given.flag(name) || given.names().contains("homeSite")) {
+          throw new IllegalArgumentException("state either a home site, or that every site writes");
+        }
+        yield topic.withEverySiteWriting();
+      }
       default -> throw new IllegalStateException("unknown setting " + name);
     };
   }

@@ -1,5 +1,6 @@
 package io.kaiku.app.command;
 
+import io.kaiku.app.cli.AsTyped;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;

@@ -38,7 +38,12 @@ final class CatalogueCommands {
           topic.has("retention") ? System.lineSeparator() + topic.path("retention").asText() : "";
       output.event(
           JsonFields.event("topicSettings").putAll(topic),
-          () -> "the topic " + name + result + TopicSettingOptions.describe(topic) + note);
+          () ->
+              (topic.path("table").asBoolean() ? "the table " : "the topic ")
+                  + name
+                  + result
+                  + TopicSettingOptions.describe(topic)
+                  + note);
       return ExitCode.OK;
     }
   }
@@ -234,7 +239,8 @@ final class CatalogueCommands {
     }
 
     private void printCatalogue(Output output) {
-      var table = new Table("topic", "max age", "max bytes", "when full", "deduplication", "sites");
+      var table =
+          new TextColumns("topic", "max age", "max bytes", "when full", "deduplication", "sites");
       for (JsonNode topic :
           keepers.send(ManagementRequest.LIST_TOPICS, "", JsonFields.document()).path("topics")) {
         table.add(
@@ -243,7 +249,7 @@ final class CatalogueCommands {
             TopicSettingOptions.maxAgeOf(topic),
             TopicSettingOptions.sizeLimitOf(topic),
             topic.path("whenFull").asText(),
-            Table.duration(topic.path("deduplicationWindowMs").asLong()),
+            TextColumns.duration(topic.path("deduplicationWindowMs").asLong()),
             topic.path("sites").isEmpty() ? "-" : TopicSettingOptions.peersOf(topic.path("sites")));
       }
       table.print(output, "there are no ordered topics; `kaiku topics create` makes one");

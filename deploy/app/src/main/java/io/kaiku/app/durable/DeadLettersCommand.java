@@ -134,7 +134,7 @@ public final class DeadLettersCommand extends ParentCommand {
               String.format(
                   Locale.ROOT,
                   "%s  %s, after %s: %s%n  event %s%n  id    %s%n  by    %s%n  state %s%s",
-                  Table.time(message.publishedAt()),
+                  TextColumns.time(message.publishedAt()),
                   Output.escapeLine(letter.subscription()),
                   Output.count(letter.attempts(), "attempt"),
                   Output.escapeLine(letter.reason()),

@@ -50,7 +50,7 @@ public final class GroupCommand extends ParentCommand {
     if (output.isJson()) {
       return;
     }
-    var table = new Table("keeper", "data centre", "applied", "topics to copy", "state");
+    var table = new TextColumns("keeper", "data centre", "applied", "topics to copy", "state");
     for (JsonNode member : group.path("members")) {
       String place = member.path("dataCentre").asText();
       table.add(

@@ -13,6 +13,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventLog;
+import io.kaiku.streams.bus.Table;
 import io.kaiku.streams.codec.Codec;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -26,7 +27,7 @@ import picocli.CommandLine.Spec;
 public abstract class KeeperClientCommand implements Callable<Integer> {
   private static final long SEED_TIMEOUT_S = 30;
 
-  @Parameters(index = "0", paramLabel = "TOPIC", description = "The durable topic.")
+  @Parameters(index = "0", paramLabel = "TOPIC", description = "The durable topic or table.")
   private String name = "";
 
   @Spec private @Nullable CommandSpec spec;
@@ -35,6 +36,8 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
   private final PeerOptions options = PeerOptions.ofAdministrator();
 
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+  private @Nullable EventBus bus;
 
   /** Throws a usage error if the options lead to no other peer, and not to Kafka. */
   public static void requireSeed(PeerOptions options) {
@@ -56,7 +59,8 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
         live.announce(output, true);
       }
       String topic = LogFormat.topicOf(name);
-      var durable = EventBus.of(live.peer()).topic(topic, Codec.bytes()).durable();
+      bus = EventBus.of(live.peer());
+      var durable = bus.topic(topic, Codec.bytes()).durable();
       if (options.hasSeeds()) {
         var unused =
             CommandFutures.await(
@@ -73,6 +77,15 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
 
   /** Sends the requests, and returns the exit code. */
   abstract int run(DurableTopic<Bytes> topic, Output output);
+
+  /** Returns the named topic as a table, while the command runs. */
+  final Table<Bytes> table() {
+    return bus().table(name, Codec.bytes());
+  }
+
+  final EventBus bus() {
+    return Objects.requireNonNull(bus);
+  }
 
   final NextCommand next(Output output) {
     return new NextCommand(Objects.requireNonNull(spec), output);

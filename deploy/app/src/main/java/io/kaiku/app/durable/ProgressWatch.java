@@ -44,7 +44,7 @@ final class ProgressWatch {
         throw new CommandException(
             ExitCode.FAILED,
             "it is not complete after "
-                + Table.duration(timeout.toMillis())
+                + TextColumns.duration(timeout.toMillis())
                 + ": "
                 + step
                 + ". The keepers go on with it; repeat the command to wait longer");

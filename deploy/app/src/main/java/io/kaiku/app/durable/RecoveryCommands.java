@@ -78,7 +78,7 @@ final class RecoveryCommands {
       output.notice(JsonFields.event("progress").put("text", step), () -> step);
       StoppedKeepers.Recovery recovery = StoppedKeepers.force(place, withoutLog);
       if (!output.isJson()) {
-        var table = new Table("topic", "last offset");
+        var table = new TextColumns("topic", "last offset");
         recovery
             .lastOffsets()
             .forEach((topic, offset) -> table.add(JsonFields.document(), topic, offset));

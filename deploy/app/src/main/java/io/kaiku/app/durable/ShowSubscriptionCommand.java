@@ -96,7 +96,7 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
 
   private static void printConsumers(LogStatus.Subscription subscription, Output output) {
     var table =
-        new Table("consumer", "peer", "data centre", "buckets", "running", "queued", "state");
+        new TextColumns("consumer", "peer", "data centre", "buckets", "running", "queued", "state");
     for (ConsumerStatus consumer : subscription.members()) {
       table.add(
           LogFormat.withConsumer(JsonFields.event("consumer"), consumer),
@@ -148,7 +148,7 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
             Stream.of(
                     "",
                     "blocked since "
-                        + Table.time(Optional.of(event.since()))
+                        + TextColumns.time(Optional.of(event.since()))
                         + ", after "
                         + Output.count(event.attempts(), "attempt"),
                     "  key       " + (event.key().isEmpty() ? "-" : event.key()),
@@ -161,7 +161,7 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
                     "  published " + event.publishedAt(),
                     "  next try  "
                         + (event.nextAttempt().isPresent()
-                            ? Table.time(event.nextAttempt())
+                            ? TextColumns.time(event.nextAttempt())
                             : "none; it waits for a consumer to store its dead letter"),
                     "  consumer  " + event.consumer().orElse("-"),
                     "  id        " + event.id())
@@ -175,7 +175,7 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
         ? text
         : text.substring(0, MAX_PAYLOAD_CHARS)
             + "… ("
-            + Table.size(payload.size())
+            + TextColumns.size(payload.size())
             + "; --json prints it all)";
   }
 }

@@ -46,7 +46,7 @@ public final class StoreCommand extends ParentCommand {
 
   /** Prints the topics of a store. */
   static void printTopics(EventStores.Report report, Output output) {
-    var table = new Table("topic", "events", "size", "streams", "subscriptions", "behind");
+    var table = new TextColumns("topic", "events", "size", "streams", "subscriptions", "behind");
     for (var topic : report.topics()) {
       table.add(
           JsonFields.event("storedTopic")
@@ -58,7 +58,7 @@ public final class StoreCommand extends ParentCommand {
               .put("behind", topic.behind()),
           topic.name(),
           topic.events(),
-          Table.size(topic.bytes()),
+          TextColumns.size(topic.bytes()),
           topic.streams(),
           topic.subscriptions(),
           topic.behind());

@@ -58,7 +58,7 @@ public final class SubscriptionCommand extends ParentCommand {
 
   static void printTable(String topic, List<LogStatus.Subscription> subscriptions, Output output) {
     var table =
-        new Table("subscription", "consumers", "lag", "oldest unhandled", "blocked", "state");
+        new TextColumns("subscription", "consumers", "lag", "oldest unhandled", "blocked", "state");
     for (var subscription : subscriptions) {
       table.add(
           LogFormat.withSubscription(
@@ -66,7 +66,7 @@ public final class SubscriptionCommand extends ParentCommand {
           subscription.name() + subscription.origins().map(sites -> " (" + sites + ")").orElse(""),
           subscription.reported() ? subscription.consumers() : "?",
           subscription.reported() ? subscription.lag() : "?",
-          Table.time(subscription.oldest()),
+          TextColumns.time(subscription.oldest()),
           subscription.reported() ? subscription.blockedCount() : "?",
           stateOf(subscription));
     }

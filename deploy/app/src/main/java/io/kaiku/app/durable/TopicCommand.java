@@ -53,8 +53,9 @@ public final class TopicCommand extends ParentCommand {
       boolean isOnKafka = status.kafkaTopic().isPresent();
       var keepers =
           isOnKafka
-              ? new Table("cluster", "partitions", "events", "oldest", "state")
-              : new Table("keeper", "data centre", "events", "size", "oldest", "behind", "state");
+              ? new TextColumns("cluster", "partitions", "events", "oldest", "state")
+              : new TextColumns(
+                  "keeper", "data centre", "events", "size", "oldest", "behind", "state");
       for (LogStatus.Keeper keeper : status.keepers()) {
         if (isOnKafka) {
           addCluster(keeper, keepers);
@@ -89,13 +90,14 @@ public final class TopicCommand extends ParentCommand {
       }
       String own = status.site().orElseThrow();
       var table =
-          new Table("other site", "lacks from " + own, "oldest of those", own + " lacks", "state");
+          new TextColumns(
+              "other site", "lacks from " + own, "oldest of those", own + " lacks", "state");
       for (LogStatus.Site site : status.otherSites()) {
         table.add(
             LogFormat.withSite(JsonFields.event("site").put("topic", status.topic()), site),
             site.name(),
             site.lag(),
-            Table.time(site.oldest()),
+            TextColumns.time(site.oldest()),
             site.awaited(),
             site.problem().orElse("ok"));
       }
@@ -137,7 +139,7 @@ public final class TopicCommand extends ParentCommand {
       return (LogFormat.isUnlimited(status.maxAge())
               ? "without a limit of age"
               : "for " + age + (status.autoMaxAge() ? " and then while it is needed" : ""))
-          + (maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : "");
+          + (maxBytes.isPresent() ? ", up to " + TextColumns.size(maxBytes.getAsLong()) : "");
     }
 
     private static String orderOf(LogStatus status) {
@@ -162,26 +164,26 @@ public final class TopicCommand extends ParentCommand {
       deadLetterProblems.forEach(problem -> out.println("dead letters: " + problem));
     }
 
-    private static void add(LogStatus.Keeper keeper, Table table) {
+    private static void add(LogStatus.Keeper keeper, TextColumns table) {
       boolean reported = keeper.reported();
       table.add(
           LogFormat.withKeeper(JsonFields.event("keeper").put("peerId", keeper.id()), keeper),
           keeper.id(),
           keeper.dataCentre().isEmpty() ? "-" : keeper.dataCentre(),
           reported ? keeper.events() : "-",
-          reported ? Table.size(keeper.bytes()) : "-",
-          Table.time(keeper.oldest()),
+          reported ? TextColumns.size(keeper.bytes()) : "-",
+          TextColumns.time(keeper.oldest()),
           reported ? keeper.behind() : "-",
           stateOf(keeper));
     }
 
-    private static void addCluster(LogStatus.Keeper cluster, Table table) {
+    private static void addCluster(LogStatus.Keeper cluster, TextColumns table) {
       table.add(
           LogFormat.withKeeper(JsonFields.event("keeper").put("peerId", cluster.id()), cluster),
           cluster.id(),
           cluster.streams(),
           cluster.events(),
-          Table.time(cluster.oldest()),
+          TextColumns.time(cluster.oldest()),
           stateOf(cluster));
     }
 

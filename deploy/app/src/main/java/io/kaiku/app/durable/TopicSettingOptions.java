@@ -96,6 +96,25 @@ final class TopicSettingOptions {
       description = "The peers that may create, reset and delete subscriptions, in the same form.")
   private @Nullable List<String> managers;
 
+  @Option(
+      names = "--key-expiry",
+      paramLabel = "DURATION",
+      converter = TimeConverter.WithUnit.class,
+      description = "For a table: delete a key that is not written for this long, or 0s for never.")
+  private @Nullable Duration keyExpiry;
+
+  @Option(
+      names = "--home-site",
+      paramLabel = "DATA-CENTRE",
+      description = "For a table with sites: the one that takes all writes.")
+  private @Nullable String homeSite;
+
+  @Option(
+      names = "--every-site-writes",
+      description =
+          "For a table with sites: each takes writes, and the latest write of a key wins.")
+  private boolean everySiteWrites;
+
   /** Accepts {@code auto}, or a duration with a unit. */
   static final class AgeConverter extends TimeConverter<String> {
     AgeConverter() {
@@ -119,6 +138,9 @@ final class TopicSettingOptions {
     given.put("publishers", publishers);
     given.put("readers", readers);
     given.put("managers", managers);
+    given.put("keyExpiryMs", keyExpiry == null ? null : keyExpiry.toString());
+    given.put("homeSite", homeSite);
+    given.put("everySiteWrites", everySiteWrites ? true : null);
     given.values().removeIf(Objects::isNull);
     var parameters = JsonFields.document();
     given.forEach(parameters::put);
@@ -127,11 +149,7 @@ final class TopicSettingOptions {
 
   /** Returns a line for each setting of a topic, under the name of its option. */
   static String describe(JsonNode topic) {
-    return line("max-age", maxAgeOf(topic))
-        + line("max-bytes", sizeLimitOf(topic))
-        + line("when-full", topic.path("whenFull").asText())
-        + line("deduplication-window", Table.duration(topic.path("deduplicationWindowMs").asLong()))
-        + line("max-events-per-publisher", topic.path("maxEventsPerPublisher").asText("no limit"))
+    return (topic.path("table").asBoolean() ? limitsOfTable(topic) : limitsOfTopic(topic))
         + line("copies", topic.path("copies").asText("any majority"))
         + line("data-centres", topic.path("dataCentres").asText("any majority"))
         + (topic.path("sites").isEmpty() ? "" : line("sites", peersOf(topic.path("sites"))))
@@ -140,15 +158,41 @@ final class TopicSettingOptions {
             .collect(Collectors.joining());
   }
 
+  private static String limitsOfTopic(JsonNode topic) {
+    return line("max-age", maxAgeOf(topic))
+        + line("max-bytes", sizeLimitOf(topic))
+        + line("when-full", topic.path("whenFull").asText())
+        + line(
+            "deduplication-window",
+            TextColumns.duration(topic.path("deduplicationWindowMs").asLong()))
+        + line("max-events-per-publisher", topic.path("maxEventsPerPublisher").asText("no limit"));
+  }
+
+  private static String limitsOfTable(JsonNode table) {
+    return line(
+            "key-expiry",
+            table.hasNonNull("keyExpiryMs")
+                ? TextColumns.duration(table.path("keyExpiryMs").asLong())
+                : "never")
+        + line("max-bytes", sizeLimitOf(table))
+        + (table.hasNonNull("homeSite") ? line("home-site", table.path("homeSite").asText()) : "")
+        + (table.path("everySiteWrites").asBoolean() ? line("every-site-writes", "true") : "");
+  }
+
   static String maxAgeOf(JsonNode topic) {
+    if (topic.path("table").asBoolean()) {
+      return "a table";
+    }
     long ageMs = topic.path("maxAgeMs").asLong();
     String age =
-        LogFormat.isUnlimited(Duration.ofMillis(ageMs)) ? "no limit" : Table.duration(ageMs);
+        LogFormat.isUnlimited(Duration.ofMillis(ageMs)) ? "no limit" : TextColumns.duration(ageMs);
     return topic.path("autoMaxAge").asBoolean() ? "auto (" + age + ", or while needed)" : age;
   }
 
   static String sizeLimitOf(JsonNode topic) {
-    return topic.hasNonNull("maxBytes") ? Table.size(topic.path("maxBytes").asLong()) : "no limit";
+    return topic.hasNonNull("maxBytes")
+        ? TextColumns.size(topic.path("maxBytes").asLong())
+        : "no limit";
   }
 
   static String peersOf(JsonNode list) {

@@ -319,12 +319,12 @@ class DurableView extends HTMLElement {
     if (status.kafkaTopic) {
       return this.#kafkaDetails(status);
     }
-    const { name, copies, dataCentres, maxAgeMs, maxBytes, keepers } = status;
+    const { name, copies, dataCentres, maxBytes, keepers } = status;
     const unavailable = unavailableIn(keepers);
     return html`
       <p>
-        An event is acknowledged by ${plural(copies, 'keeper')} in ${plural(dataCentres, 'data centre')}, and kept for
-        ${duration(maxAgeMs)}${status.autoMaxAge ? ' and then while it is needed' : ''}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}.
+        An event is acknowledged by ${plural(copies, 'keeper')} in ${plural(dataCentres, 'data centre')}, and kept
+        ${retentionOf(status)}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}.
         ${this.#order(status)}
       </p>
       ${
@@ -335,7 +335,7 @@ class DurableView extends HTMLElement {
             </p>`
           : ''
       }
-      ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
+      ${this.#events.renderKeys()} ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
       ${consumerTable(status, this.#controls)}
       ${siteTable(status)}
       <h3 id="keepers" tabindex="-1">Keepers</h3>
@@ -467,6 +467,14 @@ function summary(status) {
     ${cell(`${status.kafkaTopic ? '≤ ' : ''}${count(highest(keepers, 'events'))}`)} ${cell(status.kafkaTopic ? '' : bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}
     ${cell(count(deadLetters), (status.openDeadLetters ?? deadLetters) > 0)}`;
+}
+
+/** @param {Status} status */
+function retentionOf({ settings, maxAgeMs, autoMaxAge }) {
+  if (settings?.table) {
+    return `in this table until its key is written again${settings.keyExpiryMs ? `, or expires after ${duration(settings.keyExpiryMs)}` : ''}`;
+  }
+  return `for ${duration(maxAgeMs)}${autoMaxAge ? ' and then while it is needed' : ''}`;
 }
 
 /** @param {Keeper} keeper */

@@ -17,6 +17,8 @@ import { bytes, duration, link, plural } from './words.js';
  * @property {string} whenFull
  * @property {number} deduplicationWindowMs
  * @property {string[]} sites
+ * @property {boolean} [table]
+ * @property {number | null} [keyExpiryMs]
  */
 
 export const UNLIMITED_AGE_MS = 1000 * 365 * 86_400_000;
@@ -25,7 +27,7 @@ export const UNLIMITED_AGE_MS = 1000 * 365 * 86_400_000;
 const pathOf = (topic) => `api/catalogue/${segmentOf(String(topic))}`;
 
 /** @param {FormData} form */
-const settingsIn = (form) => queryOf(form, 'maxAgeMs', 'maxBytes', 'whenFull', 'deduplicationWindowMs', 'sites');
+const settingsIn = (form) => queryOf(form, 'maxAgeMs', 'maxBytes', 'whenFull', 'deduplicationWindowMs', 'sites', 'keyExpiryMs');
 
 /**
  * The pattern demands a unit, because the node would take a bare number for milliseconds or bytes.
@@ -40,6 +42,10 @@ const quantity = (label, name, placeholder) =>
 /** @param {Settings | null} now */
 function settingsFields(now, isOnKafka = false) {
   const size = now?.maxBytes ? bytes(now.maxBytes) : 'none';
+  if (now?.table) {
+    return html`${quantity('Delete keys that are not written for, such as 1h, or 0 to keep them', 'keyExpiryMs', now.keyExpiryMs ? duration(now.keyExpiryMs) : '0')}
+    ${quantity('Size limit, such as 10GB, or 0 for none', 'maxBytes', size)}`;
+  }
   const age = now?.autoMaxAge === false && now.maxAgeMs < UNLIMITED_AGE_MS ? duration(now.maxAgeMs) : 'auto';
   return html`${quantity('Delete even unhandled events after, such as 30d, or auto to keep them', 'maxAgeMs', now ? age : '')}
     ${quantity('Size limit, such as 10GB, or 0 for none', 'maxBytes', now ? size : '')}

@@ -7,6 +7,7 @@ import * as actions from './durable-actions.js';
 import { LogBrowser } from './log-browser.js';
 import { allSubscriptions } from './subscriptions.js';
 import { cell, table } from './table.js';
+import { TableKeys } from './table-keys.js';
 import { bytes, plural } from './words.js';
 
 /**
@@ -39,6 +40,8 @@ export class TopicEvents {
   /** @type {LogBrowser<DeadLetter>} */
   #letters;
   #blocked;
+  /** @type {TableKeys | null} Only a table has them. */
+  #keys = null;
   #topic;
   #controls;
   #isUnlocked = false;
@@ -78,6 +81,10 @@ export class TopicEvents {
       if (!this.#isUnlocked) {
         this.#isUnlocked = true;
         this.#events.load();
+      }
+      if (status.settings?.table && !this.#keys) {
+        this.#keys = new TableKeys(this.#topic, this.#controls);
+        this.#keys.load();
       }
       this.#updateLetters(status);
     } catch (failure) {
@@ -126,6 +133,7 @@ export class TopicEvents {
     this.#letterCounts = '';
     if (this.#isUnlocked) {
       this.#events.load();
+      this.#keys?.load();
     }
   }
 
@@ -136,6 +144,10 @@ export class TopicEvents {
     const heading = document.getElementById(ofDeadLetters ? 'dead-letters' : 'stored-events');
     heading?.focus();
     heading?.scrollIntoView();
+  }
+
+  renderKeys() {
+    return this.#isUnlocked && this.#keys ? this.#keys.render() : '';
   }
 
   /** @param {Status} status */

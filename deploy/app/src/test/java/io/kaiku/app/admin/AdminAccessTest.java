@@ -62,6 +62,7 @@ class AdminAccessTest {
             !route.method().equals("GET")
                 || path.equals("/api/diagnosis")
                 || path.equals("/api/catalogue/topic")
+                || path.startsWith("/api/tables/")
                 || path.endsWith("/page")
                 || path.endsWith("/blocked")
                 || path.endsWith("/events")

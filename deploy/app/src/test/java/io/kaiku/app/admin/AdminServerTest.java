@@ -140,8 +140,8 @@ class AdminServerTest {
         if (List.of("get /api/stream", "get /api/topics/{topic}/events").contains(operation)) {
           continue; // these streams never end
         }
-        if (path.getKey().matches("/api/(durable|deliveries|catalogue|group)/.*")) {
-          continue; // DurableApiTest and ManagementApiTest check them
+        if (path.getKey().matches("/api/(durable|deliveries|catalogue|group|tables)/.*")) {
+          continue; // DurableApiTest, ManagementApiTest and TableApiTest check them
         }
         var url =
             path.getKey()

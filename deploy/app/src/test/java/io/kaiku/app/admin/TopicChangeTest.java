@@ -48,9 +48,15 @@ class TopicChangeTest {
           new Change("readers", "auto", topic -> topic.withReaders(null)),
           new Change("managers", "none", topic -> topic.withManagers(Set.of())));
 
-  /** Sites cannot be taken back, and may have numbers as names. ReplicatedTopicsTest has them. */
+  /**
+   * Sites cannot be taken back, and may have numbers as names. ReplicatedTopicsTest has them, and
+   * TableApiTest has the settings of tables.
+   */
   private static final List<String> PARAMETERS =
-      TopicFormat.PARAMETERS.stream().filter(name -> !name.equals("sites")).toList();
+      TopicFormat.PARAMETERS.stream()
+          .takeWhile(name -> !name.equals("table"))
+          .filter(name -> !name.equals("sites"))
+          .toList();
 
   @AutoClose private static KeeperNode node;
   private static Path token;
@@ -88,8 +94,9 @@ class TopicChangeTest {
     assertThat(CHANGES).map(Change::parameter).isEqualTo(PARAMETERS);
     assertThat(TopicDefinition.class.getMethods())
         .filteredOn(method -> method.getName().startsWith("with"))
-        .filteredOn(method -> method.getParameterCount() > 0)
-        .hasSameSizeAs(TopicFormat.PARAMETERS);
+        .filteredOn(method -> !method.getName().equals("withAutoMaxAge"))
+        .hasSameSizeAs(
+            TopicFormat.PARAMETERS.stream().filter(name -> !name.equals("table")).toList());
   }
 
   @ParameterizedTest

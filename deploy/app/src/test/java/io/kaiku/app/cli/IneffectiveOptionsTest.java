@@ -99,7 +99,8 @@ class IneffectiveOptionsTest {
       rendezvous-point renew seconds settings site sites slot standby static-relay steps stun
       subject subscription sum telemetry to to-kafka topic trusted-peer type union unlimited uplink
       uplink-service upload valid-days valid-for verbose version via when-full without-log writer
-      open open-for ticket-file withdraw-revocations yes
+      open open-for ticket-file withdraw-revocations yes every-site-writes home-site if key-expiry
+      limit prefix
       """;
 
   @AutoClose private final CapturedLog log = CapturedLog.warningsOf(OptionDefaults.class);

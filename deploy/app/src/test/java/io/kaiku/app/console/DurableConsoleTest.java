@@ -15,6 +15,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.Table;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
@@ -89,6 +90,27 @@ class DurableConsoleTest {
   @AfterEach
   void theBrowserReportsNoErrors() {
     assertThat(browser.errors).isEmpty();
+  }
+
+  @Test
+  void theKeysOfATableAreListedAsText() {
+    EventBus bus = EventBus.of(keeper.peer());
+    Wait.value(bus.catalogue().declare(TopicDefinition.table("prices")));
+    Table<String> prices = bus.table("prices", Codec.utf8());
+    Wait.value(prices.put(MARKUP, MARKUP));
+    IntStream.range(10, 35)
+        .forEach(number -> Wait.value(prices.put("tea" + number, "cents" + number)));
+    browser.open(url);
+    browser.await("document.querySelector('nav')");
+
+    browser.evaluate("sessionStorage.token = '" + TOKEN + "'; location.hash = '#durable=prices'");
+
+    page.awaitRow("Keys", "tea10 cents10 .*");
+    page.awaitText(MARKUP);
+    browser.evaluate("document.querySelector('[aria-label=\"Next keys\"]').click()");
+    page.awaitRow("Keys", "tea34 cents34 .*");
+    browser.evaluate("sessionStorage.clear(); location.hash = ''");
+    Wait.value(bus.catalogue().delete("prices"));
   }
 
   @Test

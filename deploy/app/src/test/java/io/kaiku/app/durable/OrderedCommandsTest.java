@@ -71,6 +71,24 @@ class OrderedCommandsTest {
   }
 
   @Test
+  void aTableIsWrittenAndRead() {
+    user.start("eu", "--keeper");
+    String seed = user.seed("eu");
+
+    user.run(FAILED, "table get prices tea" + seed).contains("does not exist");
+    user.run(OK, "table create prices --key-expiry 1h" + user.admin("eu"))
+        .contains("the table prices was created", "1h");
+    user.run(OK, "table put prices tea 250 --if absent" + seed).contains("has the version");
+    user.run(FAILED, "table put prices tea 1 --if absent" + seed).contains("has a value");
+    user.run(OK, "table get prices tea" + seed).isEqualTo("250");
+    user.run(OK, "table list prices --prefix t" + seed).isEqualTo("tea = 250");
+    user.run(OK, "table watch prices --count 1 --json" + seed).contains("\"data\":\"250\"");
+    user.run(OK, "topics status prices" + seed).contains("without a limit of age");
+    user.run(OK, "table delete prices tea" + seed).contains("is deleted");
+    user.run(FAILED, "table get prices tea" + seed).contains("has no value");
+  }
+
+  @Test
   void oneKeeperGrowsToThreeAndOutlivesTheirLoss() throws IOException {
     user.start("eu", "--keeper --keep orders");
     String admin = user.admin("eu");

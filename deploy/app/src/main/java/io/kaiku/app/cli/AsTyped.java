@@ -1,10 +1,10 @@
-package io.kaiku.app.command;
+package io.kaiku.app.cli;
 
 import io.kaiku.kernel.bytes.Bytes;
 import picocli.CommandLine.ITypeConverter;
 
 /** Converts an argument to its bytes in UTF-8. */
-final class AsTyped implements ITypeConverter<Bytes> {
+public final class AsTyped implements ITypeConverter<Bytes> {
   @Override
   public Bytes convert(String argument) {
     return Bytes.utf8(argument);

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Rows that are printed as aligned columns, or as one JSON object each. */
-final class Table {
+final class TextColumns {
   private static final List<String> UNITS = List.of("B", "KiB", "MiB", "GiB", "TiB");
   private static final List<Map.Entry<String, Integer>> TIME_UNITS =
       List.of(
@@ -26,7 +26,7 @@ final class Table {
   private final List<List<String>> rows = new ArrayList<>();
   private final List<JsonFields> objects = new ArrayList<>();
 
-  Table(String... headings) {
+  TextColumns(String... headings) {
     rows.add(List.of(headings));
   }
 
