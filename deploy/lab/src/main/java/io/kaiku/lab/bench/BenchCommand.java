@@ -27,6 +27,7 @@ import picocli.CommandLine.Spec;
       PublishBenchmark.class,
       BusBenchmark.class,
       DurableBenchmark.class,
+      TableBenchmark.class,
       RpcBenchmark.class,
       SoakBenchmark.class,
       ClusterBenchmark.class,

@@ -17,7 +17,6 @@ final class DurableOptions {
 
   private static final List<String> KEEPER_JVM =
       List.of(
-          "-Xmx256m",
           "-XX:FreqInlineSize=35",
           "-XX:MaxInlineLevel=5",
           "-XX:InlineSmallCode=600",
@@ -145,12 +144,17 @@ final class DurableOptions {
               + " with a name such as kaiku-3-keeper2.")
   List<String> jvmOptions = new ArrayList<>();
 
+  int keeperHeapMiB = 256;
+
   /**
    * Returns the JVM options that the launcher gives a keeper, as Kafka's script does for a broker.
    */
   List<String> keeperJvm() {
-    return Stream.concat(
-            KEEPER_JVM.stream(), (smallKeepers ? LITTLE_MEMORY : SPARE_MEMORY).stream())
+    return Stream.of(
+            List.of("-Xmx" + keeperHeapMiB + "m"),
+            KEEPER_JVM,
+            smallKeepers ? LITTLE_MEMORY : SPARE_MEMORY)
+        .flatMap(List::stream)
         .toList();
   }
 

@@ -12,6 +12,7 @@ import io.kaiku.lab.bench.durable.DurableWorker;
 import io.kaiku.lab.bench.durable.RivalCluster;
 import io.kaiku.lab.bench.durable.Setup;
 import io.kaiku.lab.bench.durable.TopicSet;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +24,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Measures one {@link Setup} on an empty store, with processes that it starts and stops. */
@@ -127,6 +130,19 @@ final class DurableRun implements AutoCloseable {
     }
   }
 
+  /** Starts the servers and a publisher, for workloads that have a class of their own. */
+  static DurableRun start(Setup setup, DurableOptions options, TlsCredentials credentials)
+      throws IOException {
+    var run = new DurableRun(setup, DurableWorkload.THROUGHPUT, options, 0, credentials);
+    try {
+      run.start(Set.of());
+      return run;
+    } catch (IOException | RuntimeException e) {
+      run.close();
+      throw e;
+    }
+  }
+
   private void start(Set<DurableWorkload> workloads) throws IOException {
     if (layout == null) {
       rivals.start(setup, credentials, directory, WorkerProcess.plainJava());
@@ -175,7 +191,7 @@ final class DurableRun implements AutoCloseable {
         layout.keyOf(index).toString());
   }
 
-  private WorkerProcess startClient(String role, List<String> jvmOptions) throws IOException {
+  WorkerProcess startClient(String role, List<String> jvmOptions) throws IOException {
     return layout == null
         ? startWorker(role, jvmOptions, rivals.addresses())
         : startWorker(role, jvmOptions, layout.addressesFrom(site), layout.clientSettings(site));
@@ -344,15 +360,39 @@ final class DurableRun implements AutoCloseable {
     publishUpTo(events);
     figures.put(DurableWorkload.HEAP, retainedMiB());
     long startNanos = System.nanoTime();
-    try (WorkerProcess killed = keepers.removeFirst()) {
-      killed.kill();
-    }
-    keepers.add(startKeeper(0));
+    restartKeeper(0);
     publishUpTo(events + 1);
     figures.put(DurableWorkload.RESTART_TIME, (double) (System.nanoTime() - startNanos) / 1e6);
   }
 
-  private double retainedMiB() {
+  void restartKeeper(int index) throws IOException {
+    try (WorkerProcess killed = keepers.get(index)) {
+      killed.kill();
+    }
+    keepers.set(index, startKeeper(index));
+  }
+
+  int indexOfKeeper(String peerId) {
+    List<String> addresses = Objects.requireNonNull(layout).addressesForKeepers();
+    return IntStream.range(0, addresses.size())
+        .filter(index -> addresses.get(index).endsWith(peerId))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  long bytesOfKeeper(int index) {
+    return sizeOf(directory.resolve("keeper" + index).toFile());
+  }
+
+  /** Unlike a walk, it passes over the files that a running keeper deletes. */
+  private static long sizeOf(File file) {
+    File[] children = file.listFiles();
+    return children == null
+        ? file.length()
+        : Stream.of(children).mapToLong(DurableRun::sizeOf).sum();
+  }
+
+  double retainedMiB() {
     return keepers.stream()
             .mapToDouble(keeper -> keeper.execute("heap").path("bytes").asDouble())
             .max()
@@ -388,7 +428,7 @@ final class DurableRun implements AutoCloseable {
     return result.path("nanos").asLong();
   }
 
-  private SampleSeries pace(int rate, long millis) {
+  SampleSeries pace(int rate, long millis) {
     publisher().execute("pace " + rate);
     pause(millis);
     return stopPacing();
@@ -402,7 +442,7 @@ final class DurableRun implements AutoCloseable {
   }
 
   /** Returns the latencies of the paced events in microseconds. */
-  private SampleSeries stopPacing() {
+  SampleSeries stopPacing() {
     JsonNode result = publisher().execute("stop");
     published = result.path("events").asLong();
     return new SampleSeries(
@@ -426,7 +466,7 @@ final class DurableRun implements AutoCloseable {
     return publisher().cpuSeconds() + rivals.cpuSeconds() + cpuSecondsOf(keepers);
   }
 
-  private WorkerProcess publisher() {
+  WorkerProcess publisher() {
     return Objects.requireNonNull(publisher);
   }
 

@@ -28,6 +28,8 @@ public final class DurableWorker {
   private @Nullable AcknowledgedLoad load;
   private @Nullable FutureTask<List<Long>> pacing;
   private volatile boolean stopsPacing;
+  private @Nullable TableLoad tableLoad;
+  private @Nullable FutureTask<List<JsonFields>> contention;
   private @Nullable LongFunction<JsonFields> awaitRead;
 
   private DurableWorker(LogClient client, TopicSet topics) {
@@ -122,6 +124,26 @@ public final class DurableWorker {
       }
       case "stored" -> {
         return JsonFields.event("stored").put("events", client.storedByAll(load().published()));
+      }
+      case "table" -> {
+        tableLoad = tableLoad != null ? tableLoad : new TableLoad(client.tables());
+        return arguments.isEmpty()
+            ? JsonFields.event("done")
+            : tableLoad.execute(arguments.getFirst(), index -> number.applyAsLong(index + 1));
+      }
+      case "contend" -> {
+        TableContender contender = ((KaikuLog) client).contender();
+        contention = new FutureTask<>(() -> contender.run(number.applyAsLong(0)));
+        Thread.ofPlatform().daemon().start(contention);
+      }
+      case "history" -> {
+        return JsonFields.event("history")
+            .put("operations", Objects.requireNonNull(contention).get());
+      }
+      case "counter" -> {
+        return JsonFields.event("counter")
+            .put("value", ((KaikuLog) client).contender().counter())
+            .put("leader", ((KaikuLog) client).tables().leaderOf(TableContender.TABLE));
       }
       case "bypasses" -> {
         return JsonFields.event("bypasses").put("count", ((KaikuLog) client).bypasses());

@@ -25,6 +25,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntFunction;
 import org.eclipse.jetty.server.Handler;
 import org.jspecify.annotations.Nullable;
 
@@ -75,6 +76,11 @@ final class JetStreamLog implements LogClient {
             .duplicateWindow(Duration.ofSeconds(topics.deduplicationS()))
             .allowAtomicPublish(setup.syncs())
             .build();
+    return createStream(config);
+  }
+
+  /** Creates a stream unless it exists, and returns the connection to its leader. */
+  Connection createStream(StreamConfiguration config) throws IOException, JetStreamApiException {
     for (int attempt = 1; ; attempt++) {
       try {
         return leaderOf(
@@ -88,6 +94,11 @@ final class JetStreamLog implements LogClient {
     }
   }
 
+  @Override
+  public KeyValues tables() {
+    return new NatsBuckets(this, setup);
+  }
+
   private Connection leaderOf(@Nullable ClusterInfo cluster) {
     String leader = cluster == null ? null : cluster.getLeader();
     return servers.get(leader == null ? 0 : Integer.parseInt(leader));
@@ -96,16 +107,20 @@ final class JetStreamLog implements LogClient {
   /** If the server syncs, the events form an atomic batch, so that they share a sync. */
   @Override
   public CompletionStage<?> publish(int topic, List<byte[]> payloads) {
-    Connection connection = leaders.get(topic);
+    return publish(leaders.get(topic), index -> names.get(topic), payloads);
+  }
+
+  CompletionStage<?> publish(
+      Connection connection, IntFunction<String> subjects, List<byte[]> payloads) {
     int last = payloads.size() - 1;
     batches++;
     for (int i = 0; i < last; i++) {
-      connection.publish(names.get(topic), headersOf(payloads, i), payloads.get(i));
+      connection.publish(subjects.apply(i), headersOf(payloads, i), payloads.get(i));
     }
     // JetStream.publishAsync would give up after five seconds.
     return connection
         .requestWithTimeout(
-            names.get(topic), headersOf(payloads, last), payloads.getLast(), TIMEOUT)
+            subjects.apply(last), headersOf(payloads, last), payloads.getLast(), TIMEOUT)
         .thenCompose(JetStreamLog::parseAck);
   }
 

@@ -83,6 +83,15 @@ final class KaikuLog implements LogClient {
         .count();
   }
 
+  @Override
+  public KaikuTables tables() {
+    return new KaikuTables(bus);
+  }
+
+  TableContender contender() {
+    return new TableContender(bus);
+  }
+
   /** Gives later events the keys that a {@link KeyedReadBack} expects. */
   void useKeys() {
     usesKeys = true;

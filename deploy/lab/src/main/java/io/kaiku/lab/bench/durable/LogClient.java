@@ -36,4 +36,8 @@ interface LogClient {
    * the beginning.
    */
   void subscribe(String name, Handler handler) throws Exception;
+
+  default KeyValues tables() {
+    throw new UnsupportedOperationException("this system has no tables");
+  }
 }
