@@ -60,7 +60,7 @@ up() {
 
 await_ready() {
   local containers one_off=(keeper-keys tickets)
-  [[ ${COMPOSE_FILE:-} != *sites* ]] || one_off+=(topics)
+  [[ ${COMPOSE_FILE:-} != *sites* ]] || one_off+=(topics prices)
   mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q "${one_off[@]}" shipping page)")
   await "the services to be ready" are_healthy "${containers[@]}"
 }

@@ -21,6 +21,7 @@ services:
   billing-eu: {environment: *on-kafka}
   billing-us: {environment: *on-kafka}
   audit: {environment: *on-kafka}
+  inventory: {environment: {SHOP_PRICETABLE: "false"}} # a table needs keepers
   purchasing:
     environment:
       JDK_JAVA_OPTIONS: -Dkaiku.durable.topics.orders.kafka.bootstrap-servers=kafka-eu:9092,kafka-us:9092,kafka-ap:9092

@@ -31,6 +31,7 @@ x-inventory: &inventory
     context: inventory
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/inventory.jar"}
+  depends_on: {prices: *completed}
   volumes: ["ticket-inventory:/ticket:ro", "policy:/policy:ro"]
 
 services:
@@ -85,7 +86,7 @@ services:
     networks: [eu]
 
   # Creates the topic in both sites as the administrator. Once it exists, this needs only the keeper in eu.
-  topics:
+  topics: &job
     <<: *service
     image: kaiku:${KAIKU_VERSION}
     depends_on:
@@ -103,6 +104,12 @@ services:
     command: [topics, create, orders, --sites, "eu,us"]
     volumes: ["ticket-admin:/ticket:ro", "policy:/policy:ro"]
     networks: [eu]
+
+  # The site us reads its own copy of the prices, also without the link.
+  prices:
+    <<: *job
+    depends_on: *after-topics
+    command: [table, create, prices, --sites, "eu,us", --home-site, eu]
 
   border-ap: &unused {profiles: [three-data-centres]}
   keeper-ap: *unused

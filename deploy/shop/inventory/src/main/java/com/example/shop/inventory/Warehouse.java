@@ -9,14 +9,20 @@ import java.util.Map;
 /** Keeps the stock in memory. Calls run concurrently, so the methods are synchronized. */
 @KaikuService(serves = Inventory.class)
 class Warehouse implements Inventory {
-  private record Article(long cents, int available) {}
+  private final Map<String, Integer> stock = new HashMap<>(Map.of("tea", 100_000, "teapot", 5));
+  private final PriceList prices;
 
-  private final Map<String, Article> articles =
-      new HashMap<>(Map.of("tea", new Article(450, 100_000), "teapot", new Article(2_900, 5)));
+  Warehouse(PriceList prices) {
+    this.prices = prices;
+  }
 
   @Override
   public synchronized int available(String sku) {
-    return find(sku).available();
+    Integer units = stock.get(sku);
+    if (units == null) {
+      throw new CallException(CallException.Code.NOT_FOUND, "no such article: " + sku);
+    }
+    return units;
   }
 
   @Override
@@ -25,20 +31,13 @@ class Warehouse implements Inventory {
       throw new CallException(
           CallException.Code.INVALID_ARGUMENT, "the quantity must be at least 1");
     }
-    Article article = find(sku);
-    if (article.available() < quantity) {
+    int units = available(sku);
+    if (units < quantity) {
       throw new CallException(
-          CallException.Code.FAILED_PRECONDITION, "only " + article.available() + " in stock");
+          CallException.Code.FAILED_PRECONDITION, "only " + units + " in stock");
     }
-    articles.put(sku, new Article(article.cents(), article.available() - quantity));
-    return article.cents() * quantity;
-  }
-
-  private Article find(String sku) {
-    Article article = articles.get(sku);
-    if (article == null) {
-      throw new CallException(CallException.Code.NOT_FOUND, "no such article: " + sku);
-    }
-    return article;
+    long cents = prices.of(sku) * quantity;
+    stock.put(sku, units - quantity);
+    return cents;
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.example.shop.api.Inventory;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.TestNetwork;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,13 +28,16 @@ class WarehouseTest {
 
     @Bean
     EventBus bus(TestNetwork network) {
+      network.keepOrdered();
       return network.bus("inventory");
     }
   }
 
   private final Inventory inventory;
+  private final TestNetwork network;
 
   WarehouseTest(@Autowired TestNetwork network) {
+    this.network = network;
     inventory = network.bus("orders").rpc().client(Inventory.class);
   }
 
@@ -43,6 +47,19 @@ class WarehouseTest {
 
     assertThat(inventory.reserve("tea", 2)).isEqualTo(900);
     assertThat(inventory.available("tea")).isEqualTo(before - 2);
+  }
+
+  @Test
+  void aPriceInTheTableReplacesTheListPrice(@Autowired PriceList prices)
+      throws InterruptedException {
+    var table = network.table("pricing", PriceList.TABLE, Codec.json(Long.class));
+
+    table.put("teapot", 1_900L).toCompletableFuture().join();
+
+    for (int attempt = 0; attempt < 3_000 && prices.of("teapot") == 2_900; attempt++) {
+      Thread.sleep(10);
+    }
+    assertThat(prices.of("teapot")).isEqualTo(1_900);
   }
 
   @ParameterizedTest
