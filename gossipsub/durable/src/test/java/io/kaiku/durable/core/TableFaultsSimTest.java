@@ -13,9 +13,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -49,6 +51,7 @@ class TableFaultsSimTest {
   @ParameterizedTest
   @EnumSource
   @Tag("long")
+  @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void manyHistoriesAreLinearizable(Story story) {
     SeedRunner.each(
         Integer.getInteger("kaiku.sim.seeds", story == Story.LONE ? 1_400 : 300),

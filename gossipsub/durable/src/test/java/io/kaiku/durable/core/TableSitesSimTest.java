@@ -15,10 +15,12 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -47,6 +49,7 @@ class TableSitesSimTest {
   @ParameterizedTest
   @EnumSource
   @Tag("long")
+  @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void manyRunsConverge(Story story) {
     SeedRunner.each(
         Integer.getInteger("kaiku.sim.seeds", 100), seed -> new Run(story, seed).check());
