@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.order.RowTable;
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
@@ -20,6 +22,7 @@ final class EarlyDeletion {
   private static final long PAUSE_MS = 60_000;
 
   private static final long URGENT_BYTES = 128 << 20;
+  private static final long MIN_TABLE_BYTES = 8 << 20;
 
   private final KeeperContext context;
   private final StreamIndex streams;
@@ -79,13 +82,20 @@ final class EarlyDeletion {
     double bytes =
         (double) context.store.bytes() * (countOf(held) - leftEvents) / Math.max(1, stored);
     if (!held.equals(left)
-        && (!isTrimmed || context.nowMs >= pausedUntilMs || bytes >= URGENT_BYTES)) {
+        && (!isTrimmed || context.nowMs >= pausedUntilMs || bytes >= urgentBytes())) {
       deleting = held;
       newestMs = 0;
       held.forEach(
           (id, events) ->
               newestMs = Math.max(newestMs, context.store.timeOf(id, events.highest())));
     }
+  }
+
+  /** The disk of a table must stay in proportion to its rows. */
+  private long urgentBytes() {
+    TopicTables tables = group.tablesOf(context.topic);
+    RowTable rows = tables == null ? null : tables.rows();
+    return rows == null ? URGENT_BYTES : Math.max(MIN_TABLE_BYTES, RowServer.deletionUnitOf(rows));
   }
 
   private Map<StreamId, Ranges> heldOf(Map<StreamId, Ranges> events) {

@@ -24,7 +24,7 @@ final class RowServer {
   private static final int ROWS_PER_MS = 1_000;
 
   /** The share of a table's size that the store deletes at a time. */
-  private static final int DELETION_UNITS = 8;
+  private static final int DELETION_UNITS = 12;
 
   private static final long MIN_DELETION_BYTES = 1 << 20;
 
@@ -71,6 +71,10 @@ final class RowServer {
 
   static RowTable rowsOf(TopicTables tables) {
     return Objects.requireNonNull(tables.rows());
+  }
+
+  static long deletionUnitOf(RowTable rows) {
+    return Math.max(MIN_DELETION_BYTES, rows.index().liveBytes() / DELETION_UNITS);
   }
 
   static long pauseMsFor(RowTable rows) {
@@ -196,8 +200,7 @@ final class RowServer {
     if (tables == null) {
       return;
     }
-    context.store.limitDeletionUnit(
-        Math.max(MIN_DELETION_BYTES, rowsOf(tables).index().liveBytes() / DELETION_UNITS));
+    context.store.limitDeletionUnit(deletionUnitOf(rowsOf(tables)));
     long last = afterGrace(oldest(tables)) - 1;
     if (gone().runEnd(1) >= last || streams.retainedBytes() < MIN_LOG_BYTES) {
       return;
