@@ -181,7 +181,8 @@ public final class LinearizabilityChecker {
       String after = one.after;
       if (!one.fits(value)) {
         continue;
-      } else if (after == null) {
+      }
+      if (after == null) {
         return List.of(at);
       } else if (!one.isOpen()
           || (waiting.stream().anyMatch(other -> other.fits(after))
