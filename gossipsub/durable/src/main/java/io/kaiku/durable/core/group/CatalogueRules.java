@@ -294,7 +294,7 @@ final class CatalogueRules {
     boolean isChanged = !rules.writers().equals(before.writers());
     if (old != null && old.site().isRemoved() && !entry.site().isRemoved()) {
       return "is the table of a removed site, with which deleted keys would return; delete it in"
-                 + " this site first";
+          + " this site first";
     }
     // Two sites would decide conditions while the change goes from one to the other.
     if (hadSites && isChanged && (before.home().isEmpty() || sites.contains(before.home()))) {
