@@ -27,6 +27,9 @@ public final class TableClient {
    */
   private final Map<Slot, OwnWrite> writes = new ConcurrentHashMap<>();
 
+  /** When the writes that no read waits for any longer were last removed. */
+  private volatile long sweptNanos = System.nanoTime();
+
   private record Slot(String topic, int hash) {}
 
   private record OwnWrite(EventVersion version, long nanos) {}
@@ -62,7 +65,12 @@ public final class TableClient {
 
   /** Records an acknowledged write, so that the next read of its key does not miss it. */
   public void onWritten(String topic, String key, EventVersion version) {
-    writes.put(slotOf(topic, key), new OwnWrite(version, System.nanoTime()));
+    long nowNanos = System.nanoTime();
+    writes.put(slotOf(topic, key), new OwnWrite(version, nowNanos));
+    if (nowNanos - sweptNanos >= OWN_WRITE_NANOS) {
+      sweptNanos = nowNanos;
+      writes.values().removeIf(own -> nowNanos - own.nanos >= OWN_WRITE_NANOS);
+    }
   }
 
   private static Slot slotOf(String topic, String key) {
