@@ -158,6 +158,16 @@ class BucketsTest extends StreamFixture {
         .keyValueManagement()
         .update(KeyValueConfiguration.builder().name("prices").maximumValueSize(4).build());
     assertThatThrownBy(() -> bucket.put("key", "too long")).hasMessageContaining("10054");
+    call(
+        "STREAM.CREATE.KV_kept",
+        "{'name': 'KV_kept', 'subjects': ['$KV.kept.>'], 'max_msgs_per_subject': 1, 'deny_purge':"
+            + " true}");
+    assertThat(send("STREAM.PURGE.KV_kept", json("{'filter': '$KV.kept.a'}")).toString())
+        .contains("10110");
+    assertThat(
+            send("STREAM.PURGE.KV_prices", json("{'filter': '$KV.prices.a', 'later': 1}"))
+                .toString())
+        .contains("option later");
     client.keyValueManagement().delete("prices");
     assertThatThrownBy(() -> bucket.put("key", "gone")).hasMessageContaining("503");
   }

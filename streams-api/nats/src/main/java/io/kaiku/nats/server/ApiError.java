@@ -58,6 +58,10 @@ final class ApiError extends RuntimeException {
     return new ApiError(400, 10_060, "expected stream does not match");
   }
 
+  static ApiError purgeDenied() {
+    return new ApiError(500, 10_110, "stream purge not permitted");
+  }
+
   static ApiError tooLarge() {
     return new ApiError(400, 10_054, "message size exceeds maximum allowed");
   }

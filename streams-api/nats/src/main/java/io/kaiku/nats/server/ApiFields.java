@@ -32,9 +32,9 @@ record ApiFields(String kind, List<String> honoured, List<String> advisory, List
       of(
           "bucket",
           "name subjects retention max_age max_bytes max_msg_size discard"
-              + " max_msgs_per_subject num_replicas allow_direct description metadata",
+              + " max_msgs_per_subject num_replicas deny_purge allow_direct description metadata",
           "storage compression persist_mode mirror_direct pedantic duplicate_window"
-              + " allow_rollup_hdrs deny_delete deny_purge allow_msg_ttl subject_delete_marker_ttl",
+              + " allow_rollup_hdrs deny_delete allow_msg_ttl subject_delete_marker_ttl",
           "max_msgs mirror sources republish placement");
 
   static final ApiFields CONSUMER =

@@ -219,7 +219,10 @@ final class BucketApi {
   ObjectNode purge(Client client, StreamConfig bucket, ObjectNode request) {
     streams.require(client, new Permission(Right.PUBLISH, bucket.topic));
     String key = keyIn(bucket.topic, request.path("filter").asText(""));
-    if (key.isEmpty() || Json.positive(request, "seq") > 0) {
+    ApiFields.PURGE.check(request.<ObjectNode>without("filter"));
+    if (bucket.isSet("deny_purge")) {
+      throw ApiError.purgeDenied();
+    } else if (key.isEmpty() || Json.positive(request, "seq") > 0) {
       throw ApiError.unsupported("purging a bucket; delete its keys, or the bucket");
     }
     boolean isPurged = false;

@@ -187,7 +187,7 @@ final class StreamChanges {
     long before = Json.positive(request, "seq");
     long kept = Json.positive(request, "keep");
     if (stream.isSet("deny_purge")) {
-      throw new ApiError(500, 10_110, "stream purge not permitted");
+      throw ApiError.purgeDenied();
 
     } else if (stream.entry.site().isReplicated()) {
       throw ApiError.unsupported("purging a replicated topic");
