@@ -141,7 +141,9 @@ public class KaikuTemplate {
         var unused = ApiStages.join(bus.catalogue().declare(table));
         return ApiStages.join(table(table.name(), type).view());
       } catch (DurableException e) {
-        if (e instanceof DurableException.Refused || System.nanoTime() - deadlineNanos > 0) {
+        if (e instanceof DurableException.Refused
+            || System.nanoTime() - deadlineNanos > 0
+            || Thread.currentThread().isInterrupted()) {
           throw e;
         }
         LOG.warn("the view of {} waits for its keepers: {}", table.name(), Causes.describe(e));
