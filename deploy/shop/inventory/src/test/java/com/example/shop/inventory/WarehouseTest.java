@@ -2,12 +2,14 @@ package com.example.shop.inventory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.example.shop.api.Inventory;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.TestNetwork;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -50,16 +52,14 @@ class WarehouseTest {
   }
 
   @Test
-  void aPriceInTheTableReplacesTheListPrice(@Autowired PriceList prices)
-      throws InterruptedException {
+  void aPriceInTheTableReplacesTheListPrice(@Autowired PriceList prices) {
     var table = network.table("pricing", PriceList.TABLE, Codec.json(Long.class));
 
     table.put("teapot", 1_900L).toCompletableFuture().join();
 
-    for (int attempt = 0; attempt < 3_000 && prices.of("teapot") == 2_900; attempt++) {
-      Thread.sleep(10);
-    }
-    assertThat(prices.of("teapot")).isEqualTo(1_900);
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(() -> assertThat(prices.of("teapot")).isEqualTo(1_900));
   }
 
   @ParameterizedTest
