@@ -1,6 +1,5 @@
 package io.kaiku.streams.bus;
 
-
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.actor.TopicBackend;

@@ -1,6 +1,5 @@
 package io.kaiku.streams.bus;
 
-
 import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
