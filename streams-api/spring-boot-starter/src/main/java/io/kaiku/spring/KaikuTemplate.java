@@ -23,7 +23,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.context.support.DefaultLifecycleProcessor;
 import org.springframework.core.ParameterizedTypeReference;
+import org.springframework.core.SpringProperties;
 import org.springframework.util.ConcurrentLruCache;
 
 /**
@@ -133,8 +135,15 @@ public class KaikuTemplate {
   /**
    * Declares a table, and blocks until a view of it is loaded. Make the view a bean, so that the
    * application serves nothing before that. It waits for unreachable keepers for two minutes.
+   *
+   * <p>A training run with {@code spring.context.exit=onRefresh}, as in the build of an image, has
+   * no keepers. It gets a closed view.
    */
   public <T> TableView<T> view(TopicDefinition table, Class<T> type) {
+    if (DefaultLifecycleProcessor.ON_REFRESH_VALUE.equalsIgnoreCase(
+        SpringProperties.getProperty(DefaultLifecycleProcessor.EXIT_PROPERTY_NAME))) {
+      return table(table.name(), type).closedView();
+    }
     long deadlineNanos = System.nanoTime() + VIEW_TIMEOUT.toNanos();
     while (true) {
       try {

@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.SpringProperties;
 
 class TopicDeclarationsTest {
   private static final TopicDefinition ORDERS = TopicDefinition.of("orders");
@@ -99,6 +100,21 @@ class TopicDeclarationsTest {
     TableView<Price> prices(KaikuTemplate kaiku) {
       return kaiku.view(TopicDefinition.table("prices"), Price.class);
     }
+  }
+
+  @Test
+  void aTrainingRunWaitsForNoView() {
+    Sources.application()
+        .run(
+            context -> {
+              SpringProperties.setProperty("spring.context.exit", "onRefresh");
+              try {
+                assertThat(new Views().prices(context.getBean(KaikuTemplate.class)).problem())
+                    .hasValueSatisfying(problem -> assertThat(problem).contains("closed view"));
+              } finally {
+                SpringProperties.setProperty("spring.context.exit", null);
+              }
+            });
   }
 
   @Test

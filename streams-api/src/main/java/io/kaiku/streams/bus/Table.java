@@ -272,6 +272,19 @@ public final class Table<T> {
     return view(prefix, ViewMemory.SHARED);
   }
 
+  /**
+   * Returns a view that has been closed before its load. It is for Kaiku's own modules, and is not
+   * API.
+   *
+   * @hidden
+   */
+  @SuppressWarnings("InvalidBlockTag") // Javadoc allows the tag hidden on a method.
+  public TableView<T> closedView() {
+    var view = new TableView<>(this, decoder, client.follow(name()), "", ViewMemory.SHARED);
+    view.close();
+    return view;
+  }
+
   CompletionStage<TableView<T>> view(String prefix, ViewMemory memory) {
     Objects.requireNonNull(prefix, "prefix");
     return ApiFutures.translated(
