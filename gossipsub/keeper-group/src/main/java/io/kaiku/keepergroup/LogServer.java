@@ -154,6 +154,22 @@ final class LogServer implements LogStateMachine.Observer {
     return storage.identity.voter().replica();
   }
 
+  /** Only a running server knows the term, because its successor may already have voted. */
+  boolean isWithin(long term) {
+    return hasStarted && division.getInfo().getCurrentTerm() <= term && !fate.isStopped();
+  }
+
+  /**
+   * Returns whether it leads in a term, and all committed entries and voters have become events.
+   */
+  boolean hasDeliveredAll(long term) {
+    long committed = division.getRaftLog().getLastCommittedIndex();
+    return isWithin(term)
+        && division.getInfo().isLeader()
+        && machine.hasSettledVoters()
+        && machine.getLastAppliedTermIndex().getIndex() >= committed;
+  }
+
   /** Ratis knows the voters of its files only after its start. */
   boolean isBlank() {
     return hasStarted && division.getRaftConf().getAllPeers().isEmpty();

@@ -10,6 +10,7 @@ import java.io.UncheckedIOException;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
@@ -87,6 +88,12 @@ final class LogStateMachine extends BaseStateMachine {
       configurations.headMap(configuration.getKey()).clear();
     }
     return true;
+  }
+
+  /** Returns whether the last applied configuration is not the joint one of a change. */
+  boolean hasSettledVoters() {
+    Map.Entry<Long, LogEntryProto> last = configurations.lastEntry();
+    return last != null && last.getValue().getConfigurationEntry().getOldPeersCount() == 0;
   }
 
   private Optional<Voters> remember(LogEntryProto entry) {

@@ -337,6 +337,18 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   @Override
+  public boolean isWithin(long replica, long term) {
+    LogServer current = server;
+    return current != null && current.replica() == replica && current.isWithin(term);
+  }
+
+  @Override
+  public boolean isCurrent(long term) {
+    LogServer current = server;
+    return current != null && current.hasDeliveredAll(term) && events.isEmpty();
+  }
+
+  @Override
   public Optional<String> failure() {
     return failure == null && transport.log.hangs()
         ? Optional.of("the group's log in " + directory.root() + " hangs; check the disk")

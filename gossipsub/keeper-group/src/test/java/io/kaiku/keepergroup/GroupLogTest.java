@@ -63,6 +63,24 @@ class GroupLogTest {
   }
 
   @Test
+  void onlyTheLeaderOfTheLatestTermIsConfirmed() {
+    Member old = group.leader();
+    long term = old.leader.term();
+    List<Member> others = group.without(old);
+    group.commit("first");
+    Wait.until("the leader has been polled", () -> old.log.isCurrent(term));
+    assertThat(others)
+        .noneMatch(other -> other.log.isCurrent(term))
+        .allMatch(other -> other.log.isWithin(other.log.replica(), term))
+        .noneMatch(other -> other.log.isWithin(old.log.replica(), term));
+
+    old.isCutOff = true;
+    group.commit("second");
+
+    assertThat(others).noneMatch(other -> other.log.isWithin(other.log.replica(), term));
+  }
+
+  @Test
   @Tag("long")
   void handsOverAndTakesRemovedMembersBack() {
     Member successor = group.without(group.leader()).getFirst();

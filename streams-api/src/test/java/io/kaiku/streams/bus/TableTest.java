@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
@@ -11,6 +12,7 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.EventStores;
 import io.kaiku.streams.internal.spi.ViewMemory;
 import io.kaiku.streams.testing.TestBuses;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -19,6 +21,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.JavaFlowSupport;
@@ -173,6 +176,44 @@ class TableTest {
     }
 
     assertThat(view.join().asMap()).containsOnlyKeys("cold", "hot");
+  }
+
+  @Test
+  void aDeletionThatIsNotYetCleanedIsNoRowOfAnyView() {
+    Wait.value(prices.put("tea", 1));
+    TableView<Integer> early = Wait.value(prices.view());
+
+    Wait.value(prices.delete("tea"));
+    Wait.value(prices.delete("never written"));
+
+    assertThat(Wait.value(prices.view()).asMap()).isEmpty();
+    Wait.until("the earlier view is empty", () -> early.asMap().isEmpty());
+  }
+
+  @Test
+  void readingAViewAllocatesOnlyItsValues() {
+    Table<Bytes> raw = shop.table("prices", Codec.bytes());
+    Wait.value(raw.put("tea", Bytes.wrap(new byte[200])));
+    TableView<Bytes> view = Wait.value(raw.view());
+    byte[] content = view.get("tea").array();
+
+    assertThat(allocationOf(() -> view.get("tea")))
+        .isLessThanOrEqualTo(allocationOf(() -> Bytes.wrap(content)));
+    assertThat(allocationOf(() -> view.get("absent"))).isZero();
+  }
+
+  /**
+   * Returns the bytes that a call allocates. Its results are kept, so that they are not optimised
+   * away.
+   */
+  private static long allocationOf(Supplier<Object> call) {
+    var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    var results = new Object[10_000];
+    long before = threads.getCurrentThreadAllocatedBytes();
+    for (int i = 0; i < results.length; i++) {
+      results[i] = call.get();
+    }
+    return (threads.getCurrentThreadAllocatedBytes() - before) / results.length;
   }
 
   @Test

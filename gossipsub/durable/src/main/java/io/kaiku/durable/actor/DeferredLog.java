@@ -39,6 +39,16 @@ final class DeferredLog implements GroupLog {
   }
 
   @Override
+  public boolean isWithin(long replica, long term) {
+    return opened != null && opened.isWithin(replica, term);
+  }
+
+  @Override
+  public boolean isCurrent(long term) {
+    return opened != null && opened.isCurrent(term);
+  }
+
+  @Override
   public Optional<String> failure() {
     return opened == null ? Optional.empty() : opened.failure();
   }

@@ -246,6 +246,16 @@ public final class ScriptedKeeper implements AutoCloseable {
     }
 
     @Override
+    public boolean isWithin(long replica, long term) {
+      return true;
+    }
+
+    @Override
+    public boolean isCurrent(long term) {
+      return events.isEmpty();
+    }
+
+    @Override
     public long replica() {
       return 1;
     }

@@ -119,6 +119,19 @@ final class SimGroupLog implements GroupLog {
   }
 
   @Override
+  public boolean isWithin(long replica, long term) {
+    return !isClosed && replica() == replica && files.term <= term;
+  }
+
+  @Override
+  public boolean isCurrent(long term) {
+    return leadsIn(term)
+        && polled >= files.committed
+        && !files.get(polled).isJoint()
+        && files.get(polled).configuration().equals(polledVoters);
+  }
+
+  @Override
   public Optional<String> failure() {
     return isFull() ? Optional.of("its log has no space") : Optional.empty();
   }

@@ -108,6 +108,13 @@ final class StreamReader {
       return false;
     }
 
+    /**
+     * Returns whether it should read from a leader in its data centre, which has each event first.
+     */
+    default boolean prefersLeader() {
+      return false;
+    }
+
     /** Takes a batch that contains the next event. */
     void onBatch(KeptBatch batch);
 
@@ -213,6 +220,12 @@ final class StreamReader {
         || !view.keepers().contains(primary)
         || (nearest != null && view.isRemote(primary) && !view.isRemote(nearest))) {
       primary = nearest;
+    }
+    KeeperView.Route route = destination.prefersLeader() ? view.route(nowMs) : null;
+    if (route != null
+        && !view.isRemote(route.keeper())
+        && view.isInService(route.keeper(), nowMs)) {
+      primary = route.keeper();
     }
     merge(null, nowMs);
     releaseUnusedMemory(nowMs);

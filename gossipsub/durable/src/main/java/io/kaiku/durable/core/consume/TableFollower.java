@@ -125,6 +125,12 @@ public final class TableFollower
       return demand > 0 && !isBroken;
     }
 
+    /** Views that start together spread their loads over the keepers. */
+    @Override
+    public boolean prefersLeader() {
+      return isCurrent;
+    }
+
     @Override
     public void onBatch(KeptBatch record) {
       long number = next(record.stream());

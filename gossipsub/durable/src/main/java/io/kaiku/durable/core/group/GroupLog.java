@@ -114,6 +114,18 @@ public interface GroupLog extends AutoCloseable {
   /** Returns the random ID of this member's copy of the log, or 0 while it is not open. */
   long replica();
 
+  /**
+   * Returns whether this is a certain copy of the log, and has seen no term after a given one. It
+   * has then not helped to elect a later leader.
+   */
+  boolean isWithin(long replica, long term);
+
+  /**
+   * Returns whether this member leads in a term as far as it knows, changes no voters, and has been
+   * polled for all that it has committed.
+   */
+  boolean isCurrent(long term);
+
   /** Returns why the log is not working, with the remedy. */
   Optional<String> failure();
 

@@ -73,6 +73,7 @@ public final class KeeperPeer
   private final GroupContext context;
   private final Proposer proposer;
   private final Barriers barriers;
+  private final ReadQuorum reads;
   private final BatchAdmission admission;
   private final Applier applier;
   private final Pulses pulses;
@@ -113,6 +114,7 @@ public final class KeeperPeer
     context = new GroupContext(config, store, random, nowMs);
     proposer = new Proposer(context);
     barriers = new Barriers(context, proposer);
+    reads = new ReadQuorum(context, barriers);
     admission = new BatchAdmission(context, proposer);
     pulses = new Pulses(context, proposer, barriers);
     conversion = new Conversion(context, barriers);
@@ -265,15 +267,34 @@ public final class KeeperPeer
           barriers.awaitFor(
               from, List.of(topic, from, request), () -> deliver(topic, from, request));
       case DurableMessage.GetRow request
-          when isOrdered && context.role() instanceof KeeperRole.Member ->
-          barriers.awaitFor(
-              from, List.of(topic, from, request), () -> deliver(topic, from, request));
+          when isOrdered && context.role() instanceof KeeperRole.Member -> {
+        reads.await(from, List.of(topic, from, request), () -> deliver(topic, from, request));
+        if (advanceReads()) {
+          return;
+        }
+      }
+      case DurableMessage.TermCheck check -> {
+        reads.onCheck(from, check);
+        return;
+      }
+      case DurableMessage.TermConfirmed response -> {
+        reads.onConfirmed(from, response);
+        if (advanceReads()) {
+          return;
+        }
+      }
       default -> {
         deliver(topic, from, message);
         return;
       }
     }
     scheduleRound(0);
+  }
+
+  /** Returns whether no read needs a round. */
+  private boolean advanceReads() {
+    reads.advance(applier.hasPassedRecords());
+    return !reads.isConfirmed() && !barriers.hasUnrequested();
   }
 
   private boolean isServing(String topic) {
@@ -393,6 +414,10 @@ public final class KeeperPeer
     }
     exchange.propose();
     tables.propose();
+    reads.advance(applier.hasPassedRecords());
+    if (reads.isConfirmed()) {
+      scheduleRound(1); // The log records that it has delivered an entry only after its wake-up.
+    }
     PeerId leader = context.remoteLeader();
     if (barriers.request() && leader != null) {
       pulses.send(leader);

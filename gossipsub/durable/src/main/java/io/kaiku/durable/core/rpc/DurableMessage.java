@@ -134,6 +134,25 @@ public sealed interface DurableMessage {
   record Announce(Pulse pulse) implements DurableMessage {}
 
   /**
+   * Requests a {@link TermConfirmed} from a member that has some copy of the log, and has seen no
+   * later term. Its topic is {@link Envelope#GROUP}.
+   */
+  record TermCheck(long request, long term, long replica) implements Addressed {
+    @Override
+    public long client() {
+      return 0;
+    }
+  }
+
+  /** The response to {@link TermCheck}. */
+  record TermConfirmed(long request) implements Addressed {
+    @Override
+    public long client() {
+      return 0;
+    }
+  }
+
+  /**
    * Opens or prolongs a session in which a keeper of another site sends what the sender's site
    * lacks of a replicated topic. Each is answered with a {@link Supply}, and further ones follow
    * when that keeper has new records.

@@ -174,6 +174,10 @@ public record Envelope(String topic, DurableMessage message) {
             body.getParks(),
             body.getReadsOrder());
       }
+      case TERM_CHECK ->
+          new DurableMessage.TermCheck(
+              request, wire.getTermCheck().getTerm(), wire.getTermCheck().getReplica());
+      case TERM_CONFIRMED -> new DurableMessage.TermConfirmed(request);
       case IDLE_CHECK -> new DurableMessage.IdleCheck();
       case IDLE_REPORT ->
           new DurableMessage.IdleReport(

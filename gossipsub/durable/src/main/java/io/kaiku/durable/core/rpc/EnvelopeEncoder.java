@@ -75,6 +75,10 @@ final class EnvelopeEncoder {
                       .addAllSites(request.sites())
                       .setParks(request.parks())
                       .setReadsOrder(request.readsOrder()));
+          case DurableMessage.TermCheck check ->
+              wire.setTermCheck(
+                  Wire.TermCheck.newBuilder().setTerm(check.term()).setReplica(check.replica()));
+          case DurableMessage.TermConfirmed confirmed -> wire.setTermConfirmed(true);
           case DurableMessage.IdleCheck() -> wire.setIdleCheck(true);
           case DurableMessage.IdleReport(long epoch, List<Long> changed) ->
               wire.setIdleReport(
