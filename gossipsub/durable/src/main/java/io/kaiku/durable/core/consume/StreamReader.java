@@ -109,7 +109,8 @@ final class StreamReader {
     }
 
     /**
-     * Returns whether it should read from a leader in its data centre, which has each event first.
+     * Returns whether it should read from the leader, which has each event first, unless only a
+     * follower is in its data centre.
      */
     default boolean prefersLeader() {
       return false;
@@ -223,7 +224,7 @@ final class StreamReader {
     }
     KeeperView.Route route = destination.prefersLeader() ? view.route(nowMs) : null;
     if (route != null
-        && !view.isRemote(route.keeper())
+        && (primary == null || view.isRemote(primary) || !view.isRemote(route.keeper()))
         && view.isInService(route.keeper(), nowMs)) {
       primary = route.keeper();
     }
