@@ -42,7 +42,7 @@ public final class ClientCall {
 
   // What sendAhead has done of the first attempt.
   private boolean hasEntered;
-  private @Nullable Replica chosen;
+  private @Nullable CalledReplica chosen;
   private @Nullable CallChannel sentAhead;
 
   /** The declaration in the latest request, which is empty if the replica has accepted it. */
@@ -55,7 +55,7 @@ public final class ClientCall {
    * The resources of the call at one replica. The thread that removes it from {@link #current}
    * releases them.
    */
-  private record Attempt(Replica replica, CallChannel channel) {}
+  private record Attempt(CalledReplica replica, CallChannel channel) {}
 
   ClientCall(ServiceClient client, CallRequest request) {
     this.client = client;
@@ -84,7 +84,7 @@ public final class ClientCall {
       hasEntered = true;
       chosen = client.selectNow(request);
     }
-    Replica replica = chosen;
+    CalledReplica replica = chosen;
     CallChannel channel = replica == null ? null : openNow(replica);
     if (replica == null || channel == null) {
       next.run();
@@ -215,7 +215,7 @@ public final class ClientCall {
         requireNotCancelled();
         break;
       }
-      Replica replica = selection.replica();
+      CalledReplica replica = selection.replica();
       try {
         attempt(replica, selection.lastResort());
         return;
@@ -257,7 +257,7 @@ public final class ClientCall {
   }
 
   /** Sends the request to one replica. It fails only if no message has been received. */
-  private void attempt(Replica replica, boolean lastResort) throws CallFailure {
+  private void attempt(CalledReplica replica, boolean lastResort) throws CallFailure {
     server = replica.peer;
     CallChannel channel = sentAhead;
     boolean isSent = channel != null;
@@ -300,7 +300,7 @@ public final class ClientCall {
     }
   }
 
-  private void sendRequest(Replica replica, CallChannel channel, boolean lastResort) {
+  private void sendRequest(CalledReplica replica, CallChannel channel, boolean lastResort) {
     server = replica.peer;
     Map<String, String> context = channel.replaceContext(request.context());
     declaration =
@@ -318,14 +318,14 @@ public final class ClientCall {
   }
 
   /** Like {@link #open}, but returns null instead of waiting. */
-  private @Nullable CallChannel openNow(Replica replica) {
+  private @Nullable CallChannel openNow(CalledReplica replica) {
     ClientMultiplexer multiplexer = multiplexerOf(replica);
     return multiplexer == null
         ? replica.acquireNow()
         : onMultiplexed(multiplexer.openNow((int) memory()));
   }
 
-  private @Nullable ClientMultiplexer multiplexerOf(Replica replica) {
+  private @Nullable ClientMultiplexer multiplexerOf(CalledReplica replica) {
     ClientMultiplexer multiplexer = mayMultiplex ? replica.multiplexer() : null;
     return multiplexer != null && isSmall() && multiplexer.admits(request) ? multiplexer : null;
   }
@@ -342,7 +342,7 @@ public final class ClientCall {
    * Takes a multiplexed channel, or a permit and a channel, of a replica that counts this call as
    * open.
    */
-  private CallChannel open(Replica replica) throws CallFailure {
+  private CallChannel open(CalledReplica replica) throws CallFailure {
     boolean acquired = false;
     multiplexed = false;
     try {

@@ -136,7 +136,7 @@ final class ClientMultiplexer {
         shared.abort(violation, ErrorCode.PROTOCOL_VIOLATION);
         return violation;
       }
-      limit.onResponse(frame.messageBytes(), Replica.nowMs());
+      limit.onResponse(frame.messageBytes(), CalledReplica.nowMs());
       call.answered.complete(null);
       call.onFrame(frame, () -> {});
     }

@@ -60,14 +60,14 @@ public final class ServiceClient {
   private final String protocol;
   private final PeerId self;
   private final Swarm swarm;
-  private final Map<PeerId, Replica> replicas = new ConcurrentHashMap<>();
+  private final Map<PeerId, CalledReplica> replicas = new ConcurrentHashMap<>();
   private final AtomicInteger pending = new AtomicInteger();
   private final AtomicInteger turn = new AtomicInteger();
   private volatile long lookedUpNanos = System.nanoTime() - LOOKUP_VALID_NANOS;
 
   private volatile @Nullable RecentChoice recent;
 
-  private record RecentChoice(Replica replica, CallRequest request, long atNanos) {
+  private record RecentChoice(CalledReplica replica, CallRequest request, long atNanos) {
     boolean appliesTo(CallRequest other) {
       return System.nanoTime() - atNanos < CHOICE_VALID_NANOS
           && replica.multiplexer() != null
@@ -89,7 +89,7 @@ public final class ServiceClient {
    *
    * @param lastResort whether it has refused the call's declaration, but no other can be reached
    */
-  record Selection(Replica replica, boolean lastResort) {}
+  record Selection(CalledReplica replica, boolean lastResort) {}
 
   /** Creates the client of a protocol. */
   public ServiceClient(Claim claim, CallEnvironment environment, CallLimits limits) {
@@ -129,7 +129,8 @@ public final class ServiceClient {
     for (PeerId peer : replicas.keySet()) {
       replicas.computeIfPresent(
           peer,
-          (same, replica) -> replica.closeIdle(all ? 0 : Replica.IDLE_NANOS) ? null : replica);
+          (same, replica) ->
+              replica.closeIdle(all ? 0 : CalledReplica.IDLE_NANOS) ? null : replica);
     }
     recent = null;
     return replicas.isEmpty() && pending.get() == 0;
@@ -195,7 +196,7 @@ public final class ServiceClient {
   }
 
   /** Like {@link #select} for a first attempt, but returns null instead of waiting. */
-  @Nullable Replica selectNow(CallRequest request) {
+  @Nullable CalledReplica selectNow(CallRequest request) {
     RecentChoice last = recent;
     if (last != null && last.appliesTo(request) && !last.replica.isSuspect()) {
       last.replica.onChosen(request.deadline());
@@ -218,7 +219,7 @@ public final class ServiceClient {
     for (Provider provider : providers(request, false)) {
       if (!tried.contains(provider.peer)) {
         providers.put(provider.peer, provider);
-        Replica known = replicas.get(provider.peer);
+        CalledReplica known = replicas.get(provider.peer);
         boolean refuses = known != null && known.hasRefused(request.declaration());
         (refuses ? refusing : candidates).add(candidateOf(provider));
       }
@@ -230,12 +231,12 @@ public final class ServiceClient {
       choice = chooseAndDial(refusing, providers);
     }
     if (choice.chosen() != null) {
-      Replica chosen =
+      CalledReplica chosen =
           replicas.compute(
               choice.chosen(),
               (peer, known) -> {
-                Replica replica =
-                    known == null ? new Replica(peer, limits, environment.budget()) : known;
+                CalledReplica replica =
+                    known == null ? new CalledReplica(peer, limits, environment.budget()) : known;
                 replica.onChosen(request.deadline());
                 return replica;
               });
@@ -257,7 +258,7 @@ public final class ServiceClient {
   /**
    * Reports that a replica has refused a declaration, and asks the neighbours for other replicas.
    */
-  void onMismatch(Replica replica, CallRequest request, Status refusal) throws CallFailure {
+  void onMismatch(CalledReplica replica, CallRequest request, Status refusal) throws CallFailure {
     replica.onRefused(request.declaration());
     environment.counters().count("call.mismatch");
     environment
@@ -276,7 +277,7 @@ public final class ServiceClient {
   }
 
   /** Returns an idle channel to a replica, or a new one. Nothing has been sent if this fails. */
-  CallChannel open(Replica replica, CallRequest request) throws CallFailure {
+  CallChannel open(CalledReplica replica, CallRequest request) throws CallFailure {
     Deadline deadline = request.deadline();
     CallChannel idle = request.resumable() ? null : replica.pollIdle();
     if (idle != null) {
@@ -441,7 +442,7 @@ public final class ServiceClient {
   }
 
   private Candidate candidateOf(Provider provider) {
-    Replica replica = replicas.get(provider.peer);
+    CalledReplica replica = replicas.get(provider.peer);
     Connection connection =
         swarm
             .peer(provider.peer)

@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** The calls of this peer to one replica of a service, and the idle channels to it. Thread-safe. */
-final class Replica {
+final class CalledReplica {
   /** How long an idle channel is kept. It is less than the server's limit. */
   static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
@@ -34,7 +34,7 @@ final class Replica {
 
   private record Idle(CallChannel channel, long sinceNanos) {}
 
-  Replica(PeerId peer, CallLimits limits, ByteBudget shared) {
+  CalledReplica(PeerId peer, CallLimits limits, ByteBudget shared) {
     this.peer = peer;
     this.limits = limits;
     this.budget = limits.shareOf(shared);
