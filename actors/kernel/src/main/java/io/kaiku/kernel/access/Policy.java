@@ -49,8 +49,8 @@ public final class Policy {
   private static final Pattern APPARENT_LINE = Pattern.compile("\\v\\h*+[^#\\v]");
 
   final List<Rule> rules = new ArrayList<>();
-  final List<Term> terms = new ArrayList<>();
-  final List<Term.Finding> commentFindings = new ArrayList<>();
+  final List<PolicyTerm> terms = new ArrayList<>();
+  final List<PolicyTerm.Finding> commentFindings = new ArrayList<>();
   private final Bytes text;
   private final Set<String> revokedServices = new LinkedHashSet<>();
   private final Set<BigInteger> revokedSerials = new LinkedHashSet<>();
@@ -60,7 +60,7 @@ public final class Policy {
   private boolean admitsAnyone;
 
   /** Computed on demand, because a peer parses a policy before it has checked the signer. */
-  private volatile @Nullable List<Term.Finding> findings;
+  private volatile @Nullable List<PolicyTerm.Finding> findings;
 
   private Policy(Bytes text) {
     this.text = text;
@@ -114,7 +114,7 @@ public final class Policy {
               + " or the name in double quotes";
     }
     if (problem != null) {
-      commentFindings.add(new Term.Finding(line.number(), problem, false));
+      commentFindings.add(new PolicyTerm.Finding(line.number(), problem, false));
     }
   }
 
@@ -155,12 +155,12 @@ public final class Policy {
           throw line.error(PolicyLine.quote(word) + " is invalid: " + ServiceNames.SYNTAX);
         }
         revokedServices.add(word.text());
-        terms.add(new Term(Term.Kind.REVOKED_SERVICE, line.number, word, null));
+        terms.add(new PolicyTerm(PolicyTerm.Kind.REVOKED_SERVICE, line.number, word, null));
       }
     } else if (line.take("certificate")) {
       for (PolicyLine.Word word : line.list("a serial number")) {
         revokedSerials.add(parseSerial(line, word));
-        terms.add(new Term(Term.Kind.SERIAL, line.number, word, null));
+        terms.add(new PolicyTerm(PolicyTerm.Kind.SERIAL, line.number, word, null));
       }
     } else if (line.take("peer")) {
       for (PolicyLine.Word word : line.list("a PeerId")) {
@@ -205,7 +205,7 @@ public final class Policy {
         rule.peers.add(parsePeer(line, word));
       } else {
         rule.services.add(requireService(line, word));
-        terms.add(new Term(Term.Kind.GRANTEE, line.number, word, rule));
+        terms.add(new PolicyTerm(PolicyTerm.Kind.GRANTEE, line.number, word, rule));
       }
     }
     for (PolicyLine.Word word : line.list("a right")) {
@@ -215,12 +215,16 @@ public final class Policy {
     for (PolicyLine.Word word : line.list("the name of a topic or a service")) {
       rule.targets.add(actsFor ? requireService(line, word) : word);
       terms.add(
-          new Term(actsFor ? Term.Kind.ACTED_FOR : Term.Kind.TARGET, line.number, word, rule));
+          new PolicyTerm(
+              actsFor ? PolicyTerm.Kind.ACTED_FOR : PolicyTerm.Kind.TARGET,
+              line.number,
+              word,
+              rule));
     }
     if (line.take("as")) {
       for (PolicyLine.Word word : line.list("the name of a subscription")) {
         rule.subscriptions.add(word);
-        terms.add(new Term(Term.Kind.SUBSCRIPTION, line.number, word, rule));
+        terms.add(new PolicyTerm(PolicyTerm.Kind.SUBSCRIPTION, line.number, word, rule));
       }
     }
     check(rule, line);
@@ -272,14 +276,15 @@ public final class Policy {
    * @throws MalformedException with those {@link #warnings} that are almost certainly mistakes
    */
   public void requireSignable() throws MalformedException {
-    List<Term.Finding> faults = findings().stream().filter(Term.Finding::preventsSigning).toList();
+    List<PolicyTerm.Finding> faults =
+        findings().stream().filter(PolicyTerm.Finding::preventsSigning).toList();
     if (!faults.isEmpty()) {
       throw new MalformedException(String.join("\n", PolicyLint.messages(faults)));
     }
   }
 
-  private List<Term.Finding> findings() {
-    List<Term.Finding> known = findings;
+  private List<PolicyTerm.Finding> findings() {
+    List<PolicyTerm.Finding> known = findings;
     if (known == null) {
       known = PolicyLint.check(this);
       findings = known;

@@ -1,6 +1,6 @@
 package io.kaiku.kernel.access;
 
-import io.kaiku.kernel.access.Term.Finding;
+import io.kaiku.kernel.access.PolicyTerm.Finding;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -25,12 +25,12 @@ final class PolicyLint {
   static List<Finding> check(Policy policy) {
     List<Finding> findings = new ArrayList<>(policy.commentFindings);
     var relations = new TermRelations(policy);
-    Set<Term> terms = new LinkedHashSet<>(policy.terms);
-    for (Term term : terms) {
+    Set<PolicyTerm> terms = new LinkedHashSet<>(policy.terms);
+    for (PolicyTerm term : terms) {
       boolean wasExhausted = relations.isExhausted();
       var twin = new PolicyLine.Word(term.text(), !term.word().isQuoted());
       if (term.hasWildcard()
-          && terms.contains(new Term(term.kind(), term.line(), twin, term.rule()))) {
+          && terms.contains(new PolicyTerm(term.kind(), term.line(), twin, term.rule()))) {
         continue;
       }
       Finding finding = checkSyntax(term);
@@ -53,7 +53,7 @@ final class PolicyLint {
     return List.copyOf(findings);
   }
 
-  private static @Nullable Finding checkSyntax(Term term) {
+  private static @Nullable Finding checkSyntax(PolicyTerm term) {
     return switch (term.kind()) {
       case GRANTEE, ACTED_FOR, REVOKED_SERVICE -> TermSyntax.checkService(term);
       case TARGET, SUBSCRIPTION ->
@@ -62,7 +62,7 @@ final class PolicyLint {
     };
   }
 
-  private static @Nullable Finding checkRelations(Term term, TermRelations relations) {
+  private static @Nullable Finding checkRelations(PolicyTerm term, TermRelations relations) {
     return switch (term.kind()) {
       case GRANTEE -> relations.checkDefaultSubscription(term);
       case ACTED_FOR, REVOKED_SERVICE -> relations.checkReference(term);

@@ -1,6 +1,6 @@
 package io.kaiku.kernel.access;
 
-import io.kaiku.kernel.access.Term.Finding;
+import io.kaiku.kernel.access.PolicyTerm.Finding;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
@@ -21,7 +21,7 @@ final class TermRelations {
   private final Map<Right, NameSet> targets = new EnumMap<>(Right.class);
 
   /** The consumers without {@code as} so far, by the name of their subscription. */
-  private final Map<String, List<Term>> consumers = new LinkedHashMap<>();
+  private final Map<String, List<PolicyTerm>> consumers = new LinkedHashMap<>();
 
   private long comparisons;
 
@@ -54,12 +54,12 @@ final class TermRelations {
   /**
    * Checks that a service that is revoked or acted for is one to which the policy grants rights.
    */
-  @Nullable Finding checkReference(Term term) {
+  @Nullable Finding checkReference(PolicyTerm term) {
     String name = term.text();
     if (term.word().isQuoted() || grantees.exact.contains(name) || !mayCompare(grantees.size())) {
       return null;
     }
-    boolean isRevoked = term.kind() == Term.Kind.REVOKED_SERVICE;
+    boolean isRevoked = term.kind() == PolicyTerm.Kind.REVOKED_SERVICE;
     String meant =
         find(grantees, name, (one, other) -> abbreviates(one, other) && !policy.revokes(other));
     if (isRevoked && meant != null) {
@@ -80,7 +80,7 @@ final class TermRelations {
    * Reports a target that no service may use from the other side, if that is allowed for a similar
    * name. Without such a name, the other side has probably yet to be added.
    */
-  @Nullable Finding checkTarget(Term term) {
+  @Nullable Finding checkTarget(PolicyTerm term) {
     if (term.word().isQuoted()) {
       return null;
     }
@@ -116,7 +116,7 @@ final class TermRelations {
   }
 
   /** Reports services that get the same subscription of a topic, because they lack {@code as}. */
-  @Nullable Finding checkDefaultSubscription(Term term) {
+  @Nullable Finding checkDefaultSubscription(PolicyTerm term) {
     Rule rule = ruleOf(term);
     if (!rule.rights.contains(Right.CONSUME)
         || !rule.subscriptions.isEmpty()
@@ -141,8 +141,8 @@ final class TermRelations {
         }
       }
     }
-    List<Term> earlier = consumers.computeIfAbsent(name, same -> new ArrayList<>());
-    for (Term other : earlier) {
+    List<PolicyTerm> earlier = consumers.computeIfAbsent(name, same -> new ArrayList<>());
+    for (PolicyTerm other : earlier) {
       NameSet topics = ruleOf(other).targets;
       if (mayCompare((long) topics.size() * rule.targets.size())
           && !other.text().equals(term.text())
@@ -167,7 +167,7 @@ final class TermRelations {
     return text.chars().filter(c -> c == '*').count();
   }
 
-  private static Rule ruleOf(Term term) {
+  private static Rule ruleOf(PolicyTerm term) {
     return Objects.requireNonNull(term.rule());
   }
 

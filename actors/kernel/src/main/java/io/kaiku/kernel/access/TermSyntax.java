@@ -1,6 +1,6 @@
 package io.kaiku.kernel.access;
 
-import io.kaiku.kernel.access.Term.Finding;
+import io.kaiku.kernel.access.PolicyTerm.Finding;
 import java.math.BigInteger;
 import java.text.Normalizer;
 import java.util.List;
@@ -40,7 +40,7 @@ final class TermSyntax {
   private TermSyntax() {}
 
   /** Checks a topic, an RPC service or a subscription that is not in quotes. */
-  static @Nullable Finding checkName(Term term) {
+  static @Nullable Finding checkName(PolicyTerm term) {
     String name = term.text();
     String problem = problemOf(name);
     if (problem != null) {
@@ -53,7 +53,7 @@ final class TermSyntax {
       doubt = "is a name here, and not a keyword; a grant reads 'a may publish, subscribe orders'";
     } else if (name.startsWith("$") || name.startsWith("@")) {
       doubt = "is taken literally, and not as a variable or a group";
-    } else if (term.kind() == Term.Kind.TARGET && name.endsWith(".dead")) {
+    } else if (term.kind() == PolicyTerm.Kind.TARGET && name.endsWith(".dead")) {
       doubt = "gives no access to dead letters, which need the right on their original topic";
     }
     return doubt == null ? null : term.warning(doubt + term.howToConfirm());
@@ -87,9 +87,9 @@ final class TermSyntax {
   }
 
   /** Checks a topic, an RPC service or a subscription that is in quotes. */
-  static @Nullable Finding checkQuotedName(Term term) {
+  static @Nullable Finding checkQuotedName(PolicyTerm term) {
     String name = term.text();
-    if (term.kind() == Term.Kind.TARGET && name.equals(Permission.ALL)) {
+    if (term.kind() == PolicyTerm.Kind.TARGET && name.equals(Permission.ALL)) {
       return term.fault("matches nothing in double quotes; remove them to match all names");
     } else if (term.hasWildcard()) {
       return term.warning("is no pattern, because it is in double quotes");
@@ -100,7 +100,7 @@ final class TermSyntax {
   }
 
   /** Checks the name or pattern of a service. */
-  static @Nullable Finding checkService(Term term) {
+  static @Nullable Finding checkService(PolicyTerm term) {
     String name = term.text();
     if (term.hasWildcard() && !canMatchService(name)) {
       return term.fault("matches no service: " + ServiceNames.SYNTAX + term.howToConfirm());
@@ -147,7 +147,7 @@ final class TermSyntax {
   }
 
   /** Checks a serial number. A prefix marks it as deliberate; quotes, as in JSON, do not. */
-  static @Nullable Finding checkSerial(Term term) {
+  static @Nullable Finding checkSerial(PolicyTerm term) {
     String text = term.text();
     if (text.startsWith("0x") || text.startsWith("serial=")) {
       return null;

@@ -35,7 +35,7 @@ class PolicyLintTest {
     Policy policy = parse(String.join("\n", EVERY_KIND_OF_LINE));
 
     assertThat(policy.warnings()).isEmpty();
-    assertThat(policy.terms).extracting(Term::kind).contains(Term.Kind.values());
+    assertThat(policy.terms).extracting(PolicyTerm::kind).contains(PolicyTerm.Kind.values());
     assertThat(policy.rules.stream().flatMap(rule -> rule.rights.stream()))
         .contains(Right.values());
   }

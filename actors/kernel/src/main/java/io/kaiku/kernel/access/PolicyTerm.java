@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param rule the grant that contains it, or null in a revocation
  */
-record Term(Kind kind, int line, PolicyLine.Word word, @Nullable Rule rule) {
+record PolicyTerm(Kind kind, int line, PolicyLine.Word word, @Nullable Rule rule) {
 
   /** The positions in which a term can occur. */
   enum Kind {
