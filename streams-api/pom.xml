@@ -356,6 +356,7 @@
             <include>io/kaiku/simkit/package-info.java</include>
             <include>io/kaiku/streams/*.java</include>
             <include>io/kaiku/streams/bus/*.java</include>
+            <include>io/kaiku/streams/cluster/*.java</include>
             <include>io/kaiku/streams/codec/*.java</include>
             <include>io/kaiku/streams/datagram/PeerDatagrams.java</include>
             <include>io/kaiku/streams/datagram/package-info.java</include>

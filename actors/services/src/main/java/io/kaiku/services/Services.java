@@ -16,6 +16,7 @@ import io.kaiku.resume.PeerResumption;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.call.CallEnvironment;
 import io.kaiku.services.call.CallLimits;
+import io.kaiku.services.call.KeyRouter;
 import io.kaiku.services.call.ReplicaDialer;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceClient;
@@ -54,7 +55,10 @@ public final class Services {
   private final CallEnvironment environment;
   private final PeerNames names;
   private final Set<Runnable> stopActions = ConcurrentHashMap.newKeySet();
+  private final Set<Runnable> withdrawals = ConcurrentHashMap.newKeySet();
   private final Map<Claim, ServiceClient> clients = new ConcurrentHashMap<>();
+
+  private final Map<Claim, KeyRouter> routers = new ConcurrentHashMap<>();
 
   /** The local services, each with what it does when the peer begins to stop. */
   private final Map<Served, Supplier<CompletionStage<Void>>> served = new ConcurrentHashMap<>();
@@ -220,12 +224,7 @@ public final class Services {
       ServerCall.Handler handler,
       CallLimits limits,
       @Nullable Supplier<CompletionStage<Void>> onDrain) {
-    if (environment.directory().offered() >= ServiceOffer.MAX_SERVICES) {
-      throw new IllegalArgumentException(
-          "a peer can have at most "
-              + ServiceOffer.MAX_SERVICES
-              + " services, queue groups and kept topics");
-    }
+    requireRoom();
     var service =
         new Served(
             claim,
@@ -269,6 +268,38 @@ public final class Services {
     return client;
   }
 
+  /** Returns the router of a service whose calls have keys. An unused one is discarded. */
+  public KeyRouter router(Claim claim) {
+    KeyRouter router = routers.get(claim);
+    if (router == null) {
+      router =
+          routers.computeIfAbsent(
+              claim, same -> new KeyRouter(claim, environment, () -> client(claim)).start());
+      scheduleSweep();
+    }
+    return router;
+  }
+
+  /** Offers a claim without serving it, until the result runs or the peer begins to stop. */
+  public Runnable announce(Claim claim) {
+    requireRoom();
+    Runnable withdrawal = environment.directory().share(peer, claim);
+    withdrawals.add(withdrawal);
+    return () -> {
+      withdrawals.remove(withdrawal);
+      withdrawal.run();
+    };
+  }
+
+  private void requireRoom() {
+    if (environment.directory().offered() >= ServiceOffer.MAX_SERVICES) {
+      throw new IllegalArgumentException(
+          "a peer can have at most "
+              + ServiceOffer.MAX_SERVICES
+              + " services, queue groups and kept topics");
+    }
+  }
+
   /**
    * Withdraws the services, so that callers move to other replicas. Queue groups pass their work
    * on. Outbound calls continue.
@@ -277,6 +308,7 @@ public final class Services {
    */
   public CompletableFuture<Void> drain() {
     stopping = true;
+    withdrawals.forEach(Runnable::run);
     CompletableFuture<?>[] closed =
         served.values().stream()
             .map(onDrain -> onDrain.get().toCompletableFuture())
@@ -305,6 +337,7 @@ public final class Services {
             service.claim.protocol());
       }
     }
+    routers.values().forEach(KeyRouter::close);
     clients.values().forEach(client -> client.closeIdle(true));
   }
 
@@ -326,9 +359,10 @@ public final class Services {
 
   private void sweep() {
     clients.values().removeIf(client -> client.closeIdle(false));
+    routers.values().removeIf(KeyRouter::closeIfIdle);
     environment.dialer().expire();
     sweeping.set(false);
-    if (!clients.isEmpty()) {
+    if (!clients.isEmpty() || !routers.isEmpty()) {
       scheduleSweep();
     }
   }

@@ -22,6 +22,8 @@ class AnnouncementsTest {
             "ServiceProtocols.serverOf",
             "ServiceProtocols.<clinit>",
             "ServiceProtocols.memberOf",
+            "ServiceProtocols.replicaOf",
+            "ServiceProtocols.ofWatcher",
             "DirectoryDestinations.hintOf",
             "DurableModule.keeperOf",
             "DurableModule.catalogueOf",

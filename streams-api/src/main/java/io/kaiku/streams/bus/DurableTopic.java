@@ -434,7 +434,11 @@ public final class DurableTopic<T> extends EventLog<T> {
 
     @Override
     public void onStored(StreamId stream, int index, Receipt receipt) {
-      succeed(convert.apply(new Stored(stream, index, receipt)));
+      try {
+        succeed(convert.apply(new Stored(stream, index, receipt)));
+      } catch (DurableException e) {
+        reject(e, live.raw()::complain);
+      }
     }
 
     @Override

@@ -1,8 +1,14 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.cluster.Owner;
+import io.kaiku.streams.cluster.Replicas;
+import io.kaiku.streams.cluster.Scope;
+import io.kaiku.streams.cluster.Term;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.cluster.TermWorker;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.streams.rpc.RpcSystem;
 import io.kaiku.streams.rpc.ServiceRules;
@@ -119,6 +125,60 @@ public final class EventBus implements AutoCloseable {
    */
   public <T> Table<T> table(String name, Codec<T> codec) {
     return new Table<>(topic(name, codec).durable(), codec);
+  }
+
+  /**
+   * Returns the timers that a table holds. It must be {@linkplain TopicDefinition#table declared}
+   * before they are used.
+   */
+  public <T> Timers<T> timers(String table, Codec<T> codec) {
+    return new Timers<>(table(table, codec), table(table, Codec.bytes()), codec, peer);
+  }
+
+  /** Like {@link #lead(String, Scope, Term.Work)}, with {@link Scope#network}. */
+  public Owner lead(String name, Term.Work work) {
+    return lead(name, Scope.network(), work);
+  }
+
+  /**
+   * Makes this process a candidate for the leadership of a name, and runs some work while it leads.
+   * The oldest candidate, by their own clocks, leads. It needs keepers with a catalogue.
+   *
+   * <pre>{@code
+   * bus.lead("invoice-run", term -> {
+   *   do {
+   *     sendInvoices();
+   *   } while (!term.awaitEnd(Duration.ofMinutes(1)));
+   * });
+   * }</pre>
+   *
+   * @param name up to 128 letters, digits and the characters {@code . _ : @ -}. All services of the
+   *     network share the names.
+   */
+  public Owner lead(String name, Scope scope, Term.Work work) {
+    return TermWorker.start(peer, new OwnedName(OwnedName.Kind.LEADER, name), scope, work);
+  }
+
+  /** Like {@link #ownKeys(String, Scope, Term.Work)}, with {@link Scope#network}. */
+  public Owner ownKeys(String name, Term.Work work) {
+    return ownKeys(name, Scope.network(), work);
+  }
+
+  /**
+   * Shares all keys with the other processes that use a name. The keys fall into 64 buckets, and
+   * the work runs for each bucket that this process owns, with a term that {@linkplain Term#covers
+   * covers} its keys.
+   */
+  public Owner ownKeys(String name, Scope scope, Term.Work work) {
+    return TermWorker.start(peer, new OwnedName(OwnedName.Kind.KEYS, name), scope, work);
+  }
+
+  /**
+   * Starts to watch the peers that serve an RPC service or a request subject of a name, or that
+   * have {@linkplain Replicas#join joined} it. The list fills within a round trip to each.
+   */
+  public Replicas replicas(String name) {
+    return rpc().replicas(name);
   }
 
   /** Returns the entry point for creating, changing and deleting durable topics at run time. */

@@ -1,6 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.TopicLists;
+import io.kaiku.durable.core.rpc.DueTime;
+import io.kaiku.durable.core.rpc.Fence;
 import io.kaiku.durable.core.rpc.TableRow;
 import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -27,7 +29,13 @@ final class RowDecoder<T> {
   /** The headers that differ between the writes of one service. */
   private static final List<String> OF_ONE_WRITE =
       List.of(
-          TableRules.CONDITION_HEADER, TopicSpec.ID_HEADER, "traceparent", "tracestate", "baggage");
+          TableRules.CONDITION_HEADER,
+          Fence.HEADER,
+          DueTime.HEADER,
+          TopicSpec.ID_HEADER,
+          "traceparent",
+          "tracestate",
+          "baggage");
 
   private final String topic;
   private final TopicLists lists;

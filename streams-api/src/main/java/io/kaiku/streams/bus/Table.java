@@ -2,13 +2,16 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TableClient;
+import io.kaiku.durable.core.rpc.Fence;
 import io.kaiku.durable.core.rpc.TableRow;
 import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.cluster.Term;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.cluster.RunningTerm;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
 import io.kaiku.streams.internal.spi.TableScan;
@@ -27,7 +30,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
+import org.apache.pekko.Done;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,12 +64,14 @@ public final class Table<T> {
   /** The longest random pause after a conflict. A longer one would favour the last winner. */
   private static final Backoff CONFLICT_PAUSES = new Backoff(2, 64);
 
-  private static final int LIST_RESERVE = 256;
+  /** An absent key can have had a value in between, so one refusal proves nothing. */
+  private static final int MAX_UNEXPLAINED_REFUSALS = 8;
 
   private final DurableTopic<T> topic;
   private final TableClient client;
   private final RowDecoder<T> decoder;
   private final Map<String, String> headers;
+  private final @Nullable RunningTerm guard;
 
   /** The last update of each key that has not ended. Those of one key take turns. */
   private final Map<String, CompletableFuture<?>> updates;
@@ -82,10 +87,12 @@ public final class Table<T> {
     this.client = topic.runtime.module().tables();
     this.decoder = new RowDecoder<>(topic, codec);
     this.headers = Map.of();
+    this.guard = null;
     this.updates = new ConcurrentHashMap<>();
   }
 
-  private Table(Table<T> table, Map<String, String> headers) {
+  private Table(Table<T> table, Map<String, String> headers, @Nullable RunningTerm guard) {
+    this.guard = guard;
     this.topic = table.topic;
     this.client = table.client;
     this.decoder = table.decoder;
@@ -95,13 +102,52 @@ public final class Table<T> {
 
   /**
    * Returns the same table, whose writes have {@linkplain Row#headers headers}. Those that mark a
-   * condition or a deletion are left out.
+   * condition, a deletion or a fencing token are left out.
    */
   public Table<T> withHeaders(Map<String, String> added) {
     Map<String, String> all =
         new LinkedHashMap<>(Meta.none().headers(headers).headers(added).headers());
     all.remove(TopicSpec.TOMBSTONE_HEADER);
-    return new Table<>(this, all);
+    all.remove(Fence.HEADER);
+    return new Table<>(this, all, guard);
+  }
+
+  /**
+   * Returns the same table for the owner of a term. Once the next owner has read or written it in
+   * this way, the keepers ignore the writes of this one, even if its process was frozen. An
+   * operation then fails with {@link DurableException.NotStored}, except that a conditional write
+   * may only report a conflict. A table that every site writes refuses it.
+   *
+   * <p>Only {@link #get}, {@link #list} and the writes are guarded. Read with those, because a view
+   * can lack the last writes of the previous owner.
+   */
+  public Table<T> guardedBy(Term term) {
+    if (!(term instanceof RunningTerm running)) {
+      throw new KaikuException.Misconfigured(
+          "term",
+          "the term " + term + " is not one of Kaiku's",
+          "pass the term that the work has been given");
+    }
+    return new Table<>(this, headers, running);
+  }
+
+  /** Completes once no earlier owner can write, so that a read stays true. */
+  private CompletableFuture<?> fenced() {
+    RunningTerm term = guard;
+    if (term == null) {
+      return CompletableFuture.completedFuture(true);
+    }
+    return term.isLeased()
+        ? term.recordIn(
+            name(),
+            () ->
+                write(metaOf(Fence.HEADER, TableRules.NEVER), null, true, version -> version)
+                    .toCompletableFuture())
+        : CompletableFuture.failedFuture(superseded());
+  }
+
+  private DurableException superseded() {
+    return new DurableException.NotStored(name(), guard + " has ended");
   }
 
   /** Returns the name of the table. */
@@ -118,9 +164,10 @@ public final class Table<T> {
   }
 
   private CompletionStage<Optional<Row<T>>> get(String key, boolean isAtWriter) {
+    String checked = metaOf(key).key();
     return ApiFutures.translated(
-        client
-            .get(name(), metaOf(key).key(), isAtWriter)
+        fenced()
+            .thenCompose(done -> client.get(name(), checked, isAtWriter || guard != null))
             .thenApply(
                 found ->
                     Optional.ofNullable(found.row())
@@ -130,13 +177,21 @@ public final class Table<T> {
 
   /** Sets the value of a key, and returns the version of that write. */
   public CompletionStage<Version> put(String key, T value) {
-    return write(metaOf(key), Objects.requireNonNull(value, "value"), Optional::orElseThrow);
+    return write(metaOf(key), Objects.requireNonNull(value, "value"), false, Optional::orElseThrow);
+  }
+
+  /** Sets a value, or with null deletes it. A failure is logged if the caller ignores the stage. */
+  CompletionStage<Done> set(String key, @Nullable T value) {
+    return write(metaOf(key), value, false, version -> Done.getInstance());
   }
 
   /** Sets the value of a key unless it has one. The result is then empty. */
   public CompletionStage<Optional<Version>> putIfAbsent(String key, T value) {
     return write(
-        metaOf(key, TableRules.ABSENT), Objects.requireNonNull(value, "value"), version -> version);
+        metaOf(key, TableRules.ABSENT),
+        Objects.requireNonNull(value, "value"),
+        true,
+        version -> version);
   }
 
   /**
@@ -148,17 +203,18 @@ public final class Table<T> {
     return write(
         metaOf(key, expected.toString()),
         Objects.requireNonNull(value, "value"),
+        true,
         version -> version);
   }
 
   /** Deletes the value of a key, if it has one, and returns the version of that write. */
   public CompletionStage<Version> delete(String key) {
-    return write(metaOf(key), null, Optional::orElseThrow);
+    return write(metaOf(key), null, false, Optional::orElseThrow);
   }
 
   /** Deletes the value of a key if it has a version. Otherwise the result is empty. */
   public CompletionStage<Optional<Version>> delete(String key, Version expected) {
-    return write(metaOf(key, expected.toString()), null, version -> version);
+    return write(metaOf(key, expected.toString()), null, true, version -> version);
   }
 
   /**
@@ -196,12 +252,20 @@ public final class Table<T> {
 
   private T updateInTurn(String key, T initial, UnaryOperator<T> change) {
     long deadlineNanos = System.nanoTime() + UPDATE_TIMEOUT.toNanos();
+    Optional<Version> refused = Optional.empty();
+    int refusals = 0;
     for (int conflicts = 0; System.nanoTime() - deadlineNanos < 0; conflicts++) {
       Optional<Row<T>> row = get(key, true).toCompletableFuture().join();
+      // A condition that stays true has not caused the refusals, so the token has.
+      refusals = row.map(Row::version).equals(refused) ? refusals + 1 : 0;
+      refused = row.map(Row::version);
+      if (guard != null && refusals > MAX_UNEXPLAINED_REFUSALS) {
+        throw superseded();
+      }
       T next = change.apply(row.isPresent() ? row.get().value() : initial);
       Meta meta =
           metaOf(key, row.map(found -> found.version().toString()).orElse(TableRules.ABSENT));
-      if (write(meta, next, Optional::isPresent).toCompletableFuture().join()) {
+      if (write(meta, next, true, Optional::isPresent).toCompletableFuture().join()) {
         return next;
       }
       long pauseNanos = TimeUnit.MILLISECONDS.toNanos(CONFLICT_PAUSES.delayMs(conflicts));
@@ -220,22 +284,12 @@ public final class Table<T> {
    * @param limit the most rows; a list with fewer has reached the end
    */
   public CompletionStage<List<Row<T>>> list(String prefix, String after, int limit) {
-    if (limit < 1) {
-      throw new KaikuException.Misconfigured("limit", "the limit is " + limit, "use at least 1");
-    }
-    String first = after.isEmpty() ? "" : after + '\0';
     Objects.requireNonNull(prefix, "prefix");
-    return ApiFutures.translated(
-        CompletableFuture.supplyAsync(() -> scan(prefix, first, limit), ApiFutures::runCallback),
-        cause -> failureOf("listing keys", cause));
-  }
-
-  private List<Row<T>> scan(String prefix, String first, int limit) {
-    TableScan.Selection<Row<T>> selection =
+    return scan(
         new TableScan.Selection<>() {
           @Override
           public @Nullable Row<T> select(TableRow write, String key) {
-            return key.startsWith(prefix) && key.compareTo(first) >= 0 && !write.isTombstone()
+            return key.startsWith(prefix) && !write.isTombstone()
                 ? decoder.rowOf(write, write.attributes())
                 : null;
           }
@@ -244,16 +298,26 @@ public final class Table<T> {
           public long sizeOf(Row<T> kept) {
             return kept.heapBytes();
           }
-        };
-    // The reserve makes up for deleted keys, so that a second scan is rare.
-    try (var scan =
-        TableScan.run(client, name(), selection, Math.max(limit, limit + LIST_RESERVE))) {
-      List<Row<T>> rows = scan.rows();
-      String end = scan.end();
-      return end == null || rows.size() >= limit
-          ? List.copyOf(rows.subList(0, Math.min(limit, rows.size())))
-          : Stream.concat(rows.stream(), scan(prefix, end, limit - rows.size()).stream()).toList();
+        },
+        after.isEmpty() ? "" : after + '\0',
+        limit);
+  }
+
+  /** Returns the first selected rows from a position on. */
+  <R> CompletionStage<List<R>> scan(TableScan.Selection<R> selection, String first, int limit) {
+    if (limit < 1) {
+      throw new KaikuException.Misconfigured("limit", "the limit is " + limit, "use at least 1");
     }
+    return ApiFutures.translated(
+        fenced()
+            .thenApplyAsync(
+                done -> TableScan.list(client, name(), guard != null, selection, first, limit),
+                ApiFutures::runCallback),
+        cause -> failureOf("listing keys", cause));
+  }
+
+  Row<T> rowOf(TableRow row) {
+    return decoder.rowOf(row, row.attributes());
   }
 
   /** Loads all rows into memory. The stage completes when the view is current. */
@@ -305,18 +369,24 @@ public final class Table<T> {
   }
 
   private <R> CompletionStage<R> write(
-      Meta meta, @Nullable T value, Function<Optional<Version>, R> convert) {
+      Meta meta, @Nullable T value, boolean isConditional, Function<Optional<Version>, R> convert) {
+    if (guard != null && !guard.isLeased()) {
+      return CompletableFuture.failedFuture(superseded());
+    }
     return topic.write(
         value,
-        meta,
+        guard == null ? meta : meta.header(Fence.HEADER, guard.fence().toString()),
         stored -> {
           Optional<Version> version = stored.version();
+          if (version.isEmpty() && !isConditional) {
+            throw superseded();
+          }
           version.ifPresent(written -> client.onWritten(name(), meta.key(), written.value));
           return convert.apply(version);
         });
   }
 
-  private Meta metaOf(String key) {
+  Meta metaOf(String key) {
     if (key.isEmpty()) {
       throw new KaikuException.Misconfigured("key", "the key is empty", "use 1 to 1,024 bytes");
     }

@@ -7,7 +7,9 @@ import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.TableRow;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.flow.LatestByKey;
 import io.kaiku.streams.internal.flow.PullSubscription;
 import io.kaiku.streams.internal.spi.ViewMemory;
 import java.util.AbstractMap;
@@ -47,13 +49,19 @@ public final class TableView<T> implements AutoCloseable {
   /** The least that a row takes in a view beyond its size at the keepers. */
   private static final int MIN_ROW_BYTES = 64;
 
+  /**
+   * The most keys that may wait for a subscriber beyond those of the view, because they are
+   * deleted.
+   */
+  private static final int MAX_DELETED = 1 << 18;
+
   private final Table<T> table;
   private final RowDecoder<T> decoder;
   private final TableFeed feed;
   private final String prefix;
   private final ViewMemory memory;
   private final CompletableFuture<TableView<T>> loaded = new CompletableFuture<>();
-  private final List<RowChanges<T>> subscribers = new CopyOnWriteArrayList<>();
+  private final List<LatestByKey<Row<T>>> subscribers = new CopyOnWriteArrayList<>();
 
   private volatile Map<String, Row<T>> rows = new ConcurrentHashMap<>();
   private volatile @Nullable KaikuException failure;
@@ -133,7 +141,7 @@ public final class TableView<T> implements AutoCloseable {
    */
   public Flow.Publisher<Row<T>> changes() {
     return subscriber -> {
-      var changes = new RowChanges<T>(() -> rows.values().iterator(), subscribers::remove);
+      var changes = new LatestByKey<Row<T>>(() -> rows.values().iterator(), subscribers::remove);
       Objects.requireNonNull(subscriber, "subscriber");
       subscribers.add(changes);
       KaikuException ended = failure;
@@ -251,8 +259,13 @@ public final class TableView<T> implements AutoCloseable {
   }
 
   private void publish(Row<T> row) {
-    for (RowChanges<T> subscriber : subscribers) {
-      subscriber.add(row, rows.size());
+    for (LatestByKey<Row<T>> subscriber : subscribers) {
+      if (subscriber.add(row.key(), row) > rows.size() + MAX_DELETED) {
+        subscriber.end(
+            new DurableException(
+                "a subscriber of a view is more than " + MAX_DELETED + " deleted keys behind",
+                "make it faster, and subscribe again"));
+      }
     }
   }
 

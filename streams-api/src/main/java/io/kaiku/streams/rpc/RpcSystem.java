@@ -2,8 +2,14 @@ package io.kaiku.streams.rpc;
 
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.cluster.Owner;
+import io.kaiku.streams.cluster.Replicas;
+import io.kaiku.streams.cluster.Term;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.cluster.ReplicaList;
 import java.util.Objects;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /**
  * The calls of one peer: RPC services, request topics, and the names of other peers. It is obtained
@@ -47,6 +53,21 @@ public final class RpcSystem {
   /** Returns a client of an interface; see {@link ServiceDefinition#client()}. */
   public <S> S client(Class<S> type) {
     return service(type).client();
+  }
+
+  /** Serves an interface with one object for each key; see {@link ServiceDefinition#serveByKey}. */
+  public <S> Owner serveByKey(Class<S> type, BiFunction<String, Term, ? extends S> entities) {
+    return service(type).serveByKey(entities);
+  }
+
+  /** Returns the client of each key; see {@link ServiceDefinition#clientByKey()}. */
+  public <S> Function<String, S> clientByKey(Class<S> type) {
+    return service(type).clientByKey();
+  }
+
+  /** Starts to watch the replicas of a name; see {@code EventBus.replicas}. */
+  public Replicas replicas(String name) {
+    return ReplicaList.start(peer, ServiceHandle.checkName(name));
   }
 
   /**

@@ -21,28 +21,41 @@ import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
 /** Passes the calls of an RPC service to the methods of its implementation. */
-final class ServiceDispatcher implements ServerCall.Handler {
+final class ServiceDispatcher {
   private final ServiceHandle handle;
   private final Map<String, MethodShape> methods;
-  private final Object implementation;
 
-  ServiceDispatcher(ServiceHandle handle, Map<String, MethodShape> methods, Object implementation) {
-    this.handle = handle;
-    this.methods = methods;
-    this.implementation = implementation;
+  /** What one call runs on. */
+  @FunctionalInterface
+  interface Target {
+    Object implementation() throws Exception;
+
+    /** Waits for the result of an asynchronous method. */
+    default void await(ServerCall call, CompletableFuture<?> result)
+        throws CallFailure, InterruptedException {
+      call.await(result);
+    }
+
+    /** Throws if the result must not be sent. */
+    default void confirm() throws CallFailure {}
   }
 
-  @Override
-  public void handle(ServerCall call) throws CallFailure {
+  ServiceDispatcher(ServiceHandle handle, Map<String, MethodShape> methods) {
+    this.handle = handle;
+    this.methods = methods;
+  }
+
+  void handle(ServerCall call, Target target) throws CallFailure {
     MethodShape shape = methods.get(call.method());
     var served = new ServedCall(call, handle);
     served.run(
         handle.point(Kind.SERVE, shape == null ? MetricNames.OTHER : shape.name()),
-        () -> dispatch(served, shape),
+        () -> dispatch(served, shape, target),
         handle::onHandlerFailed);
   }
 
-  private void dispatch(ServedCall served, @Nullable MethodShape shape) throws Exception {
+  private void dispatch(ServedCall served, @Nullable MethodShape shape, Target target)
+      throws Exception {
     ServerCall call = served.call;
     if (shape == null) {
       throw new CallException(
@@ -62,12 +75,16 @@ final class ServiceDispatcher implements ServerCall.Handler {
           "the request has more than " + arguments.size() + " arguments");
     }
     try {
-      Object result = shape.method().invoke(implementation, arguments.toArray());
+      Object result = shape.method().invoke(target.implementation(), arguments.toArray());
       switch (shape.result()) {
-        case VALUE -> served.reply(handle.encodeResponse(shape.output(), result));
+        case VALUE -> {
+          target.confirm();
+          served.reply(handle.encodeResponse(shape.output(), result));
+        }
         case STAGE -> {
           CompletableFuture<?> future = ((CompletionStage<?>) result).toCompletableFuture();
-          call.await(future);
+          target.await(call, future);
+          target.confirm();
           served.reply(handle.encodeResponse(shape.output(), future.join()));
         }
         case STREAM -> stream(call, MethodShape.toFlow(result), shape.output());

@@ -15,8 +15,9 @@ import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.services.Services;
 import io.kaiku.services.call.CallFailure;
 import io.kaiku.services.call.CallRequest;
-import io.kaiku.services.call.ClientCall;
 import io.kaiku.services.call.Deadline;
+import io.kaiku.services.call.KeyRouter;
+import io.kaiku.services.call.PendingCall;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceClient;
 import io.kaiku.services.call.ServiceProtocols;
@@ -53,6 +54,10 @@ final class ServiceHandle {
   private static final Logger LOG = LoggerFactory.getLogger(RpcSystem.class);
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
   private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-call").factory();
+
+  /** The time after a crash within which its keys have new owners. */
+  private static final long FAIL_OVER_MS = 12_000;
+
   private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   final Peer peer;
@@ -112,6 +117,15 @@ final class ServiceHandle {
   }
 
   Registration serve(int version, ServerCall.Handler handler) {
+    Services.Served served = serve(version, handler, null);
+    return () -> {
+      var unused = served.close();
+    };
+  }
+
+  /** See {@link Services#serve} for {@code onDrain}. */
+  Services.Served serve(
+      int version, ServerCall.Handler handler, @Nullable Supplier<CompletionStage<Void>> onDrain) {
     if (services.isStopping()) {
       throw new KaikuException.Stopped("serving " + name);
     }
@@ -127,12 +141,16 @@ final class ServiceHandle {
           "add it to the list, and give it a key file so that it keeps its ID");
     }
     try {
-      Services.Served served =
-          checked(
-              "serve", () -> services.serve(claim, version, this::checkCaller, comparing(handler)));
-      return () -> {
-        var unused = served.close();
-      };
+      return checked(
+          "serve",
+          () ->
+              services.serve(
+                  claim,
+                  version,
+                  this::checkCaller,
+                  comparing(handler),
+                  services.settings().limits(),
+                  onDrain));
     } catch (ProtocolInUseException e) {
       throw new KaikuException.AlreadyServed(List.of(claim.protocol()), e);
     }
@@ -193,6 +211,15 @@ final class ServiceHandle {
           count,
           cause);
     }
+  }
+
+  /** Returns the deadline of a call with a key and without a timeout, which outlasts a crash. */
+  Duration timeoutByKey() {
+    return Duration.ofMillis(services.settings().timeoutMs() + FAIL_OVER_MS);
+  }
+
+  KeyRouter router() {
+    return services.router(claim);
   }
 
   /**
@@ -263,14 +290,14 @@ final class ServiceHandle {
   }
 
   /** Runs a call on this thread, and throws its failure as a {@link KaikuException}. */
-  <T> T run(String operation, @Nullable ClientCall call, Blocking<T> work) {
+  <T> T run(String operation, @Nullable PendingCall call, Blocking<T> work) {
     if (services.isStopped()) {
       throw new KaikuException.Stopped(operation);
     }
     return finish(operation, call, work);
   }
 
-  private static <T> T finish(String operation, @Nullable ClientCall call, Blocking<T> work) {
+  private static <T> T finish(String operation, @Nullable PendingCall call, Blocking<T> work) {
     try {
       return work.get();
     } catch (CallFailure failure) {
@@ -283,7 +310,8 @@ final class ServiceHandle {
    * once, that thread starts only with the response. Completing the future in any way cancels the
    * call.
    */
-  <T> CompletableFuture<T> runAsync(String operation, @Nullable ClientCall call, Blocking<T> work) {
+  <T> CompletableFuture<T> runAsync(
+      String operation, @Nullable PendingCall call, Blocking<T> work) {
     // An ordinary callback would end the observation only after those of the caller.
     CompletableFuture<T> result =
         observations.isActive() ? new ObservedFuture<>() : new ContextFuture<>();

@@ -2,10 +2,13 @@ package io.kaiku.streams.rpc;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.services.call.CallFailure;
+import io.kaiku.services.call.CallRequest;
 import io.kaiku.services.call.ClientCall;
+import io.kaiku.services.call.PendingCall;
 import io.kaiku.services.core.Status;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.cluster.RunningTerm;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.BlockingSubscriber;
 import io.kaiku.streams.internal.flow.PullSubscription;
@@ -32,7 +35,15 @@ final class ServiceProxy implements InvocationHandler {
   private final Map<Method, MethodShape> methods;
   private final CallOptions options;
 
-  ServiceProxy(ServiceHandle handle, Map<Method, MethodShape> methods, CallOptions options) {
+  /** Null unless the calls go to the owner of a key. */
+  private final @Nullable String key;
+
+  ServiceProxy(
+      ServiceHandle handle,
+      Map<Method, MethodShape> methods,
+      CallOptions options,
+      @Nullable String key) {
+    this.key = key;
     this.handle = handle;
     this.methods = methods;
     this.options = options;
@@ -47,6 +58,9 @@ final class ServiceProxy implements InvocationHandler {
       return invokeLocally(proxy, method, arguments);
     }
     String operation = "call of " + handle.name + "." + shape.name();
+    if (key != null) {
+      return callOwner(key, shape, operation, arguments);
+    }
     Flow.Publisher<?> input =
         shape.input() == null ? null : MethodShape.toFlow(arguments[arguments.length - 1]);
     Supplier<List<Bytes>> encoder =
@@ -63,19 +77,60 @@ final class ServiceProxy implements InvocationHandler {
       return MethodShape.fromFlow(method.getReturnType(), publisher);
     }
     Invocation invocation = prepare(shape, operation, encoder, input);
+    return complete(shape, operation, invocation.observed, invocation.call, invocation::only);
+  }
+
+  private @Nullable Object callOwner(
+      String owned, MethodShape shape, String operation, Object[] arguments) {
+    RunningOperation observed = handle.point(Kind.CALL, shape.name()).start(options.headers);
+    PendingCall call;
+    try {
+      List<Bytes> messages = handle.run(operation, null, () -> encode(shape, arguments));
+      messages.addFirst(Bytes.utf8(owned));
+      CallRequest request =
+          handle.request(
+              optionsOf(shape, observed), shape.name(), shape.since(), messages, true, false);
+      call =
+          handle
+              .router()
+              .newCall(
+                  request,
+                  owned,
+                  RunningTerm.bucketOf(owned),
+                  shape.result() == MethodShape.Result.STAGE);
+    } catch (RuntimeException | Error e) {
+      observed.end(e);
+      throw e;
+    }
+    observed.setServer(call::server);
+    return complete(
+        shape, operation, observed, call, () -> handle.decodeResponse(shape.output(), call.call()));
+  }
+
+  private CallOptions optionsOf(MethodShape shape, RunningOperation observed) {
+    CallOptions traced = options.withTrace(observed.context());
+    return shape.idempotent() ? traced.withIdempotent(true) : traced;
+  }
+
+  /** Runs a call with one response, and returns that or its stage. */
+  private @Nullable Object complete(
+      MethodShape shape,
+      String operation,
+      RunningOperation observed,
+      PendingCall call,
+      ServiceHandle.Blocking<Object> work) {
     if (shape.result() == MethodShape.Result.STAGE) {
-      return invocation.observed.endWith(
-          () -> handle.runAsync(operation, invocation.call, invocation::only));
+      return observed.endWith(() -> handle.runAsync(operation, call, work));
     }
     try {
-      Object result = handle.run(operation, invocation.call, invocation::only);
-      invocation.observed.end(null);
+      Object result = handle.run(operation, call, work);
+      observed.end(null);
       return result;
     } catch (RuntimeException | Error e) {
       if (e instanceof CallException) {
         e.setStackTrace(new Throwable().getStackTrace());
       }
-      invocation.observed.end(e);
+      observed.end(e);
       throw e;
     }
   }
@@ -96,7 +151,7 @@ final class ServiceProxy implements InvocationHandler {
   }
 
   private static List<Bytes> encode(MethodShape shape, Object[] arguments) throws CallFailure {
-    List<Bytes> messages = new ArrayList<>(arguments.length);
+    List<Bytes> messages = new ArrayList<>(arguments.length + 1);
     for (Codec<Object> codec : shape.arguments()) {
       messages.add(ServiceHandle.encode(codec, arguments[messages.size()]));
     }
@@ -144,13 +199,12 @@ final class ServiceProxy implements InvocationHandler {
       this.operation = operation;
       this.input = input;
       boolean streams = input != null || shape.result() == MethodShape.Result.STREAM;
-      CallOptions traced = options.withTrace(observed.context());
       this.call =
           handle
               .client()
               .newCall(
                   handle.request(
-                      shape.idempotent() ? traced.withIdempotent(true) : traced,
+                      optionsOf(shape, observed),
                       shape.name(),
                       shape.since(),
                       messages,

@@ -1,7 +1,10 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.cluster.Scope;
 import io.kaiku.streams.codec.Codec;
 import java.lang.reflect.Type;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
@@ -12,16 +15,23 @@ import org.jspecify.annotations.Nullable;
  * Immutable. The lists in {@code kaiku.services.access} take precedence.
  */
 public final class ServiceRules {
-  private static final ServiceRules OPEN = new ServiceRules(null, null, type -> null);
+  private static final ServiceRules OPEN =
+      new ServiceRules(null, null, type -> null, Scope.network(), Duration.ofMinutes(2));
 
   final @Nullable List<String> servers;
   final @Nullable List<String> callers;
   final Function<Type, @Nullable Codec<?>> codecs;
+  final Scope scope;
+  final Duration idleTimeout;
 
   private ServiceRules(
       @Nullable List<String> servers,
       @Nullable List<String> callers,
-      Function<Type, @Nullable Codec<?>> codecs) {
+      Function<Type, @Nullable Codec<?>> codecs,
+      Scope scope,
+      Duration idleTimeout) {
+    this.scope = scope;
+    this.idleTimeout = idleTimeout;
     this.servers = servers;
     this.callers = callers;
     this.codecs = codecs;
@@ -37,7 +47,7 @@ public final class ServiceRules {
    * AddressBook}.
    */
   public ServiceRules withServers(String... namesOrPeers) {
-    return new ServiceRules(List.of(namesOrPeers), callers, codecs);
+    return new ServiceRules(List.of(namesOrPeers), callers, codecs, scope, idleTimeout);
   }
 
   /**
@@ -45,7 +55,7 @@ public final class ServiceRules {
    * AddressBook}.
    */
   public ServiceRules withCallers(String... namesOrPeers) {
-    return new ServiceRules(servers, List.of(namesOrPeers), codecs);
+    return new ServiceRules(servers, List.of(namesOrPeers), codecs, scope, idleTimeout);
   }
 
   /**
@@ -55,6 +65,29 @@ public final class ServiceRules {
    *     {@code byte[]} as they are, protobuf messages as protobuf, and all else as JSON
    */
   public ServiceRules withCodecs(Function<Type, @Nullable Codec<?>> codecOfType) {
-    return new ServiceRules(servers, callers, Objects.requireNonNull(codecOfType, "codecOfType"));
+    return new ServiceRules(
+        servers, callers, Objects.requireNonNull(codecOfType, "codecOfType"), scope, idleTimeout);
+  }
+
+  /**
+   * Returns a copy with the scope in which each key of a service {@linkplain
+   * ServiceDefinition#serveByKey by key} has one owner. Only servers need it. With {@link
+   * Scope#eachSite}, a call stays in its site.
+   */
+  public ServiceRules withScope(Scope ofOwners) {
+    return new ServiceRules(
+        servers, callers, codecs, Objects.requireNonNull(ofOwners, "scope"), idleTimeout);
+  }
+
+  /**
+   * Returns a copy that closes the object of a key after this time without a call. The default is
+   * two minutes.
+   */
+  public ServiceRules withIdleTimeout(Duration timeout) {
+    if (timeout.compareTo(Duration.ofMillis(10)) < 0) {
+      throw new KaikuException.Misconfigured(
+          "timeout", "the idle timeout is " + timeout, "use at least 10 ms");
+    }
+    return new ServiceRules(servers, callers, codecs, scope, timeout);
   }
 }

@@ -8,10 +8,12 @@ import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.services.GatewayCalls;
+import io.kaiku.streams.cluster.Replicas;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.uplink.actor.Destinations;
+import java.util.EnumSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
@@ -69,6 +71,7 @@ class ClaimsTest extends PolicyFixture {
           new Case(
               "keep logs", () -> Boolean.TRUE.equals(Wait.value(durable.knownTopics().refresh())));
       case ORDERING_KEEPER -> new Case("keep logs", durable.catalogue()::knowsCatalogue);
+      case REPLICA, WATCHER -> throw new AssertionError(kind + " has a test of its own");
     };
   }
 
@@ -86,7 +89,8 @@ class ClaimsTest extends PolicyFixture {
         new GatewayCalls(claimant.peer().runtime().services(), 1)
             .serve(call -> {}, () -> CompletableFuture.completedFuture(null));
 
-    for (Claim.Kind kind : Claim.Kind.values()) {
+    for (Claim.Kind kind :
+        EnumSet.complementOf(EnumSet.of(Claim.Kind.REPLICA, Claim.Kind.WATCHER))) {
       Case claim = caseOf(kind, claimant);
       apply(admin, POLICY + "reports may " + claim.grant, claimant);
       Wait.until(kind + " counts with its right", claim.hasEffect);
@@ -96,6 +100,25 @@ class ClaimsTest extends PolicyFixture {
 
       apply(admin, POLICY + "mode audit", claimant);
       Wait.until(kind + " counts in audit mode", claim.hasEffect);
+    }
+  }
+
+  /**
+   * Watching needs only admission, and listing oneself under the name of another service a right.
+   */
+  @Test
+  void aReplicaIsListedOnlyWithItsRight() throws Exception {
+    String granted = POLICY + "reports may consume kaiku.owners as replicas/workers";
+    apply(admin, granted);
+    EventBus claimant = network.start("reports", "", admin);
+    EventBus watcher = network.start("nobody", "", admin, claimant);
+    apply(admin, granted, claimant, watcher);
+
+    try (Replicas own = claimant.replicas("workers").join();
+        Replicas seen = watcher.replicas("workers")) {
+      Wait.until("it is listed", () -> seen.reachable().size() == 1 && own.all().size() == 1);
+      apply(admin, POLICY, claimant, watcher);
+      Wait.until("it is no longer listed", () -> seen.reachable().isEmpty());
     }
   }
 

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /** Polls the keepers of a topic until their status meets a condition. */
 final class StatusPoller {
@@ -86,5 +89,17 @@ final class StatusPoller {
           .forEach(event -> text.append("\n    ").append(event));
     }
     return text.toString();
+  }
+
+  /** Waits for a condition in this process, and fails with what it has expected. */
+  static void until(BooleanSupplier condition, Supplier<String> expectation) {
+    long startNanos = System.nanoTime();
+    while (!condition.getAsBoolean()) {
+      if (System.nanoTime() - startNanos > TestNetwork.TIMEOUT.toNanos()
+          || Thread.currentThread().isInterrupted()) {
+        throw new AssertionError("expected " + expectation.get());
+      }
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+    }
   }
 }

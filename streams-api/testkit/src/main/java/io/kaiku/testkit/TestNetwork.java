@@ -17,8 +17,10 @@ import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Table;
 import io.kaiku.streams.bus.TableView;
+import io.kaiku.streams.bus.Timers;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.spi.OwnerControl;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
@@ -31,7 +33,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -88,6 +89,7 @@ public final class TestNetwork implements AutoCloseable {
   private int lastKeeper;
   private int sides;
   private boolean takesNewTopics;
+  private Duration timerAdvance = Duration.ZERO;
   private boolean closed;
 
   private static final class Member {
@@ -163,6 +165,7 @@ public final class TestNetwork implements AutoCloseable {
       bus.close();
       throw invalidName;
     }
+    OwnerControl.advanceTimers(bus.peer(), timerAdvance);
     member.bus = bus;
     member.options = options;
     members.put(name, member);
@@ -312,6 +315,7 @@ public final class TestNetwork implements AutoCloseable {
     Member member = runningMember(name);
     running().forEach(other -> setReachable(member, other, false));
     member.peer().runtime().services().stop();
+    OwnerControl.abortAll(member.peer());
     // The stop would wait for the handlers that are running.
     await(handleOf(member).stop(), "killing " + name);
     // A successor needs the store before that stop has ended.
@@ -433,21 +437,55 @@ public final class TestNetwork implements AutoCloseable {
    * @throws AssertionError after 30 seconds; it has the value of the key
    */
   public <T> void awaitValue(TableView<T> view, String key, @Nullable T expected) {
-    long startNanos = System.nanoTime();
-    while (!Objects.deepEquals(view.get(key), expected)) {
-      if (System.nanoTime() - startNanos > TIMEOUT.toNanos()
-          || Thread.currentThread().isInterrupted()) {
-        throw new AssertionError(
-            "expected "
-                + expected
+    StatusPoller.until(
+        () -> Objects.deepEquals(view.get(key), expected),
+        () ->
+            expected
                 + " for the key "
                 + key
                 + ", but the view has "
                 + view.get(key)
                 + view.problem().map(problem -> ", and " + problem).orElse(""));
-      }
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+  }
+
+  /** Declares a table like {@link #table}, and returns its timers as a bus has them. */
+  public <T> Timers<T> timers(String bus, String table, Codec<T> codec) {
+    var unused = table(bus, table, codec);
+    return bus(bus).timers(table, codec);
+  }
+
+  /**
+   * Moves the clock of all timers forward, so that those which are due within a time fire now. It
+   * does not wait for their handlers, and changes no other clock.
+   */
+  public synchronized void advanceTimers(Duration time) {
+    if (time.isNegative()) {
+      throw new IllegalArgumentException(
+          "the clock of timers cannot go back, but the time is " + time);
     }
+    timerAdvance = timerAdvance.plus(time);
+    running().forEach(member -> OwnerControl.advanceTimers(member.peer(), timerAdvance));
+  }
+
+  /**
+   * Hands a leadership, or all keys, entities or timers of a name, over to one bus, and waits until
+   * it has them. The other running candidates stand by until the next move.
+   *
+   * @param name that of a leader, of keys, of a service or of a table of timers
+   * @throws AssertionError after 30 seconds
+   */
+  public void moveOwnership(String name, String bus) {
+    Peer successor;
+    synchronized (this) {
+      successor = runningMember(bus).peer();
+      if (!OwnerControl.pause(successor, name, false)) {
+        throw new IllegalArgumentException(bus + " is no candidate for " + name);
+      }
+      running().stream()
+          .filter(member -> !member.name.equals(bus))
+          .forEach(member -> OwnerControl.pause(member.peer(), name, true));
+    }
+    StatusPoller.until(() -> OwnerControl.ownsAll(successor, name), () -> bus + " to own " + name);
   }
 
   /**

@@ -19,6 +19,10 @@ public record Claim(Kind kind, String protocol, String target, String subscripti
     QUEUE_MEMBER(Right.CONSUME),
     /** Subscribes to a topic, but discards the messages that belong to no event stream. */
     ORDERED_SUBSCRIBER(Right.SUBSCRIBE),
+    /** Is one of the replicas of a name, without serving calls under it. */
+    REPLICA(Right.CONSUME),
+    /** Watches the replicas of a name, or has found one unreachable. */
+    WATCHER(Right.SUBSCRIBE),
     /** Keeps a topic that its settings name. */
     KEEPER(Right.KEEP),
     /** Keeps topics that are created at run time. */

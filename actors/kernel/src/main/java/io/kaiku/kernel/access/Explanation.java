@@ -31,6 +31,10 @@ public record Explanation(boolean isGranted, String text) {
           false, subject + " may not " + wanted + ", because the policy has revoked it");
     }
     Rule rule = rights.ruleFor(wanted);
+    if (rule == null && rights.impliesForOwners(wanted)) {
+      return new Explanation(
+          true, subject + " may " + wanted + ", which follows from its name or its other rights");
+    }
     return rule != null
         ? new Explanation(
             true, subject + " may " + wanted + ", by line " + rule.line + ": " + rule.text)

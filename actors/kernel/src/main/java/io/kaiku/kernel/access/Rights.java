@@ -18,6 +18,12 @@ final class Rights {
   /** The targets of all grants, so that the cost of a decision does not grow with their number. */
   private final Map<Right, NameSet> targets = new EnumMap<>(Right.class);
 
+  /** Whether the subject has the rights of owners, as every one has that is not revoked. */
+  private boolean mayOwn;
+
+  /** The short name of the subject's service, or null. */
+  private @Nullable String ownName;
+
   /** One right of a rule, with the subscriptions that it allows for this subject. */
   private record Grant(
       Rule rule, Right right, Predicate<String> subscriptions, boolean isBorrowed) {
@@ -38,6 +44,7 @@ final class Rights {
   /** Returns the rights of peers without a service name, from the rules that apply to them. */
   static Rights ofNameless(Policy policy, Predicate<Rule> applies) {
     var rights = new Rights();
+    rights.mayOwn = true;
     policy.rules.stream().filter(applies).forEach(rule -> rights.add(rule, name -> false, false));
     return rights;
   }
@@ -46,6 +53,8 @@ final class Rights {
   static Rights ofService(Policy policy, String service) {
     var rights = new Rights();
     if (!policy.revokes(service)) {
+      rights.mayOwn = true;
+      rights.ownName = ServiceNames.shortForm(service);
       policy.rules.stream()
           .filter(rule -> rule.services.contains(service))
           .forEach(rule -> rights.add(rule, ServiceNames.shortForm(service)::equals, false));
@@ -96,8 +105,26 @@ final class Rights {
   }
 
   boolean contains(Permission wanted) {
-    return covers(targetsOf(wanted.right()), wanted.target())
-        && (wanted.subscription().isEmpty() || ruleFor(wanted) != null);
+    return (covers(targetsOf(wanted.right()), wanted.target())
+            && (wanted.subscription().isEmpty() || ruleFor(wanted) != null))
+        || impliesForOwners(wanted);
+  }
+
+  /** Returns whether a permission concerns an owners' topic, and needs no grant for that topic. */
+  boolean impliesForOwners(Permission wanted) {
+    if (!mayOwn || OwnedName.siteOf(wanted.target()) == null) {
+      return false;
+    }
+    OwnedName owned =
+        wanted.right() == Right.CONSUME && wanted.use() != Permission.Use.DESTROY
+            ? OwnedName.parse(wanted.subscription())
+            : null;
+    if (owned == null) {
+      return wanted.right() == Right.SUBSCRIBE || wanted.right() == Right.CREATE;
+    }
+    List<Permission> including = owned.includedIn();
+    return (!including.isEmpty() && including.stream().allMatch(this::contains))
+        || (ownName != null && owned.belongsTo(ownName));
   }
 
   /** Returns whether a grant of the subject's own lists a target by name, not by a pattern. */

@@ -198,6 +198,18 @@ public final class MetricNames {
    */
   public static final String STANDBY = "kaiku.standby";
 
+  /**
+   * Gauge of what this peer owns and sees; tags {@code peer}, {@code name} and {@code what}, which
+   * is {@code terms}, {@code entities}, {@code timers}, {@code reachable} or {@code unreachable}.
+   */
+  public static final String CLUSTER = "kaiku.cluster";
+
+  /**
+   * Histogram of the time from when a timer is due until its handler starts; tags {@code peer,
+   * name}.
+   */
+  public static final String TIMER_DELAY = "kaiku.timer.delay";
+
   /** Histogram of the duration of DHT lookups, including those that refresh the routing table. */
   public static final String DHT_LOOKUP = "kaiku.dht.lookup";
 

@@ -21,6 +21,7 @@ import io.kaiku.services.core.ServiceDirectory.Command;
 import io.kaiku.services.core.ServiceDirectory.Event;
 import io.kaiku.services.core.ServiceOffer;
 import io.kaiku.services.core.TopicFilter;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -33,6 +34,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +62,7 @@ public final class DirectoryModule
       new ConcurrentSkipListMap<>();
   private final Map<String, CompletableFuture<Boolean>> lookups = new ConcurrentHashMap<>();
   private final Set<String> hints = new TreeSet<>();
+  private final Map<Claim, Integer> shares = new HashMap<>();
   private volatile @Nullable Swarm swarm;
   private TopicFilter topics = TopicFilter.EMPTY;
   private TopicFilter catalogue = TopicFilter.EMPTY;
@@ -90,6 +93,11 @@ public final class DirectoryModule
     return current == null ? Authorizer.LISTS_ONLY : Authorizers.of(current);
   }
 
+  /** Returns the protocols that this peer offers. */
+  public synchronized List<String> ownProtocols() {
+    return List.copyOf(services.keySet());
+  }
+
   /** Returns the number of services that this peer offers. */
   public synchronized int offered() {
     return services.size();
@@ -109,6 +117,26 @@ public final class DirectoryModule
     CompletableFuture<Boolean> announced = await(announcements, ++token);
     peer.protocol(this).tell(localState(peer.self()));
     return announced.thenRun(() -> {});
+  }
+
+  /** Offers a claim for one of several parts of this peer, until all have closed their result. */
+  public synchronized Runnable share(PeerHandle peer, Claim claim) {
+    if (shares.merge(claim, 1, Integer::sum) == 1) {
+      var unused = offer(peer, claim, 0);
+    }
+    var isOpen = new AtomicBoolean(true);
+    return () -> {
+      if (isOpen.getAndSet(false)) {
+        unshare(peer, claim);
+      }
+    };
+  }
+
+  private synchronized void unshare(PeerHandle peer, Claim claim) {
+    if (shares.compute(claim, (same, count) -> count == null || count == 1 ? null : count - 1)
+        == null) {
+      var unused = offer(peer, claim, null);
+    }
   }
 
   /**

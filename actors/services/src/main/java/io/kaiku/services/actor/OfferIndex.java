@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -40,6 +41,7 @@ public final class OfferIndex {
   private final Supplier<Authorizer> authorizer;
   private final List<BiConsumer<ServiceOffer, @Nullable String>> observers = new ArrayList<>();
   private Runnable onChange = () -> {};
+  private final AtomicLong version = new AtomicLong();
 
   OfferIndex(Supplier<Authorizer> authorizer) {
     this.authorizer = authorizer;
@@ -49,6 +51,16 @@ public final class OfferIndex {
   public List<ServiceOffer> providersOf(Claim claim) {
     Authorizer current = authorizer.get();
     return select(claim, current, peer -> current.allows(peer, claim.permission()));
+  }
+
+  /** Returns the protocols that remote peers offer, with or without the permission. */
+  public List<String> protocols() {
+    return List.copyOf(byProtocol.keySet());
+  }
+
+  /** Returns a number that changes with the offered services and with the rights. */
+  public long version() {
+    return version.get();
   }
 
   /**
@@ -137,6 +149,7 @@ public final class OfferIndex {
   }
 
   synchronized void onAuthorizerChanged() {
+    version.incrementAndGet();
     onChange.run();
     for (ServiceOffer offer : byPeer.values()) {
       if (identify(offer.peer())) {
@@ -178,6 +191,12 @@ public final class OfferIndex {
     if (offer == null) {
       names.remove(peer);
     }
+    if (previous == null
+        || offer == null
+        || !previous.services().equals(offer.services())
+        || !previous.addresses().equals(offer.addresses())) {
+      version.incrementAndGet();
+    }
     onChange.run();
   }
 
@@ -185,5 +204,6 @@ public final class OfferIndex {
     byPeer.clear();
     byProtocol.clear();
     names.clear();
+    version.incrementAndGet();
   }
 }

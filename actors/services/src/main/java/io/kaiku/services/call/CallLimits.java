@@ -78,4 +78,18 @@ public record CallLimits(
   boolean allows(CallRequest request) {
     return CallFrame.of(request.messages(), Status.OK).messageBytes() <= maxMessageBytes;
   }
+
+  /** Fails if more calls are pending than the limit allows. */
+  void checkPending(int calls) throws CallFailure {
+    if (calls > maxCalls) {
+      throw tooManyPending();
+    }
+  }
+
+  CallFailure tooManyPending() {
+    return new CallFailure(
+        Status.refusal(
+            Status.RESOURCE_EXHAUSTED,
+            maxCalls + " calls are pending, which is kaiku.services.max-calls"));
+  }
 }

@@ -67,6 +67,11 @@ public record CallRequest(
 
   /** Returns this request for one peer. */
   public CallRequest to(PeerId peer) {
+    return to(peer, servers);
+  }
+
+  /** Returns this request for one peer, which is called only while it meets a condition. */
+  CallRequest to(PeerId peer, Predicate<PeerId> permitted) {
     return new CallRequest(
         method,
         minVersion,
@@ -78,7 +83,7 @@ public record CallRequest(
         deadline,
         idempotent,
         resumable,
-        servers,
+        permitted,
         List.of(peer),
         declaration);
   }

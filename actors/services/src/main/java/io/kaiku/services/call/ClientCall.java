@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * One call as its caller sees it. After {@link #start}, one thread may receive while another sends,
  * and any thread may cancel. The caller must receive until the call has ended, or cancel it.
  */
-public final class ClientCall {
+public final class ClientCall implements PendingCall {
   /** The most replicas that one call tries. */
   private static final int MAX_ATTEMPTS = 16;
 
@@ -63,18 +63,12 @@ public final class ClientCall {
     this.mayMultiplex = request.unary() && !request.resumable();
   }
 
-  /** Returns the replica that was tried last, or null. */
+  @Override
   public @Nullable PeerId server() {
     return server;
   }
 
-  /**
-   * Sends a unary request from this thread if nothing has to be awaited for that. A call that is
-   * under way then needs neither a thread nor a timer. It never blocks.
-   *
-   * @param next runs once, on any thread, when the response or the deadline has come, or at once if
-   *     the request was not sent. It must not block, and must have another thread {@link #call}
-   */
+  @Override
   public void sendAhead(Runnable next) {
     if (mayMultiplex
         && cancellation == null
@@ -111,7 +105,7 @@ public final class ClientCall {
     }
   }
 
-  /** Makes a call that has one response, and returns that. */
+  @Override
   public Bytes call() throws CallFailure {
     start();
     return receiveOnly();
@@ -189,7 +183,7 @@ public final class ClientCall {
     channel().write(CallFrame.END, request.deadline());
   }
 
-  /** Aborts the call, unless it has ended. */
+  @Override
   public void cancel() {
     cancel(CANCELLED);
   }
@@ -370,7 +364,11 @@ public final class ClientCall {
         replica.release(null);
       }
       replica.openCalls.decrementAndGet();
-      throw failure;
+      Status cause = failure.status();
+      // Nothing has been sent, so the loss of the replica leaves no doubt.
+      throw cause.equals(cancellation) && cause.code() == Status.UNAVAILABLE
+          ? new CallFailure(Status.refusal(cause.code(), cause.description()))
+          : failure;
     }
   }
 

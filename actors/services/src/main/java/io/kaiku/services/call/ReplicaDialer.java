@@ -36,7 +36,11 @@ public final class ReplicaDialer {
       new AtomicReference<>(new CompletableFuture<>());
 
   /** A dial in progress, or one that has failed with a cause. */
-  private record Attempt(long sinceNanos, boolean repeated, @Nullable String failure) {}
+  private record Attempt(
+      long sinceNanos,
+      boolean repeated,
+      @Nullable String failure,
+      CompletableFuture<Void> result) {}
 
   /**
    * Creates a dialer.
@@ -77,14 +81,18 @@ public final class ReplicaDialer {
     return Objects.requireNonNull(nextResult.get());
   }
 
-  /** Starts a dial, unless one is in progress. */
-  void dial(PeerId peer, List<Multiaddr> addresses) {
-    Attempt previous = attempts.get(peer);
-    var attempt = new Attempt(System.nanoTime(), previous != null, null);
-    if (previous == null
-        ? attempts.putIfAbsent(peer, attempt) != null
-        : previous.failure == null || !attempts.replace(peer, previous, attempt)) {
-      return;
+  /** Starts a dial, unless one is in progress. The result is that of either. */
+  CompletionStage<Void> dial(PeerId peer, List<Multiaddr> addresses) {
+    var result = new CompletableFuture<Void>();
+    Attempt attempt =
+        attempts.compute(
+            peer,
+            (same, previous) ->
+                previous != null && previous.failure == null
+                    ? previous
+                    : new Attempt(System.nanoTime(), previous != null, null, result));
+    if (!attempt.result.equals(result)) {
+      return attempt.result;
     }
     if (!addresses.isEmpty()) {
       peerstore.update((store, nowMs) -> store.add(peer, addresses, Provenance.IDENTIFY, nowMs));
@@ -98,12 +106,17 @@ public final class ReplicaDialer {
                       (same, old) ->
                           failure == null
                               ? null
-                              : new Attempt(System.nanoTime(), true, Causes.describe(failure)));
+                              : new Attempt(
+                                  System.nanoTime(), true, Causes.describe(failure), result));
                   if (failure != null) {
                     onFailure.accept(peer);
+                    result.completeExceptionally(failure);
+                  } else {
+                    result.complete(null);
                   }
                   nextResult.getAndSet(new CompletableFuture<>()).complete(null);
                 });
+    return result;
   }
 
   /** Forgets old failures. */

@@ -158,6 +158,11 @@ public final class ServerCall {
     sendLast(frame);
   }
 
+  /** Ends the call with a {@linkplain Status#refusal refusal}, before any code has acted on it. */
+  public void refuse(Status refusal) {
+    sendLast(CallFrame.of(List.of(), refusal));
+  }
+
   /** Notifies the caller that this replica has accepted a streaming call. Idempotent. */
   public void accept() {
     if (!streaming) {

@@ -139,10 +139,7 @@ public final class ServiceClient {
   /** Counts a call as pending until {@link #leave}. */
   void enter() throws CallFailure {
     if (!tryEnter()) {
-      throw new CallFailure(
-          Status.refusal(
-              Status.RESOURCE_EXHAUSTED,
-              limits.maxCalls() + " calls are pending, which is kaiku.services.max-calls"));
+      throw limits.tooManyPending();
     }
   }
 
@@ -180,7 +177,10 @@ public final class ServiceClient {
             Status.refusal(
                 Status.DEADLINE_EXCEEDED, "no replica could be reached before the deadline"));
       }
-      if (cancelled.getAsBoolean()) {
+      if (cancelled.getAsBoolean()
+          || (!tried.isEmpty()
+              && !request.targets().isEmpty()
+              && tried.containsAll(request.targets()))) {
         return null;
       }
       if (outlook.isPending) {
@@ -213,6 +213,10 @@ public final class ServiceClient {
   }
 
   private Outlook choose(CallRequest request, Set<PeerId> tried, boolean allowsLastResort) {
+    CalledReplica target = tried.isEmpty() ? connectedTarget(request) : null;
+    if (target != null) {
+      return new Outlook(new Selection(target, false), false);
+    }
     Map<PeerId, Provider> providers = new HashMap<>();
     List<Candidate> candidates = new ArrayList<>();
     List<Candidate> refusing = new ArrayList<>();
@@ -245,12 +249,32 @@ public final class ServiceClient {
     return new Outlook(null, choice.pending());
   }
 
+  /** Counts a call as open at its only target, if that has been called before and needs no dial. */
+  private @Nullable CalledReplica connectedTarget(CallRequest request) {
+    PeerId peer = request.targets().size() == 1 ? request.targets().getFirst() : null;
+    CalledReplica known = peer == null ? null : replicas.get(peer);
+    if (known == null
+        || known.hasRefused(request.declaration())
+        || !request.servers().test(known.peer)
+        || !(known.peer.equals(self)
+            || swarm.peer(known.peer).filter(PeerState::connected).isPresent())) {
+      return null;
+    }
+    return replicas.computeIfPresent(
+        known.peer,
+        (same, replica) -> {
+          replica.onChosen(request.deadline());
+          return replica;
+        });
+  }
+
   private Choice chooseAndDial(List<Candidate> candidates, Map<PeerId, Provider> providers) {
     // An empty list takes no turn, or each call would skip a replica of the next list.
     int next = candidates.isEmpty() ? 0 : turn.getAndIncrement();
     Choice choice = ReplicaSelector.choose(candidates, environment.directory().dataCentre(), next);
     for (PeerId peer : choice.dial()) {
-      environment.dialer().dial(peer, Objects.requireNonNull(providers.get(peer)).addresses);
+      var unused =
+          environment.dialer().dial(peer, Objects.requireNonNull(providers.get(peer)).addresses);
     }
     return choice;
   }
@@ -368,6 +392,17 @@ public final class ServiceClient {
     }
     if (!offers.isEmpty()) {
       return "no replica has the minor version " + request.minVersion() + " or a later one";
+    }
+    boolean isByKey = protocol.endsWith(ServiceProtocols.BY_KEY);
+    String other =
+        isByKey
+            ? protocol.substring(0, protocol.length() - ServiceProtocols.BY_KEY.length())
+            : protocol + ServiceProtocols.BY_KEY;
+    if (environment.endpoints().containsKey(other)
+        || environment.directory().index().protocols().contains(other)) {
+      return isByKey
+          ? "it is served without keys; call it with client, or serve it with serveByKey"
+          : "it is served by key; call it with clientByKey";
     }
     return swarm.peers().isEmpty()
         ? "this peer is not connected to any other"

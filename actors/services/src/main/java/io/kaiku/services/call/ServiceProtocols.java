@@ -1,15 +1,25 @@
 package io.kaiku.services.call;
 
 import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.crypto.Sha256;
+import org.jspecify.annotations.Nullable;
 
 /** The protocol IDs of services. */
 public final class ServiceProtocols {
   private static final String REQUEST = "/kaiku/request/";
   private static final String RPC = "/kaiku/rpc/";
   private static final String GROUP = "/kaiku/group/";
+
+  private static final String REPLICA = "/kaiku/replica/";
+
+  /** Begins the announcement that a peer is unreachable. Its peer ID follows. */
+  static final String UNREACHABLE = "/kaiku/unreachable/";
+
+  /** Ends the protocol of an RPC service whose calls have keys. */
+  public static final String BY_KEY = "/by-key";
 
   /** What a NATS gateway announces. Each request needs the right to its own subject too. */
   public static final Claim GATEWAY = new Claim(Claim.Kind.GATEWAY, "/kaiku/nats/1.0.0", "");
@@ -40,6 +50,34 @@ public final class ServiceProtocols {
   /** Returns what the servers of a request topic or an RPC service announce. */
   public static Claim serverOf(String protocol, String name) {
     return new Claim(Claim.Kind.SERVER, protocol, name);
+  }
+
+  /** Returns what a peer announces to be among the replicas of a name without serving it. */
+  public static Claim replicaOf(String name) {
+    return new Claim(
+        Claim.Kind.REPLICA,
+        REPLICA + name,
+        OwnedName.TOPIC,
+        new OwnedName(OwnedName.Kind.REPLICAS, name).subscription());
+  }
+
+  /** Returns the claim of a protocol whose providers are replicas of a name, or null. */
+  public static @Nullable Claim asReplicaOf(String protocol, String name) {
+    if (protocol.equals(REPLICA + name)) {
+      return replicaOf(name);
+    }
+    return protocol.equals(request(name)) || protocol.startsWith(RPC + name + "/")
+        ? serverOf(protocol, name)
+        : null;
+  }
+
+  /** Returns what the peers announce that share the watch of some replicas. */
+  static Claim watcherOf(String watched) {
+    return ofWatcher("/kaiku/watcher/" + Sha256.of(Bytes.utf8(watched)).slice(0, 16).hex());
+  }
+
+  static Claim ofWatcher(String protocol) {
+    return new Claim(Claim.Kind.WATCHER, protocol, OwnedName.TOPIC);
   }
 
   /** Returns what the members of a queue group announce. */

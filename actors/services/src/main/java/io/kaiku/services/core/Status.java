@@ -14,6 +14,7 @@ public record Status(int code, String description, Map<String, String> details, 
   public static final int PERMISSION_DENIED = 7;
   public static final int RESOURCE_EXHAUSTED = 8;
   public static final int FAILED_PRECONDITION = 9;
+  public static final int ABORTED = 10;
   public static final int INTERNAL = 13;
   public static final int UNAVAILABLE = 14;
 

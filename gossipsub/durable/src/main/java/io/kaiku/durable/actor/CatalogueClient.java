@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.manage.GroupOperations;
+import io.kaiku.durable.core.manage.OwnersTopic;
 import io.kaiku.durable.core.manage.SiteOperations;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.Envelope;
@@ -10,6 +11,7 @@ import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Optional;
@@ -76,6 +78,11 @@ public final class CatalogueClient {
         name,
         sites.isEmpty() ? CatalogueOperations.declare(spec) : SiteOperations.declare(spec, sites),
         entry -> module.known.add(name));
+  }
+
+  /** Creates the topic with the leases that the keepers of a site decide, unless it exists. */
+  public CompletableFuture<TopicEntry> declareForOwners(String site) {
+    return follow(OwnedName.topicOf(site), OwnersTopic.declare(), text -> {});
   }
 
   /** Finds a topic. The result is empty if it has publisher order. */

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.LocalPolicy;
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.addr.AddressScope;
@@ -112,6 +113,8 @@ final class Managers {
     boolean isListed =
         isSelf
             || isNamed(peer)
+            || (request.kind() == CatalogueRequest.Kind.DECLARE
+                && OwnedName.siteOf(request.name()) != null)
             || (isAutomatic()
                 && (isOnThisHost(peer, context.swarm())
                     || (isTrusted(peer, wanted) && !bypassesLists(peer, request))));

@@ -116,7 +116,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   }
 
   private void spawn(TopicClient<?, ?, ?> client) {
-    if (client instanceof SubscriptionClient && !isRenewing) {
+    if ((client instanceof SubscriptionClient || client instanceof OwnerClient) && !isRenewing) {
       isRenewing = true;
       renew();
     }

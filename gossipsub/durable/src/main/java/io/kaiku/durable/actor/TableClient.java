@@ -79,7 +79,12 @@ public final class TableClient {
 
   /** Starts to follow a table, or throws {@link DurableFailure}. */
   public TableFeed follow(String topic) {
-    return module.start(new TableFeed(module, topic));
+    return follow(topic, false);
+  }
+
+  /** Starts to follow a table in this peer's site, or in the site that takes its writes. */
+  public TableFeed follow(String topic, boolean isAtWriter) {
+    return module.start(new TableFeed(module, topic, isAtWriter));
   }
 
   void onEnded(TableReads.Key key, TableReads reader) {

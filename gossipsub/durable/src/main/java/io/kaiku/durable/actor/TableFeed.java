@@ -18,13 +18,15 @@ public final class TableFeed extends TopicClient<Replay.Demand, Tick, TableFollo
   private static final long READ_AHEAD_BYTES = 4 << 20;
 
   private final BlockingQueue<TableFollower.Event> events = new LinkedBlockingQueue<>();
+  private final boolean isAtWriter;
   private volatile @Nullable DurableFailure failure;
 
   /** What has been taken since the last demand. */
   private long takenBytes;
 
-  TableFeed(DurableModule module, String topic) {
+  TableFeed(DurableModule module, String topic, boolean isAtWriter) {
     super(module, topic, "view");
+    this.isAtWriter = isAtWriter;
   }
 
   /**
@@ -55,7 +57,7 @@ public final class TableFeed extends TopicClient<Replay.Demand, Tick, TableFollo
 
   @Override
   TableFollower createMachine(ClientConfig config, RandomGenerator random) {
-    return new TableFollower(config);
+    return new TableFollower(config, isAtWriter);
   }
 
   @Override

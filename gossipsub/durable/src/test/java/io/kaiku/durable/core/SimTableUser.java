@@ -30,8 +30,10 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -71,6 +73,7 @@ final class SimTableUser {
     final @Nullable TableRow readBefore;
     @Nullable EventVersion version;
     boolean isDecided;
+    Runnable onStored = () -> {};
 
     Write(
         String key,
@@ -111,9 +114,13 @@ final class SimTableUser {
    * Writes a key, if {@code isConditional} on condition that it is as this user has last read it.
    */
   Write write(String key, boolean deletes, boolean isConditional) {
+    return write(key, deletes, isConditional, Map.of());
+  }
+
+  Write write(String key, boolean deletes, boolean isConditional, Map<String, String> further) {
     String value = deletes ? ABSENT : "v" + history.writes.size();
     TableRow before = known.get(key);
-    Map<String, String> headers = new LinkedHashMap<>();
+    Map<String, String> headers = new LinkedHashMap<>(further);
     if (deletes) {
       headers.put(TopicSpec.TOMBSTONE_HEADER, "true");
     }
@@ -232,6 +239,7 @@ final class SimTableUser {
       } else {
         write.version = receipt.version().plus(index);
       }
+      write.onStored.run();
     }
 
     private void onNotStored(long token, String cause) {
@@ -251,6 +259,9 @@ final class SimTableUser {
   final class Reader extends SimProcess<RowReader.Get, RowReader.Timer, RowReader.Event> {
     final Map<Long, Map.Entry<String, LinearizabilityChecker.Operation>> open = new HashMap<>();
     DurableMessage.@Nullable TableExtent extent;
+
+    /** What receives the result of some reads, by their tokens. A failure is null. */
+    final Map<Long, Consumer<DurableMessage.@Nullable FoundRow>> observers = new HashMap<>();
 
     Reader(String site) {
       super(SimTableUser.this.world, site);
@@ -279,6 +290,13 @@ final class SimTableUser {
         } else {
           failures.add(((RequestEvent.Failed<?>) result).cause());
         }
+        Optional.ofNullable(observers.remove(token))
+            .ifPresent(
+                observer ->
+                    observer.accept(
+                        result instanceof RequestEvent.Done<DurableMessage.FoundRow>(var found)
+                            ? found
+                            : null));
       }
     }
   }
@@ -289,6 +307,7 @@ final class SimTableUser {
     int loads;
     long receivedBytes;
     String problem = "";
+    Consumer<TableRow> onRow = row -> {};
     private @Nullable Map<String, TableRow> loading;
 
     View(String site) {
@@ -298,7 +317,7 @@ final class SimTableUser {
     @Override
     Machine<Replay.Demand, Envelope, Tick, TableFollower.Event> create(RandomGenerator random) {
       isCurrent = false;
-      return onTopic(new TableFollower(config()));
+      return onTopic(new TableFollower(config(), false));
     }
 
     @Override
@@ -343,6 +362,7 @@ final class SimTableUser {
     }
 
     private void apply(TableRow row) {
+      onRow.accept(row);
       (loading == null ? rows : loading)
           .compute(
               row.attributes().key(),

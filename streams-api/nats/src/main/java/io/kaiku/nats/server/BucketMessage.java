@@ -1,5 +1,6 @@
 package io.kaiku.nats.server;
 
+import io.kaiku.durable.core.rpc.Fence;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TableRow;
 import io.kaiku.durable.core.rpc.TableRules;
@@ -82,6 +83,7 @@ record BucketMessage(
     }
     Map<String, String> headers = new LinkedHashMap<>(stored);
     headers.remove(TableRules.CONDITION_HEADER);
+    headers.remove(Fence.HEADER);
     headers.remove(TopicSpec.TOMBSTONE_HEADER);
     return headers.isEmpty() ? Map.of() : headers;
   }

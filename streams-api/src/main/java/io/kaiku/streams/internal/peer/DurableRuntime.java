@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
@@ -19,8 +20,13 @@ import io.kaiku.services.core.TopicFilter;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.topic.TopicManager;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +44,30 @@ public final class DurableRuntime {
   private final boolean hasCatalogue;
   private final AtomicBoolean isAnnouncementDue = new AtomicBoolean();
   private volatile boolean isShuttingDown;
+  private final Set<Candidate> candidates = ConcurrentHashMap.newKeySet();
+  private volatile long timerAdvanceMs;
+
+  /** A running owner. */
+  public interface Candidate {
+    OwnedName name();
+
+    /** Returns a bit for each bucket in which it has a valid term. */
+    long buckets();
+
+    /** Leaves its share to the other candidates, or reverts that. */
+    void pause(boolean pauses);
+
+    /** Reports a change of {@link #timerAdvanceMs}. */
+    void onClockAdvanced();
+
+    boolean runsOn(Thread thread);
+
+    /** Hands over and ends. The stage never fails. */
+    CompletionStage<?> stop();
+
+    /** Ends without a hand-over. */
+    void abort();
+  }
 
   /** Announces the topics that a running peer keeps. */
   DurableRuntime(
@@ -70,6 +100,33 @@ public final class DurableRuntime {
 
   public DurabilityResolver durability() {
     return durability;
+  }
+
+  /** Returns the running owners, which add and remove themselves. */
+  public Set<Candidate> candidates() {
+    return candidates;
+  }
+
+  /** Stops the consumers and the owners, but does not wait for one that runs on a thread. */
+  CompletableFuture<Void> stopHandlers(@Nullable Thread caller) {
+    List<CompletableFuture<?>> awaited = new ArrayList<>(List.of(module.stopMembers(caller)));
+    for (Candidate candidate : candidates) {
+      CompletableFuture<?> stopped = candidate.stop().toCompletableFuture();
+      if (caller == null || !candidate.runsOn(caller)) {
+        awaited.add(stopped);
+      }
+    }
+    return CompletableFuture.allOf(awaited.toArray(CompletableFuture[]::new));
+  }
+
+  /** Returns what a test has added to the keepers' time for the timers of this peer. */
+  public long timerAdvanceMs() {
+    return timerAdvanceMs;
+  }
+
+  public void setTimerAdvanceMs(long millis) {
+    timerAdvanceMs = millis;
+    candidates.forEach(Candidate::onClockAdvanced);
   }
 
   void onShutdown() {

@@ -530,6 +530,7 @@ public final class PeerRuntime {
               .thenCompose(
                   drained -> {
                     topics.close();
+                    durable.candidates().forEach(DurableRuntime.Candidate::abort);
                     calls.stop();
                     return resumption().drain(flushTimeoutMs);
                   })
@@ -581,7 +582,7 @@ public final class PeerRuntime {
     // the time. Stored events are gossiped before the topics drain, and the topics' handlers may
     // store more.
     return CompletableFuture.allOf(
-            services().drain(), durable.module().stopMembers(callerBlocks ? caller : null))
+            services().drain(), durable.stopHandlers(callerBlocks ? caller : null))
         .thenCompose(ended -> topics.whenDecided())
         .thenCompose(decided -> durable.module().whenIdle())
         .completeOnTimeout(null, timeoutMs / 2, TimeUnit.MILLISECONDS)

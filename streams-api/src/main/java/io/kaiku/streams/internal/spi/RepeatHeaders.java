@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.spi;
 
+import io.kaiku.durable.core.rpc.Fence;
 import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import java.util.Locale;
@@ -24,7 +25,8 @@ public final class RepeatHeaders {
           DeviceEvents.REPUBLISHED_HEADER,
           VIA,
           GATEWAY,
-          TableRules.CONDITION_HEADER);
+          TableRules.CONDITION_HEADER,
+          Fence.HEADER);
 
   private RepeatHeaders() {}
 

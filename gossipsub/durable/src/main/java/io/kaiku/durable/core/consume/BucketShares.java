@@ -34,6 +34,16 @@ public final class BucketShares {
     return random.nextLong(Long.MIN_VALUE, EXCLUSIVE_BELOW);
   }
 
+  /**
+   * Returns an ID like {@link #newExclusiveId} that yields to those of earlier seconds, so that a
+   * leader stays when another candidate starts. Two equal IDs only keep the later member waiting.
+   *
+   * @param serial differs between the members that a peer starts within a second
+   */
+  public static long newSeniorId(long clockMs, int serial) {
+    return Long.MIN_VALUE + ((clockMs / 1_000) % (1L << 30) << 18) + (serial & 0x3ffff);
+  }
+
   /** Returns the bit mask of the buckets that {@code member} owns among {@code members}. */
   static long of(long member, SortedSet<Long> members) {
     if (members.last() < EXCLUSIVE_BELOW) {

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
 /**
@@ -106,6 +107,7 @@ public final class CoalescedHeartbeat {
   public final class Slot {
     private final Long client;
     private final Runnable wakeUp;
+    private LongConsumer onRenewed = sentMs -> {};
     private List<Vote> votes = List.of();
     private int majority;
     private long sinceMs;
@@ -126,6 +128,26 @@ public final class CoalescedHeartbeat {
                 .map(keeper -> new Vote(this, links.computeIfAbsent(keeper, Link::new), terms))
                 .toList();
         slots.add(this);
+      }
+    }
+
+    /**
+     * Sets what receives the latest time at which a request was sent that a majority has renewed.
+     * It is called only while the member is quiescent, and must not block.
+     */
+    void observeRenewals(LongConsumer observer) {
+      synchronized (CoalescedHeartbeat.this) {
+        onRenewed = observer;
+      }
+    }
+
+    private void reportRenewal(long sentMs) {
+      int renewed = 0;
+      for (Vote vote : votes) {
+        renewed += vote.renewedMs >= sentMs ? 1 : 0;
+      }
+      if (renewed >= majority && slots.contains(this)) {
+        onRenewed.accept(sentMs);
       }
     }
 
@@ -240,6 +262,7 @@ public final class CoalescedHeartbeat {
     for (Vote vote : sent.votes) {
       if (!declined.contains(vote.slot.client)) {
         vote.renewedMs = Math.max(vote.renewedMs, sent.sentMs);
+        vote.slot.reportRenewal(sent.sentMs);
       } else {
         vote.isWithdrawn = true;
         vote.slot.wakeIfDue(nowMs);

@@ -23,7 +23,7 @@ import java.util.TreeMap;
  * at about the same rate.
  */
 final class LeaseHolder {
-  private static final long VALID_MS = Leases.DURATION_MS * 9 / 10;
+  static final long VALID_MS = Leases.DURATION_MS * 9 / 10;
 
   private final KeeperView view;
   private final Lease[] leases = new Lease[BucketOffsets.BUCKETS];

@@ -178,7 +178,10 @@ final class Quiescence {
     if (changed != null && view.keepers().contains(changed)) {
       slot.withdraw(changed, nowMs);
     }
-    return in instanceof In.Do || isAwaitedPage(in);
+    return in instanceof In.Do
+        || isAwaitedPage(in)
+        || (in instanceof In.Received<?, ?, ?> received
+            && received.message() instanceof DurableMessage.Nudge);
   }
 
   private boolean isAwaitedPage(In<?, DurableMessage, ?> in) {

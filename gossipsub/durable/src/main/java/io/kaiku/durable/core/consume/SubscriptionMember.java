@@ -109,6 +109,12 @@ public final class SubscriptionMember
   /** The owned buckets that are given up as soon as their handler has returned. */
   private long leaving;
 
+  /** The buckets that an {@link OwnerMachine} works on. They drain like those of a running job. */
+  long held;
+
+  /** The only buckets that it claims. */
+  long claimable = -1;
+
   /** Heartbeats are numbered after the requests of the opening. */
   private long lastRequest = 10;
 
@@ -130,6 +136,9 @@ public final class SubscriptionMember
   private boolean wasIdle;
 
   private boolean isTicking;
+
+  /** Whether a keeper has requested a heartbeat. */
+  private boolean isNudged;
 
   /** The heartbeat that has released its last lease while it stops. */
   private long finalRequest = Long.MAX_VALUE;
@@ -376,6 +385,26 @@ public final class SubscriptionMember
     return phase == MemberPhase.ENDED || nowMs >= leases.validUntilMs() ? 0 : leases.owned();
   }
 
+  LeaseHolder leases() {
+    return leases;
+  }
+
+  long owned() {
+    return phase == MemberPhase.ENDED ? 0 : leases.owned();
+  }
+
+  /** Returns the owned buckets that it intends to keep. */
+  long kept() {
+    return owned() & ~leaving;
+  }
+
+  /**
+   * Gives up some buckets in the next step. It claims those of its share again, with a new token.
+   */
+  void surrender(long buckets) {
+    leaving |= buckets & leases.owned();
+  }
+
   private void tick(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     if (!isTicking) {
       isTicking = true;
@@ -407,7 +436,10 @@ public final class SubscriptionMember
   }
 
   private boolean isUncommitted() {
-    return dispatcher.queue.size() > 0 || !requestedCommits.isEmpty() || !commits.isEmpty();
+    return held != 0
+        || dispatcher.queue.size() > 0
+        || !requestedCommits.isEmpty()
+        || !commits.isEmpty();
   }
 
   private boolean waitsForTurn() {
@@ -601,6 +633,7 @@ public final class SubscriptionMember
       case PagePart part -> reader.onPart(from, part, nowMs);
       case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
           onGrant(from, grant, nowMs, out);
+      case DurableMessage.Nudge nudge when view.keepers().contains(from) -> isNudged = true;
       case Quiesced response when quiescence != null -> quiescence.onQuiesced(from, response);
       case Refused refused
           when definition != null
@@ -745,7 +778,7 @@ public final class SubscriptionMember
     long needed =
         share.isGivenUp(nowMs)
             ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
-            : share.buckets();
+            : share.buckets() & claimable;
     boolean isSerial = options.policy().isSerial();
     // A successor with the other buckets would overtake the unfinished event.
     long wanted =
@@ -760,7 +793,7 @@ public final class SubscriptionMember
     leases.release(((isSerial || nowMs < holdsAllUntilMs) && done != leaving ? 0 : done) | unowned);
     leaving &= leases.owned();
     boolean released = leases.claimed() != claimedBefore;
-    long missing = wanted & ~leases.claimed() & ~dispatcher.draining();
+    long missing = wanted & ~leases.claimed() & ~dispatcher.draining() & ~held;
     // A bucket is not claimed in the step that releases it, so that the keepers see the release.
     leases.claim(released ? 0 : missing, lastRequest + 1, nowMs);
     boolean isFinal =
@@ -771,6 +804,7 @@ public final class SubscriptionMember
     boolean needsCommit = dispatcher.takeNeedsCommit();
     boolean isRequested = requestedCommits.containsKey(lastRequest + 1);
     if ((isTick && isHeartbeatDue(nowMs))
+        || isNudged
         || isRequested
         || released
         || missing != 0
@@ -811,8 +845,8 @@ public final class SubscriptionMember
   /** Returns whether a heartbeat would only renew the leases. */
   private boolean isIdle(long nowMs) {
     return isAvailable(nowMs)
-        && leases.claimed() == share.buckets()
-        && leases.owned() == share.buckets()
+        && leases.claimed() == (share.buckets() & claimable)
+        && leases.owned() == leases.claimed()
         && dispatcher.queue.size() == 0
         && !dispatcher.retries.hasOffers()
         && commits.isEmpty();
@@ -823,7 +857,7 @@ public final class SubscriptionMember
    * whole position.
    */
   private long releasable(long nowMs) {
-    long drained = leaving & ~dispatcher.draining();
+    long drained = leaving & ~dispatcher.draining() & ~held;
     if (drained == 0) {
       releaseMs = nowMs + MAX_RELEASE_DELAY_MS;
       return 0;
@@ -834,6 +868,7 @@ public final class SubscriptionMember
   private void heartbeat(
       Definition current, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     wasIdle = isIdle(nowMs);
+    isNudged = false;
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
     Progress full = commits.send(current, lastRequest);

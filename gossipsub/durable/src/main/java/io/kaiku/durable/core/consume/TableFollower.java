@@ -155,8 +155,9 @@ public final class TableFollower
     }
   }
 
-  public TableFollower(ClientConfig config) {
-    this.view = new KeeperView(config);
+  /** Creates a follower of the own site, or of the site that takes this peer's writes. */
+  public TableFollower(ClientConfig config, boolean readsAtWriter) {
+    this.view = new KeeperView(config, readsAtWriter);
   }
 
   @Override

@@ -192,10 +192,13 @@ final class BatchAdmission {
     boolean isTooLarge = rows.index().liveBytes() >= entry.spec().retention().maxBytes();
     for (int index = 0; index < batch.count(); index++) {
       Batch.Entry event = batch.entry(index);
-      if (isTooLarge && rows.growthOf(event) > 0) {
+      if (isTooLarge && rows.growthOf(event) > 0 && !TableRules.isVoid(event)) {
         return Refusal.TABLE_SIZE_LIMIT;
       }
-      Refusal refusal = isFull && rows.addsKey(event) ? Refusal.KEY_LIMIT : rules.refusalOf(event);
+      Refusal refusal =
+          isFull && rows.addsKey(event) && !TableRules.isVoid(event)
+              ? Refusal.KEY_LIMIT
+              : rules.refusalOf(event);
       if (refusal != null) {
         return refusal;
       }

@@ -14,6 +14,7 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSite;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.rpc.Trimming;
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -146,6 +147,9 @@ final class CatalogueRules {
     if (configured != null || hasPublisherOrder(name)) {
       return create(name, configured == null ? spec : configured.spec(), site, sequencer);
     }
+    if (OwnedName.siteOf(name) != null) {
+      return createForOwners(name, site, sequencer);
+    }
     if (!prefixes.isEmpty() && prefixes.stream().noneMatch(name::startsWith)) {
       return Decision.refused(
           "these keepers create only topics whose names begin with one of " + prefixes);
@@ -166,6 +170,18 @@ final class CatalogueRules {
     // The reply thus shows the age that will apply, and a declaration of `auto` fails.
     TopicSpec effective = overridesAuto(name, spec) ? spec.withStatedAge() : spec;
     return isTooShort(spec) ? tooShort() : create(name, effective, site, sequencer);
+  }
+
+  /** Every peer may request this topic, so the request decides none of its properties. */
+  private Decision createForOwners(String name, TopicSite site, Sequencer sequencer) {
+    String own = OwnedName.topicOf(TopicSite.of(sequencer.roster().plan().keepers()));
+    return name.equals(own) && !site.isReplicated()
+        ? create(name, TopicSpec.forOwners(), site, sequencer)
+        : Decision.refused(
+            "the name "
+                + name
+                + " is reserved for the leases of owners, which these keepers have in "
+                + own);
   }
 
   /** Returns whether a topic has the age {@code auto}, while the settings state seven days. */

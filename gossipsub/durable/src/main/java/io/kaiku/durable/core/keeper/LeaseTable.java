@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -14,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +55,8 @@ final class LeaseTable {
 
   /** Until when members may hold leases that a majority of earlier keepers has granted. */
   private long inheritedUntilMs = Long.MIN_VALUE;
+
+  record Standing(boolean isAvailable, long buckets) {}
 
   /** A member as of its latest heartbeat. */
   private static final class Member {
@@ -288,6 +292,29 @@ final class LeaseTable {
    */
   void raiseToken(int bucket, long token) {
     set(bucket, holders[bucket], Math.max(tokens[bucket], token));
+  }
+
+  /**
+   * Returns what the other members act on: the leases of a member, and whether it takes a share.
+   */
+  Standing standingOf(long client) {
+    Member member = members.get(client);
+    return member == null ? new Standing(false, 0) : new Standing(member.available, member.granted);
+  }
+
+  /**
+   * Sends a {@link DurableMessage.Nudge} to the other members if one has joined, left or released.
+   */
+  void nudgeIfChanged(long client, Standing before, BiConsumer<PeerId, DurableMessage> sender) {
+    Standing after = standingOf(client);
+    if (before.isAvailable != after.isAvailable || (before.buckets & ~after.buckets) != 0) {
+      members.forEach(
+          (id, member) -> {
+            if (id != client && member.available) {
+              sender.accept(member.peer, new DurableMessage.Nudge(id));
+            }
+          });
+    }
   }
 
   /** Returns when any member was last heard, or {@link Long#MIN_VALUE}. */

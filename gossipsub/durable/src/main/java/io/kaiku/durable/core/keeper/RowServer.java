@@ -162,7 +162,13 @@ final class RowServer {
         request.key().isEmpty() ? Math.max(oldest(tables).offset(), gone.runEnd(1) + 1) : 0;
     var extent =
         new DurableMessage.TableExtent(
-            tables.entry().id(), first, stableEnd(), index.keys(), index.liveBytes());
+            tables.entry().id(),
+            first,
+            stableEnd(),
+            index.keys(),
+            index.liveBytes(),
+            group.agreedClockMs(),
+            context.manifest.siteName());
     return new DurableMessage.FoundRow(request.client(), request.request(), extent, found);
   }
 

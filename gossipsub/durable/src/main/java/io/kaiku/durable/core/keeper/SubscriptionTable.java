@@ -21,6 +21,7 @@ import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
@@ -503,12 +504,16 @@ final class SubscriptionTable {
     // With several keepers, a store that was wiped or restored must grant no new lease before
     // those that it has forgotten have ended.
     boolean mayVote = isAlone || context.nowMs >= votesFromMs;
+    LeaseTable.Standing before = entry.leases.standingOf(heartbeat.client());
     Leases leases =
         save(
             entry.leases,
             heartbeat,
             entry.leases.vote(
                 from, heartbeat, mayVote, isAlone, isCurrent, context.nowMs, context.clockMs));
+    if (OwnedName.siteOf(context.topic) != null) {
+      entry.leases.nudgeIfChanged(heartbeat.client(), before, context.out::send);
+    }
     long acquired =
         leases.granted()
             & heartbeat.claims().stream()

@@ -26,6 +26,7 @@ public final class RowTable {
   private static final int RECORD_BYTES = 160;
 
   private final RowIndex index = new RowIndex();
+  private final FenceTable fences = new FenceTable();
   private long writtenBytes;
 
   /** Where a batch comes from. */
@@ -137,9 +138,10 @@ public final class RowTable {
       boolean isTombstone = TopicSpec.isTombstone(attributes, event.payload());
       Bytes hash = RowIndex.hashOf(attributes.key());
       EventVersion version = place.version.plus(at);
+      boolean passesFence = fences.pass(attributes);
       boolean applies =
           switch (source) {
-            case LOCAL -> meetsCondition(attributes, hash);
+            case LOCAL -> passesFence && meetsCondition(attributes, hash);
             case IMPORT -> rankOf(version, isTombstone, index.get(hash)) > 0;
             case REPLAY -> true;
           };
@@ -184,10 +186,12 @@ public final class RowTable {
 
   void addTo(LogWire.TopicTables.Builder wire) {
     wire.setRows(index.encode()).setWrittenBytes(writtenBytes);
+    fences.addTo(wire);
   }
 
   void restore(LogWire.TopicTables wire) throws MalformedException {
     index.restore(wire.getRows());
     writtenBytes = wire.getWrittenBytes();
+    fences.restore(wire);
   }
 }

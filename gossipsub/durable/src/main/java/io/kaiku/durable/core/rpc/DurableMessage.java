@@ -374,9 +374,17 @@ public sealed interface DurableMessage {
    * @param firstOffset no row has a lower offset
    * @param end the last event, or null if there has been none
    * @param bytes the size of all keys, values and headers
+   * @param clockMs a time of day that the clocks of a majority have reached, or 0
+   * @param site the data centre of all its keepers, or an empty string
    */
   record TableExtent(
-      long topicId, long firstOffset, @Nullable EventRef end, long keys, long bytes) {}
+      long topicId,
+      long firstOffset,
+      @Nullable EventRef end,
+      long keys,
+      long bytes,
+      long clockMs,
+      String site) {}
 
   /** Requests the position of a start, and the generation of a subscription. */
   record Locate(long client, long request, String name, StartPoint start) implements Request {}
@@ -484,6 +492,9 @@ public sealed interface DurableMessage {
 
   /** The response to {@link Quiesce}, which follows the {@link Grant}. */
   record Quiesced(long client, long request) implements Response {}
+
+  /** Requests a heartbeat from an owner, because another one has come, gone or released a lease. */
+  record Nudge(long client) implements Response {}
 
   /**
    * Repeats the heartbeats of some quiescent members of a peer, and prolongs their waiting reads.

@@ -174,6 +174,7 @@ public record Envelope(String topic, DurableMessage message) {
             body.getParks(),
             body.getReadsOrder());
       }
+      case NUDGE -> new DurableMessage.Nudge(client);
       case TERM_CHECK ->
           new DurableMessage.TermCheck(
               request, wire.getTermCheck().getTerm(), wire.getTermCheck().getReplica());
@@ -269,7 +270,9 @@ public record Envelope(String topic, DurableMessage message) {
                 number(body.getFirstOffset()),
                 body.hasEnd() ? values.event(body.getEnd()) : null,
                 number(body.getKeys()),
-                number(body.getBytes()));
+                number(body.getBytes()),
+                number(body.getClockMs()),
+                body.getSite());
         yield new DurableMessage.FoundRow(
             client, request, table, body.hasRow() ? TableRow.fromWire(body.getRow()) : null);
       }

@@ -133,6 +133,7 @@ final class EnvelopeEncoder {
                           .setIncarnation(request.cursor().incarnation())
                           .setChange(request.cursor().change()));
           case Quiesced response -> wire.setQuiesced(true);
+          case DurableMessage.Nudge nudge -> wire.setNudge(true);
           case Renew request ->
               wire.setRenew(Wire.Members.newBuilder().addAllMembers(request.members()));
           case Renewed response ->
@@ -226,7 +227,9 @@ final class EnvelopeEncoder {
             .setTopicId(table.topicId())
             .setFirstOffset(table.firstOffset())
             .setKeys(table.keys())
-            .setBytes(table.bytes());
+            .setBytes(table.bytes())
+            .setClockMs(table.clockMs())
+            .setSite(table.site());
     setOptional(table.end(), ValueEncoder::event, body::setEnd);
     setOptional(response.row(), TableRow::toWire, body::setRow);
     return wire.setFoundRow(body);

@@ -79,7 +79,9 @@ public enum Refusal {
   NO_KEY(56, "the topic is a table, and the event has no key"),
   NO_CONDITIONS(
       57,
-      "every site writes the table, so none can decide a condition; use a table with a home site"),
+      "every site writes the table, so none can decide a condition, a fencing token or a timer; use"
+          + " a table with a home site"),
+  TIMER_EXPIRES(63, "the keys of the table expire, so it could lose a timer"),
   NOT_HOME(58, "another site is the home of the table, and takes its writes"),
   NO_TABLE(59, "the topic is not a table"),
   ROW_MISSING(
@@ -137,7 +139,7 @@ public enum Refusal {
           DENIED;
       case DEAD_LETTER_QUOTA -> QUOTA;
       case EVENT_LIMIT, KEY_LIMIT, TABLE_SIZE_LIMIT -> SIZE_LIMIT;
-      case NO_KEY, NO_CONDITIONS -> INVALID;
+      case NO_KEY, NO_CONDITIONS, TIMER_EXPIRES -> INVALID;
       case OTHER_TOPIC -> NOT_KEPT;
       case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
       case NO_LEADER,

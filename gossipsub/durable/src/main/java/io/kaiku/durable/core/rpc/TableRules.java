@@ -3,6 +3,7 @@ package io.kaiku.durable.core.rpc;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,9 @@ public record TableRules(String writers, long expiryMs) {
   public static final String CONDITION_HEADER = "kaiku-if";
 
   public static final String ABSENT = "absent";
+
+  /** The condition of a write that only records its {@link Fence}. */
+  public static final String NEVER = "never";
 
   /** The value of the tombstone header when a key has expired. */
   public static final String EXPIRED = "expired";
@@ -45,13 +49,22 @@ public record TableRules(String writers, long expiryMs) {
     return !site.isReplicated() || home().isEmpty() || home().equals(site.name());
   }
 
+  /** Returns whether a write can never take effect, so that it needs no room in the table. */
+  public static boolean isVoid(Batch.Entry event) {
+    return NEVER.equals(EventAttributes.decode(event.attributes()).headers().get(CONDITION_HEADER));
+  }
+
   /** Returns why an event cannot be a write of the table, or null. */
   public @Nullable Refusal refusalOf(Batch.Entry event) {
     EventAttributes attributes = EventAttributes.decode(event.attributes());
     if (attributes.key().isEmpty()) {
       return Refusal.NO_KEY;
+    } else if (expiryMs != 0 && attributes.headers().containsKey(DueTime.HEADER)) {
+      return Refusal.TIMER_EXPIRES;
     }
-    return writers.equals(EVERY_SITE) && attributes.headers().containsKey(CONDITION_HEADER)
+    return writers.equals(EVERY_SITE)
+            && Stream.of(CONDITION_HEADER, Fence.HEADER, DueTime.HEADER)
+                .anyMatch(attributes.headers()::containsKey)
         ? Refusal.NO_CONDITIONS
         : null;
   }

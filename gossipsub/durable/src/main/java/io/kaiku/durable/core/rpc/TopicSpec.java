@@ -143,6 +143,14 @@ public record TopicSpec(
     return new TopicSpec(limits, access, copies, dataCentres, 0, settingsVersion, options);
   }
 
+  /**
+   * Returns that of an owners' topic. Its subscriptions never lapse, and it has no room for events.
+   */
+  public static TopicSpec forOwners() {
+    return new TopicSpec(
+        new Manifest.Retention(Batch.MAX_NUMBER, 1 << 20, true), Manifest.Access.OPEN, 0, 0, 0, 0);
+  }
+
   /** Returns whether an event stands for the lack of a value. */
   public static boolean isTombstone(EventAttributes attributes, Bytes payload) {
     return payload.isEmpty() && attributes.headers().containsKey(TOMBSTONE_HEADER);

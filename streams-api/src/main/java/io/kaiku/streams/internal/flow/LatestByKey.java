@@ -1,7 +1,5 @@
-package io.kaiku.streams.bus;
+package io.kaiku.streams.internal.flow;
 
-import io.kaiku.streams.DurableException;
-import io.kaiku.streams.internal.flow.PullSubscription;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -13,47 +11,40 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rows that one subscriber of a view has yet to receive. A later change of a key replaces an
- * earlier one, so a slow subscriber neither holds up the view nor queues without a limit.
+ * The changes that one subscriber has yet to receive. A later change of a key replaces an earlier
+ * one, so a slow subscriber does not hold up their source.
  */
-final class RowChanges<T> implements PullSubscription.Source<Row<T>> {
-
-  /** The most keys that may wait beyond those of the view, because they have been deleted. */
-  private static final int MAX_DELETED = 1 << 18;
+public final class LatestByKey<T> implements PullSubscription.Source<T> {
 
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
-  private final SequencedMap<String, Row<T>> waiting = new LinkedHashMap<>();
-  private final Consumer<RowChanges<T>> onClosed;
-  private final Supplier<Iterator<Row<T>>> snapshot;
-  private @Nullable Iterator<Row<T>> present;
+  private final SequencedMap<String, T> waiting = new LinkedHashMap<>();
+  private final Consumer<LatestByKey<T>> onClosed;
+  private final Supplier<Iterator<T>> snapshot;
+  private @Nullable Iterator<T> present;
   private @Nullable RuntimeException failure;
   private volatile boolean isClosed;
 
   /** Creates a source that calls {@code snapshot} only once it receives the changes. */
-  RowChanges(Supplier<Iterator<Row<T>>> snapshot, Consumer<RowChanges<T>> onClosed) {
+  public LatestByKey(Supplier<Iterator<T>> snapshot, Consumer<LatestByKey<T>> onClosed) {
     this.snapshot = snapshot;
     this.onClosed = onClosed;
   }
 
-  void add(Row<T> row, int keys) {
+  /** Adds a change, and returns how many wait. */
+  public int add(String key, T change) {
     lock.lock();
     try {
-      waiting.putLast(row.key(), row);
-      if (waiting.size() > keys + MAX_DELETED) {
-        end(
-            new DurableException(
-                "a subscriber of a view is more than " + MAX_DELETED + " deleted keys behind",
-                "make it faster, and subscribe again"));
-      }
+      waiting.putLast(key, change);
       changed.signal();
+      return waiting.size();
     } finally {
       lock.unlock();
     }
   }
 
   @Override
-  public @Nullable Row<T> next() {
+  public @Nullable T next() {
     present = present == null ? snapshot.get() : present;
     if (!isClosed && present.hasNext()) {
       return present.next();
@@ -79,7 +70,7 @@ final class RowChanges<T> implements PullSubscription.Source<Row<T>> {
   }
 
   /** Completes the subscriber, or fails it. */
-  void end(@Nullable RuntimeException cause) {
+  public void end(@Nullable RuntimeException cause) {
     onClosed.accept(this);
     lock.lock();
     try {
