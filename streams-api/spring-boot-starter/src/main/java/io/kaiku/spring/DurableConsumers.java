@@ -3,6 +3,9 @@ package io.kaiku.spring;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.EventLog;
+import io.kaiku.streams.cluster.Owner;
+import io.kaiku.streams.internal.spi.OwnerControl;
+import io.kaiku.streams.topic.ConsumerHandle;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +13,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The consumers of the durable listeners, by {@code topic/subscription}. One thread at a time
@@ -17,6 +21,11 @@ import java.util.function.Supplier;
  */
 final class DurableConsumers {
   private final Map<String, Entry> entries = new ConcurrentHashMap<>();
+
+  /** The owners of the annotated methods, by their kind and name. */
+  private final Map<String, Owned> owners = new ConcurrentHashMap<>();
+
+  private record Owned(Owner owner, CompletableFuture<?> ended) {}
 
   enum State {
     /** The keepers have not yet confirmed that the subscription exists. */
@@ -61,14 +70,32 @@ final class DurableConsumers {
             consumer.ended().toCompletableFuture()));
   }
 
+  /** Starts an owner, unless another method has its name, in which case only one would run. */
+  void startOwner(String name, Supplier<Owner> starter) {
+    if (owners.containsKey(name)) {
+      throw new KaikuException.Misconfigured(
+          "name", "another method is already the " + name, "give each method a name of its own");
+    }
+    Owner owner = starter.get();
+    owners.put(name, new Owned(owner, owner.ended().toCompletableFuture()));
+  }
+
   /** Stops all consumers, and blocks until they have stored their positions. */
   void stop() {
     List<CompletableFuture<?>> stopping =
-        entries.values().stream()
-            .<CompletableFuture<?>>map(entry -> entry.consumer.stop().toCompletableFuture())
+        Stream.<ConsumerHandle>concat(
+                entries.values().stream().map(Entry::consumer),
+                owners.values().stream().map(Owned::owner))
+            .<CompletableFuture<?>>map(handle -> handle.stop().toCompletableFuture())
             .toList();
+    owners.clear();
     entries.clear();
     stopping.forEach(CompletableFuture::join);
+  }
+
+  /** Ends the owners whose work has not returned in time, and interrupts it. */
+  void abortOwners() {
+    owners.values().forEach(owned -> OwnerControl.abort(owned.owner));
   }
 
   static String nameOf(EventLog<?> log, String subscription) {
@@ -92,6 +119,8 @@ final class DurableConsumers {
   Map<String, State> states() {
     Map<String, State> states = new TreeMap<>();
     entries.forEach((name, entry) -> states.put(name, entry.state()));
+    owners.forEach(
+        (name, owned) -> states.put(name, owned.ended.isDone() ? State.ENDED : State.RUNNING));
     return states;
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Delivery;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Scheduled;
 import io.kaiku.streams.rpc.Request;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.InvocationTargetException;
@@ -10,6 +11,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Type;
 import java.lang.reflect.TypeVariable;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +41,7 @@ final class HandlerScanner {
 
   /** Types that wrap a payload. The JSON codec would decode an event as one with empty fields. */
   private static final List<Class<?>> ENVELOPES =
-      List.of(Message.class, Request.class, Delivery.class);
+      List.of(Message.class, Request.class, Delivery.class, Scheduled.class);
 
   private static final List<Class<?>> ASYNCHRONOUS =
       List.of(CompletionStage.class, Future.class, Flow.Publisher.class, Publisher.class);
@@ -49,12 +51,18 @@ final class HandlerScanner {
           KaikuListener.class,
           KaikuDurableListener.class,
           KaikuDeadLetterListener.class,
-          KaikuResponder.class);
+          KaikuResponder.class,
+          KaikuLeader.class,
+          KaikuEntityFactory.class,
+          KaikuTimerListener.class);
 
   final List<Annotated<KaikuListener>> listeners = new ArrayList<>();
   final List<Annotated<KaikuDurableListener>> durableListeners = new ArrayList<>();
   final List<Annotated<KaikuDeadLetterListener>> deadLetterListeners = new ArrayList<>();
   final List<Annotated<KaikuResponder>> responders = new ArrayList<>();
+  final List<Annotated<KaikuLeader>> leaders = new ArrayList<>();
+  final List<Annotated<KaikuEntityFactory>> entityFactories = new ArrayList<>();
+  final List<Annotated<KaikuTimerListener>> timerListeners = new ArrayList<>();
   final Map<Class<?>, Object> services = new LinkedHashMap<>();
 
   /** An annotated method, which is called through its bean's proxy so that transactions apply. */
@@ -104,6 +112,15 @@ final class HandlerScanner {
           "the payload's type T, or as " + Request.class.getName() + "<T>");
     }
 
+    /** Throws if the method would return before its work is done. */
+    void requireSynchronous() {
+      if (isAsync() || isAny(method.getReturnType(), ASYNCHRONOUS)) {
+        throw invalid(
+            "is asynchronous, so another replica could take over while it still works",
+            "let it block until its work is done");
+      }
+    }
+
     boolean isAsync() {
       return AnnotatedElementUtils.hasAnnotation(method, Async.class)
           || AnnotatedElementUtils.hasAnnotation(
@@ -137,9 +154,10 @@ final class HandlerScanner {
       return GenericTypeResolver.resolveType(type, AopProxyUtils.ultimateTargetClass(bean));
     }
 
-    @Nullable Object invoke(Object argument) throws Exception {
+    /** Passes as many of the arguments as the method takes. */
+    @Nullable Object invoke(Object... arguments) throws Exception {
       try {
-        return method.invoke(bean, argument);
+        return method.invoke(bean, Arrays.copyOf(arguments, method.getParameterCount()));
       } catch (InvocationTargetException e) {
         ReflectionUtils.rethrowException(e.getTargetException());
         throw e;
@@ -159,6 +177,9 @@ final class HandlerScanner {
         find(type, KaikuDurableListener.class, () -> beans.getBean(name), durableListeners);
         find(type, KaikuDeadLetterListener.class, () -> beans.getBean(name), deadLetterListeners);
         find(type, KaikuResponder.class, () -> beans.getBean(name), responders);
+        find(type, KaikuLeader.class, () -> beans.getBean(name), leaders);
+        find(type, KaikuEntityFactory.class, () -> beans.getBean(name), entityFactories);
+        find(type, KaikuTimerListener.class, () -> beans.getBean(name), timerListeners);
         findServices(type, () -> beans.getBean(name));
       }
     }
@@ -167,6 +188,9 @@ final class HandlerScanner {
     listeners.forEach(ListenerSignature::ofLive);
     durableListeners.forEach(ListenerSignature::ofDurable);
     deadLetterListeners.forEach(ListenerSignature::ofDeadLetters);
+    leaders.forEach(OwnerStarter::checkLeader);
+    entityFactories.forEach(OwnerStarter::checkFactory);
+    timerListeners.forEach(OwnerStarter::valueTypeOf);
     for (Annotated<KaikuResponder> responder : responders) {
       var unused = responder.requestType();
       Class<?> result = responder.method.getReturnType();

@@ -63,6 +63,10 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
         .filter(listener -> listener.annotation().exactlyOnce())
         .forEach(this::rejectConflict);
     register(found.durableListeners, starter::startDurable);
+    var owners = new OwnerStarter(bus, codecs, context, consumers);
+    register(found.entityFactories, owners::serve);
+    register(found.leaders, owners::lead);
+    register(found.timerListeners, owners::handleTimers);
   }
 
   /**
@@ -76,6 +80,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
         bus.peer().runtime().drainHandlers(true).join();
         // A handler that outlived its beans would fail, and make its event a dead letter.
         bus.peer().runtime().durableModule().abortMembers();
+        consumers.abortOwners();
       }
     } else {
       registrations.forEach(Registration::close);

@@ -12,6 +12,7 @@ import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.bus.Table;
 import io.kaiku.streams.bus.TableView;
+import io.kaiku.streams.bus.Timers;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.internal.spi.ApiStages;
 import io.kaiku.streams.rpc.CallOptions;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.support.DefaultLifecycleProcessor;
@@ -132,6 +134,14 @@ public class KaikuTemplate {
     return (Table<T>) tables.get(new Destination(name, type, Void.class));
   }
 
+  /** Returns the timers of a table, with the application's codec. */
+  public <T> Timers<T> timers(String table, Class<T> type) {
+    requireRoot(table, type);
+    @SuppressWarnings("unchecked") // They have the codec of that type.
+    var timers = (Timers<T>) bus.timers(table, codecs.of(type));
+    return timers;
+  }
+
   /**
    * Declares a table, and blocks until a view of it is loaded. Make the view a bean, so that the
    * application serves nothing before that. It waits for unreachable keepers for two minutes.
@@ -212,5 +222,12 @@ public class KaikuTemplate {
   /** Returns a client with a timeout, headers or other options. */
   public <S> S client(Class<S> type, CallOptions options) {
     return bus.rpc().service(type, codecs.serviceRules()).client(options);
+  }
+
+  /**
+   * Returns the client of each key of a {@link KaikuEntityFactory}. Declare the function as a bean.
+   */
+  public <S> Function<String, S> clientByKey(Class<S> type) {
+    return bus.rpc().service(type, codecs.serviceRules()).clientByKey();
   }
 }

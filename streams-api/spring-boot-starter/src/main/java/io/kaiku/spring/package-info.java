@@ -5,8 +5,9 @@
  *
  * <p><b>Partly API:</b> {@code CodecResolver}, {@code EventBusCustomizer}, {@code
  * KaikuAutoConfiguration}, {@code KaikuDeadLetterListener}, {@code KaikuDurableListener}, {@code
- * KaikuListener}, {@code KaikuOutbox}, {@code KaikuResponder}, {@code KaikuService}, {@code
- * KaikuTemplate}. All other types are internal.
+ * KaikuEntityFactory}, {@code KaikuLeader}, {@code KaikuListener}, {@code KaikuOutbox}, {@code
+ * KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}, {@code KaikuTimerListener}. All
+ * other types are internal.
  */
 @NullMarked
 package io.kaiku.spring;
