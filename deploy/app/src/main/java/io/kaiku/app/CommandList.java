@@ -28,6 +28,8 @@ final class CommandList {
               List.of(
                   "topic",
                   "table",
+                  "timers",
+                  "owners",
                   "subscription",
                   "dead-letters",
                   "replay",

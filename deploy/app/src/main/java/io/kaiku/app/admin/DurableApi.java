@@ -5,6 +5,7 @@ import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.LogFormat;
+import io.kaiku.app.peer.OwnerFormat;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
@@ -71,6 +72,9 @@ final class DurableApi {
         route("GET", KEYS, Scope.ADMIN, tables::list)
             .withParameters("prefix", "after", "limit")
             .forServicesThatMay(Right.SUBSCRIBE),
+        route("GET", "/api/tables/{table}/timers", Scope.ADMIN, tables::listTimers)
+            .withParameters("limit")
+            .forServicesThatMay(Right.SUBSCRIBE),
         route("GET", KEYS + "/{key}", Scope.ADMIN, tables::get).forServicesThatMay(Right.SUBSCRIBE),
         route("PUT", KEYS + "/{key}", Scope.ADMIN, tables::put)
             .withParameters("header")
@@ -96,6 +100,7 @@ final class DurableApi {
         route("GET", "/api/durable", Scope.READ, status::serveAll)
             .withParameters("match", "limit", "page"),
         route("GET", TOPIC, Scope.READ, status::serveOne),
+        route("GET", "/api/owners", Scope.READ, this::serveOwners),
         topicRoute("POST", TOPIC + "/events", this::publish)
             .withParameters("key", "subject", "header", "eventId")
             .forServicesThatMay(Right.PUBLISH)
@@ -150,6 +155,23 @@ final class DurableApi {
         deliveryRoute("/extend", consumers::extend).withParameters("delivery", "timeoutMs"),
         deliveryRoute("/{delivery}/ack", consumers::acknowledgeOne).withBody(Body.IGNORED),
         deliveryRoute("/{delivery}/nack", consumers::rejectOne).withBody(Body.PAYLOAD));
+  }
+
+  private void serveOwners(HttpCall call) {
+    call.respondWith(
+        catalogue
+            .refresh()
+            .thenCompose(
+                listed -> OwnerFormat.inspect(bus, catalogue.names().distinct().sorted().toList()))
+            .thenApply(
+                report ->
+                    JsonFields.document()
+                        .put(
+                            "items",
+                            report.candidates().stream()
+                                .map(each -> each.addTo(JsonFields.document()))
+                                .toList())
+                        .put("problems", report.problems())));
   }
 
   private static List<Permission> consume(HttpCall call) {

@@ -6,14 +6,15 @@ import io.kaiku.app.peer.RowFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Row;
+import io.kaiku.streams.bus.Scheduled;
 import io.kaiku.streams.bus.Table;
 import io.kaiku.streams.bus.Version;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.ApiStages;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import org.eclipse.jetty.http.HttpHeader;
 import org.jspecify.annotations.Nullable;
 
@@ -68,13 +69,35 @@ final class TableEndpoint {
                 limit));
   }
 
-  private static JsonFields pageOf(List<Row<Bytes>> rows, int limit) {
-    List<JsonFields> items = new ArrayList<>();
-    for (long bytes = 0; items.size() < Math.min(limit, rows.size()) && bytes < MAX_PAGE_BYTES; ) {
-      Row<Bytes> row = rows.get(items.size());
-      bytes += row.value().size();
-      items.add(RowFormat.withRow(JsonFields.document(), row));
+  void listTimers(HttpCall call) {
+    int limit = (int) call.parameters().number("limit", 1, MAX_LIMIT).orElse(DEFAULT_LIMIT);
+    listings.serve(
+        call,
+        () -> {
+          List<Scheduled<Bytes>> timers =
+              ApiStages.join(bus.timers(call.variable(), Codec.bytes()).next(limit));
+          return JsonFields.document()
+              .put(
+                  "items",
+                  fitting(timers, Scheduled::row).stream()
+                      .map(timer -> RowFormat.withTimer(JsonFields.document(), timer))
+                      .toList());
+        });
+  }
+
+  private static <T> List<T> fitting(List<T> items, Function<T, Row<Bytes>> rowOf) {
+    int count = 0;
+    for (long bytes = 0; count < items.size() && bytes < MAX_PAGE_BYTES; count++) {
+      bytes += rowOf.apply(items.get(count)).value().size();
     }
+    return items.subList(0, count);
+  }
+
+  private static JsonFields pageOf(List<Row<Bytes>> rows, int limit) {
+    List<JsonFields> items =
+        fitting(rows.subList(0, Math.min(limit, rows.size())), row -> row).stream()
+            .map(row -> RowFormat.withRow(JsonFields.document(), row))
+            .toList();
     return JsonFields.document()
         .put("items", items)
         .put("next", items.size() < rows.size() ? rows.get(items.size() - 1).key() : null);

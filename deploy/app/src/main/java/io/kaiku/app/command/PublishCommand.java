@@ -9,8 +9,8 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.cli.TypedOnly;
+import io.kaiku.app.durable.BusCommand;
 import io.kaiku.app.durable.DurablePublication;
-import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.Payloads;
@@ -165,7 +165,7 @@ public final class PublishCommand implements Callable<Integer> {
               + " before it confirms them");
     }
     if (durable) {
-      KeeperClientCommand.requireSeed(options);
+      BusCommand.requireSeed(options);
     } else if (!options.canFindPeers() && !uplink.isSet()) {
       throw new CommandException(
           ExitCode.USAGE,

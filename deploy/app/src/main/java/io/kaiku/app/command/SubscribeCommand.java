@@ -4,8 +4,8 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TypedOnly;
+import io.kaiku.app.durable.BusCommand;
 import io.kaiku.app.durable.EventCommand;
-import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.durable.OriginsOption;
 import io.kaiku.app.durable.StartConverter;
 import io.kaiku.app.durable.SubscriptionPrinter;
@@ -147,7 +147,7 @@ public final class SubscribeCommand implements Callable<Integer> {
       throw new CommandException(
           ExitCode.USAGE, "a --subscription belongs to one topic; name only one");
     } else {
-      KeeperClientCommand.requireSeed(options);
+      BusCommand.requireSeed(options);
     }
   }
 }

@@ -3,8 +3,10 @@ package io.kaiku.app.peer;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.Row;
+import io.kaiku.streams.bus.Scheduled;
 import io.kaiku.streams.bus.Table;
 import io.kaiku.streams.bus.Version;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,12 @@ public final class RowFormat {
             .put("from", row.from())
             .put("service", EventFormat.emptyToNull(row.service()))
             .put("headers", row.headers());
+  }
+
+  public static JsonFields withTimer(JsonFields fields, Scheduled<Bytes> timer) {
+    return withRow(fields, timer.row())
+        .put("dueMs", timer.dueAt().toEpochMilli())
+        .put("periodMs", timer.period().map(Duration::toMillis).orElse(null));
   }
 
   /**

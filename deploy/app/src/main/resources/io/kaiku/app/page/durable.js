@@ -7,6 +7,7 @@ import * as actions from './durable-actions.js';
 import { INCOMPLETE, loadGroups, loadTopics } from './durable-status.js';
 import { groupSection } from './keeper-groups.js';
 import { nameOf, withNames } from './names.js';
+import { loadOwners, ownerSection } from './owners.js';
 import { Poller } from './poller.js';
 import { allSubscriptions, consumerTable, lacksLeader, subscriptionTable } from './subscriptions.js';
 import { age, cell, table } from './table.js';
@@ -104,6 +105,7 @@ class DurableView extends HTMLElement {
     () => this.#onLoaded(),
   );
   #groupPoller = new Poller(POLL_MS, loadGroups, () => this.#draw());
+  #ownerPoller = new Poller(POLL_MS, loadOwners, () => this.#draw());
   /** @type {Controls} */
   #controls = { button: this.#button.bind(this), peer: this.#peer.bind(this), draw: this.#draw.bind(this) };
   #events = new TopicEvents('', this.#controls);
@@ -137,6 +139,7 @@ class DurableView extends HTMLElement {
   connectedCallback() {
     addEventListener('hashchange', this.#onAddress);
     this.#groupPoller.start();
+    this.#ownerPoller.start();
     this.#onAddress();
   }
 
@@ -144,6 +147,7 @@ class DurableView extends HTMLElement {
     removeEventListener('hashchange', this.#onAddress);
     this.#poller.stop();
     this.#groupPoller.stop();
+    this.#ownerPoller.stop();
   }
 
   #poll() {
@@ -196,7 +200,7 @@ class DurableView extends HTMLElement {
             <button>Open</button>
           </form>
         </section>
-        ${groupSection(this.#groupPoller, this.#controls)}
+        ${ownerSection(this.#ownerPoller, this.#controls)} ${groupSection(this.#groupPoller, this.#controls)}
         <p class="result" role="status">${this.#result}</p>
         ${this.#dialog}`,
       this,

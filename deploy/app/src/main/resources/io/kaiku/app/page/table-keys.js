@@ -1,16 +1,16 @@
-/** Lists the keys of a table with their values, a page at a time. */
+/** Lists the keys of a table with their values, a page at a time, or its timers in the order of their times. */
 import { html } from './lit-html/lit-html.js';
 import { fieldsOf, messageOf, segmentOf, sendAsAdmin } from './admin-request.js';
 import { cell, table } from './table.js';
-import { bytes, plural } from './words.js';
+import { bytes, duration, plural } from './words.js';
 
-/** @typedef {{ key: string, version: string, writtenMs: number, from: string, bytes: number, data: string, encoding?: string }} Row */
+/** @typedef {{ key: string, version: string, writtenMs: number, from: string, bytes: number, data: string, encoding?: string, dueMs?: number, periodMs?: number | null }} Row */
 
 const PAGE_SIZE = 20;
 const PREVIEW_CHARS = 60;
 
 export class TableKeys {
-  /** @type {{ items: Row[], next: string | null } | null} */
+  /** @type {{ items: Row[], next?: string | null } | null} */
   #page = null;
   #prefix = '';
   /** @type {string[]} The keys after which the pages begin, from the second up to the shown one. */
@@ -18,6 +18,7 @@ export class TableKeys {
   #problem = '';
   #lastLoad = 0;
   #isLoading = false;
+  #showsTimers = false;
   #table;
   #controls;
 
@@ -31,20 +32,22 @@ export class TableKeys {
   }
 
   /** Loads a page; without arguments, the shown one again. */
-  async load(prefix = this.#prefix, cursors = this.#cursors) {
+  async load(prefix = this.#prefix, cursors = this.#cursors, showsTimers = this.#showsTimers) {
     const load = ++this.#lastLoad;
     const parameters = new URLSearchParams({ prefix, after: cursors.at(-1) ?? '', limit: String(PAGE_SIZE) });
+    const path = showsTimers ? `timers?limit=${PAGE_SIZE}` : `keys?${parameters}`;
     this.#isLoading = true;
     this.#controls.draw();
     let page = null;
     let problem = '';
     try {
-      page = await (await sendAsAdmin(`api/tables/${segmentOf(this.#table)}/keys?${parameters}`)).json();
+      page = await (await sendAsAdmin(`api/tables/${segmentOf(this.#table)}/${path}`)).json();
     } catch (failure) {
       problem = messageOf(failure);
     }
     if (load === this.#lastLoad) {
       [this.#page, this.#prefix, this.#cursors, this.#problem, this.#isLoading] = [page, prefix, cursors, problem, false];
+      this.#showsTimers = showsTimers;
       this.#controls.draw();
     }
   }
@@ -53,17 +56,20 @@ export class TableKeys {
     /** @param {SubmitEvent} submitted */
     const search = (submitted) => {
       submitted.preventDefault();
-      this.load(fieldsOf(submitted).prefix ?? '', []);
+      this.load(fieldsOf(submitted).prefix ?? '', [], false);
     };
     const { items = [], next = null } = this.#page ?? {};
-    const summary = this.#page ? `Page ${this.#cursors.length + 1}: ${plural(items.length, 'key')}.` : '';
+    const found = this.#showsTimers ? `The next ${plural(items.length, 'timer')}.` : `Page ${this.#cursors.length + 1}: ${plural(items.length, 'key')}.`;
+    const summary = this.#page ? found : '';
+    const headings = ['Key', 'Value', this.#showsTimers ? 'Due' : 'Written'];
     return html`<h3 id="keys" tabindex="-1">Keys</h3>
       <form class="filter" aria-label="Search keys" @submit=${search}>
         <label>Begins with <input name="prefix" autocomplete="off" .value=${this.#prefix} /></label>
         <button>Search</button>
+        <button type="button" aria-label="Show the timers that are due first" @click=${() => this.load('', [], true)}>Show the timers</button>
       </form>
       <p class="serious" role="status"><bdi>${this.#problem}</bdi></p>
-      <div class="log">${items.length ? table('Keys', ['Key', 'Value', 'Written'], ['Size'], items.map((row) => this.#row(row))) : ''}</div>
+      <div class="log">${items.length ? table('Keys', headings, ['Size'], items.map((row) => this.#row(row))) : ''}</div>
       <div class="buttons">
         ${this.#pageButton('Previous', this.#cursors.length ? this.#cursors.slice(0, -1) : null)}
         ${this.#pageButton('Next', next === null ? null : [...this.#cursors, next])}
@@ -81,7 +87,7 @@ export class TableKeys {
   }
 
   /** @param {Row} row */
-  #row({ key, data, encoding, version, writtenMs, from, bytes: size }) {
+  #row({ key, data, encoding, version, writtenMs, dueMs, periodMs, from, bytes: size }) {
     const preview = data.length > PREVIEW_CHARS ? `${data.slice(0, PREVIEW_CHARS)}…` : data;
     return html`<tr>
       <th scope="row"><bdi>${key}</bdi></th>
@@ -97,7 +103,7 @@ export class TableKeys {
           </dl>
         </details>
       </td>
-      <td><time>${new Date(writtenMs).toISOString()}</time></td>
+      <td><time>${new Date(dueMs ?? writtenMs).toISOString()}</time>${periodMs ? `, every ${duration(periodMs)}` : ''}</td>
       ${cell(bytes(size))}
     </tr>`;
   }

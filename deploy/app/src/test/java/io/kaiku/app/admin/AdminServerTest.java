@@ -209,6 +209,13 @@ class AdminServerTest {
       Wait.untilAsserted(() -> Wait.value(EventBus.of(us).catalogue().declare(replicated)));
       telemetry.observe(us);
       Wait.value(EventBus.of(us).topic("stock", Codec.utf8()).durable().publish("tea"));
+      var timers = EventBus.of(us).timers("timers", Codec.utf8());
+      Wait.value(
+          EventBus.of(us)
+              .catalogue()
+              .declare(TopicDefinition.table("timers").withSites("us").withHomeSite("us")));
+      var unused = timers.onDue(timer -> {});
+      Wait.value(timers.schedule("due", Duration.ZERO, ""));
       compareMetrics();
     }
   }

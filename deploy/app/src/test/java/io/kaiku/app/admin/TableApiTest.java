@@ -3,8 +3,14 @@ package io.kaiku.app.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.Timers;
+import io.kaiku.streams.cluster.Owner;
+import io.kaiku.streams.cluster.Term;
+import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,6 +57,24 @@ class TableApiTest {
     JsonNode last = node.call("GET", KEYS + "?after=" + page.path("next").asText(), "");
     assertThat(last.findValuesAsText("key")).containsExactly("c");
     assertThat(last.path("next").isNull()).isTrue();
+  }
+
+  @Test
+  void ownersAndTimersAreListed() {
+    Timers<String> timers = node.bus.timers("prices", Codec.utf8());
+    Wait.value(timers.schedule("later", Duration.ofDays(2), "2"));
+    Wait.value(timers.repeat("sooner", Duration.ofDays(1), "1"));
+    Owner leader = node.bus.lead("report", Term::awaitEnd);
+    Wait.until("it leads", () -> !leader.terms().isEmpty());
+
+    assertThat(node.call("GET", "/api/tables/prices/timers", "").findValuesAsText("key"))
+        .containsExactly("sooner", "later");
+    Wait.untilAsserted(
+        () ->
+            assertThat(node.call("GET", "/api/owners", "").findValuesAsText("peer"))
+                .containsExactly(node.bus.id()));
+    assertThat(node.sendAnonymously("GET", "/api/tables/prices/timers").statusCode())
+        .isEqualTo(401);
   }
 
   @Test

@@ -16,7 +16,9 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Table;
+import io.kaiku.streams.bus.Timers;
 import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.cluster.Owner;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.net.URI;
@@ -24,6 +26,7 @@ import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -111,6 +114,34 @@ class DurableConsoleTest {
     page.awaitRow("Keys", "tea34 cents34 .*");
     browser.evaluate("sessionStorage.clear(); location.hash = ''");
     Wait.value(bus.catalogue().delete("prices"));
+  }
+
+  @Test
+  void ownersAndTimersAreListed() {
+    EventBus bus = EventBus.of(keeper.peer());
+    Wait.value(bus.catalogue().declare(TopicDefinition.table("unpaid")));
+    Timers<String> unpaid = bus.timers("unpaid", Codec.utf8());
+    Wait.value(unpaid.schedule(MARKUP, Instant.parse("2100-01-01T00:00:00Z"), "late"));
+    Wait.value(unpaid.repeat("report", Duration.ofHours(1), "soon"));
+    try (Owner owner = unpaid.onDue(timer -> {})) {
+      Wait.value(owner.ready());
+      browser.open(url);
+      browser.await("document.querySelector('nav')");
+
+      browser.evaluate("sessionStorage.token = '" + TOKEN + "'; location.hash = '#durable=unpaid'");
+
+      page.awaitRow("Owners", "unpaid timers .* 64 of 64");
+      page.awaitRow("Keys", "report soon .*");
+      browser.evaluate("document.querySelector('[aria-label^=\"Show the timers\"]').click()");
+      page.awaitRow("Keys", "report soon .*, every 1.*");
+      page.awaitText("2100-01-01T00:00:00.000Z");
+    }
+    browser.evaluate("sessionStorage.clear(); location.hash = ''");
+    for (TopicDefinition created : Wait.value(bus.catalogue().list())) {
+      if (created.name().matches("unpaid|kaiku.owners.*")) {
+        Wait.value(bus.catalogue().delete(created.name()));
+      }
+    }
   }
 
   @Test

@@ -5,8 +5,16 @@ import static io.kaiku.app.cli.ExitCode.OK;
 import static io.kaiku.app.cli.ExitCode.USAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.cluster.Owner;
+import io.kaiku.streams.cluster.Scope;
+import io.kaiku.streams.cluster.Term;
+import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -68,6 +76,29 @@ class OrderedCommandsTest {
 
     user.run(FAILED, "topics delete orders" + admin).contains("1 subscription", "--yes");
     user.run(OK, "topics delete orders --yes" + admin).contains("was deleted");
+  }
+
+  @Test
+  void ownersAndTimersAreShown() {
+    user.start("eu", "--keeper");
+    String seed = user.seed("eu");
+    user.run(OK, "owners" + seed).contains("nothing has an owner");
+    user.run(FAILED, "timers unpaid" + seed).contains("does not exist");
+    user.run(OK, "table create unpaid" + seed);
+
+    try (EventBus service =
+        EventBus.builder()
+            .listen(KaikuProcess.LOOPBACK)
+            .seeds(seed.replace(" --seed ", ""))
+            .startBlocking()) {
+      Wait.value(service.timers("unpaid", Codec.utf8()).repeat("report", Duration.ofHours(1), ""));
+      Owner leader = service.lead("invoices", Scope.decidedIn("eu"), Term::awaitEnd);
+      Wait.until("it leads", () -> !leader.terms().isEmpty());
+
+      user.run(OK, "timers unpaid" + seed).containsPattern("1h +report");
+      user.run(OK, "owners" + seed)
+          .containsPattern("leader +invoices +eu +" + service.id() + ".*leads");
+    }
   }
 
   @Test
